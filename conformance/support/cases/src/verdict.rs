@@ -6,7 +6,7 @@ pub mod trail;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::finding::{Finding, Findings, Kind, Tier};
+use crate::finding::{Blamed, Finding, Findings, Kind, Tier};
 use crate::words;
 use reason::ReasonKind;
 pub use reason::{CONTINUED_LATE, CUT_SHORT, NOT_SHOWN};
@@ -83,6 +83,29 @@ pub struct CaseResult {
 }
 
 impl CaseResult {
+    pub fn new(id: &str, verdict: Verdict, reason: Option<String>) -> Self {
+        Self {
+            id: id.to_owned(),
+            verdict,
+            reason,
+            failure: None,
+            observed: Vec::new(),
+            leftovers: Vec::new(),
+            took_s: 0.0,
+            trail: Trail::default(),
+        }
+    }
+
+    /// Withdraws the verdict.
+    pub(crate) fn not_judged(self, why: String) -> Self {
+        Self {
+            verdict: Verdict::Indeterminate,
+            reason: Some(why),
+            failure: None,
+            ..self
+        }
+    }
+
     /// Whether a failure was discarded because the case was resumed too late.
     pub fn is_late(&self) -> bool {
         self.is_indeterminate_for(ReasonKind::ResumedLate)
@@ -113,6 +136,13 @@ impl CaseResult {
             Some(failure) => failure.0.iter().all(|it| it.tier() > Some(Tier::Data)),
             None => self.verdict == Verdict::Pass,
         }
+    }
+
+    /// Whether wrong items are not judged, and no path is blamed anyway.
+    pub fn lacks_controls(&self) -> bool {
+        let data = self.failure.iter().flat_map(Findings::counted);
+        let blames = Vec::from_iter(data.filter(|it| it.shows_wrong_items()).map(|it| it.blamed));
+        blames.contains(&Blamed::Unjudged) && !blames.iter().any(|it| matches!(it, Blamed::Path(_)))
     }
 
     /// Whether the case failed with HTTP 5xx.

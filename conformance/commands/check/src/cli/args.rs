@@ -76,10 +76,10 @@ pub struct CheckArgs {
     /// The build to compare with
     #[command(flatten)]
     pub against: BaselineArgs,
-    /// With a baseline: show this case if it gets worse, but let it pass; may be repeated
+    /// With a baseline: let a regression pass, by the name in its line `accept` or by its case; may be repeated
     #[arg(
         long,
-        value_name = "CASE",
+        value_name = "NAME",
         value_delimiter = ',',
         requires = "baseline_build"
     )]
@@ -94,8 +94,8 @@ pub struct CheckArgs {
     /// Whether `--profile` is `smoke`. This comes before `profile`, whose parser removes the value.
     #[command(flatten)]
     pub smoke: Smoke,
-    /// smoke shows which recovery paths bring back the right data; quick leaves out the largest datasets, and on a real clock
-    /// cases that wait more than a minute; full runs all [default: full]
+    /// smoke shows which recovery paths bring back the right data; gate adds all cheap cases, for pull requests; quick leaves out
+    /// the largest datasets, and on a real clock cases that wait more than a minute; full runs all [default: full]
     #[arg(
         long,
         value_parser = profile_parser(),

@@ -7,6 +7,7 @@ use std::time::Instant;
 
 use futures::FutureExt as _;
 use futures::future::join_all;
+use lookback_cases::baseline::{CheckId, Examined};
 use lookback_command::Bar;
 use lookback_command::{CommandError, INTERRUPTED, Signals, counted, listen, print_diagnostic};
 use lookback_gate::baseline::{Comparison, Scope, Standing};
@@ -15,9 +16,13 @@ use tokio::sync::oneshot;
 
 use super::Check;
 use crate::case::Case;
+use crate::check::Sighting;
 use crate::check::{BuildRun, Suspects, table_probe};
 use crate::cli::args::CheckArgs;
+use crate::finding::Tier;
 use crate::report::against::conclude;
+use crate::report::against::name_of_cause;
+use crate::run::CaseResult;
 use build::Build;
 
 /// How often a case runs again in which a time-out or a throttle has left the baseline without a verdict.
@@ -42,6 +47,18 @@ async fn both<T>(
 ) -> Result<[T; 2], CommandError> {
     let (baseline, change) = tokio::join!(baseline, change);
     Ok([baseline.map_err(of_baseline)?, change?])
+}
+
+/// The checks in which the first run is worse than the second, and those in which it is better.
+fn differing_checks(runs: [&CaseResult; 2]) -> [Vec<CheckId>; 2] {
+    let [one, other] = &runs.map(|it| Examined::new(it.clone()).results);
+    [(one, other), (other, one)].map(|(own, other)| {
+        Vec::from_iter(
+            own.worse_than(other, Tier::Wording)
+                .iter()
+                .map(|it| it.id.clone()),
+        )
+    })
 }
 
 impl Builds<'_> {
@@ -71,6 +88,32 @@ impl Builds<'_> {
             .map(|it| (it.id.clone(), it.took_s))
             .collect();
         Ok(runs)
+    }
+
+    /// Finds out whose fault wrong bulk data is, which takes another run, only where the builds differ.
+    async fn complete_blame(
+        &self,
+        [baseline, change]: &mut [BuildRun; 2],
+    ) -> Result<(), CommandError> {
+        let spare = |spares| [&self.baseline, &self.change].map(|it| it.spares_blame.set(spares));
+        spare(false);
+        for (before, now) in baseline.results.iter_mut().zip(&mut change.results) {
+            let is_bulk = || {
+                self.cases
+                    .iter()
+                    .any(|it| it.id == now.id && it.has_bulk_data())
+            };
+            if (before.lacks_controls() || now.lacks_controls()) && is_bulk() && !self.change.is_interrupted.get()
+&& let differing = differing_checks([before, now]) && differing.iter().any(|it| !it.is_empty())
+&& let [Some(one), Some(other)] = self.turn(&[&now.id]).await?.map(|mut it| it.results.pop())
+// A defect that comes and goes stays a suspect.
+&& differing_checks([&one, &other]) == differing
+            {
+                (*before, *now) = (one, other);
+            }
+        }
+        spare(true);
+        Ok(())
     }
 
     /// Rejects a baseline that cannot create a table, beside which every change would pass.
@@ -128,7 +171,7 @@ impl Builds<'_> {
     }
 
     /// Repeats cases until every suspect has its standing.
-    async fn decide(&mut self, suspects: &mut Suspects) -> Result<(), CommandError> {
+    async fn decide(&mut self, suspects: &mut Suspects<'_>) -> Result<(), CommandError> {
         for _ in 0..RETRIES {
             let ids = suspects.unanswered_ids();
             if !ids.is_empty() && !self.is_interrupted() {
@@ -219,12 +262,14 @@ impl Check<'_> {
             signals,
             started,
         };
-        let runs = builds.first_runs().await?;
+        let mut runs = builds.first_runs().await?;
         if !builds.is_interrupted() {
             builds.require_tables(&runs[0]).await?;
+            Box::pin(builds.complete_blame(&mut runs)).await?;
         }
         let results = runs.each_ref().map(|it| it.results.clone());
-        let mut suspects = Suspects::new(args.tier(), &args.accept, runs);
+        let name_of = |it: &Sighting<'_>| name_of_cause(self.corpus, it);
+        let mut suspects = Suspects::new(args.tier(), &args.accept, &name_of, runs);
         Box::pin(builds.decide(&mut suspects)).await?;
         if builds.is_interrupted() {
             print_diagnostic("interrupted: the builds are not compared");
@@ -252,28 +297,31 @@ impl Check<'_> {
             .any(|it| it.standing == Standing::Worse)
         {
             print_diagnostic(
-                "hint: --accept CASE lets a case pass that may get worse (docs/ci.md)",
+                "hint: to merge a regression anyway, add the option in its line `accept` (docs/ci.md)",
             );
         }
         Ok(outcome.status)
     }
 
     /// A name may come from a commit that cannot be changed any more, so it is no error.
-    fn warn_of_needless_accepts(&self, suspects: &Suspects) {
+    fn warn_of_needless_accepts(&self, suspects: &Suspects<'_>) {
         let sightings = suspects.sightings();
         for id in &self.args.accept {
-            let is_worse = sightings
-                .iter()
-                .any(|it| it.standing == Standing::Accepted && it.case_id() == id);
+            let is_worse = sightings.iter().any(|it| {
+                it.standing == Standing::Accepted && suspects.accepting_names(it).contains(&id)
+            });
             let mut firsts = suspects.cases().filter_map(<[_]>::first);
             let why = match firsts.find(|[_, change]| change.run.id == *id) {
+                _ if is_worse => continue,
                 Some([baseline, change])
-                    if is_worse || change.is_behind(baseline) || baseline.is_indeterminate() =>
+                    if change.is_behind(baseline) || baseline.is_indeterminate() =>
                 {
                     continue;
                 }
                 Some(_) => "that case has not got worse",
-                None => "no such case has run; give an id as the report prints it",
+                None => {
+                    "no such case has run, and no entry has that name; give it as the report prints it"
+                }
             };
             print_diagnostic(&format!("warning: --accept {id}: {why}"));
         }

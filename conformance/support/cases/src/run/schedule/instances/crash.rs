@@ -5,11 +5,11 @@ use std::time::{Duration, Instant};
 
 use lookback_launch::started::{BrokenRequest, Instance};
 
-use super::super::health::met_broken_target;
 use super::Pool;
 use crate::case::Case;
 use crate::finding::{Finding, Findings, Got, Kind, Place, StepId, StepKind, Wanted};
 use crate::pattern::difference::shortened;
+use crate::run::schedule::health::met_broken_target;
 use crate::run::{CaseResult, TargetLost, Verdict};
 use crate::target::{Request, Target as _};
 
@@ -134,7 +134,8 @@ fn output(instance: &Instance, broken: &BrokenRequest) -> String {
     }
 }
 
-fn failed(case: &Case, run: CaseResult, failure: Findings) -> CaseResult {
+fn failed(case: &Case, mut run: CaseResult, failure: Findings) -> CaseResult {
+    run.trail.calls.fatal = failure.first().map(|it| it.operation().to_owned());
     match &case.unspecified {
         // Such a case counts neither for nor against a service.
         Some(why) => CaseResult {
