@@ -185,7 +185,7 @@ fn main() {
     trials.extend(evidence::trials(whole_corpus));
     trials.extend(events::trials(whole_corpus));
     trials.extend(stories::trials(whole_corpus));
-    trials.extend(programs::trials());
+    trials.extend(programs::trials(whole_corpus));
     trials.extend(dimensions::trials(whole_corpus));
     trials.extend(shared_prefix::trials(whole_corpus));
     trials.extend(gate::trials(whole_corpus));

@@ -1,20 +1,30 @@
-//! Defects that random programs have to find, although no operation and no story was written for them.
+//! Defects that the random programs and the stories of the state machine have to find.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+
+use async_trait::async_trait;
 use libtest_mimic::Trial;
 use lookback_conformance::case::{Case, ion_line, load};
+use lookback_conformance::corpus::Corpus;
 use lookback_conformance::run::Verdict;
+use lookback_conformance::target::{RawAnswer, Request, Target, Unreachable};
 use lookback_runner::finding::RecoveryPath;
 use lookback_traffic::machine::{Feature, Plan};
+use lookback_traffic::recovery::Script;
 
+use crate::hooks::modified_target::{Hooks, ModifiedTarget};
+use crate::mutant::Layer;
 use crate::prelude::*;
 use crate::stories::{empty_histories, names_arn};
-use crate::{control, trial};
+use crate::{control, runner, trial};
 
 /// About as many as a run of a minute has.
 const PROGRAMS: u64 = 30;
 const PERIOD: &str = "/PointInTimeRecoverySpecification/RecoveryPeriodInDays";
 
-pub fn trials() -> Vec<Trial> {
+pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
     let by_arn = mutant("history-forgets-writes-by-arn", "")
         .tells_history(|_, call| (!names_arn(&call)).then_some(call));
     let short_window = mutant("short-period-lacks-a-day", "").edits_request(|body| {
@@ -54,40 +64,117 @@ pub fn trials() -> Vec<Trial> {
             assert_caught(&defect, &features, path)
         })
     });
-    trials.into()
+    let stories = [
+        trial("programs-race", move || {
+            any_client_may_win_a_race_but_the_log_has_to_agree(corpus)
+        }),
+        trial("programs-end-time-to-live", move || {
+            backups_have_to_outlast_the_time_to_live(corpus)
+        }),
+    ];
+    trials.into_iter().chain(stories).collect()
 }
 
 /// Other features would only make the test slower.
-fn program(number: u64, features: &[Feature]) -> Case {
+fn program(number: u64, features: &[Feature]) -> (Case, Script) {
     let mut plan = Plan::new(7, number, true);
     plan.features = features.iter().copied().collect();
+    let script = plan.draw(ion_line);
+    (parse(&script), script)
+}
+
+fn parse(script: &Script) -> Case {
     load::parse(
         "recovery/0",
         "recovery/0",
-        &plan.draw(ion_line).case_file("A program", "", ""),
+        &script.case_file("A program", "", ""),
     )
     .unwrap()
 }
 
+fn faithful() -> Mutant {
+    mutant("faithful", "").tells_history(|_, call| Some(call))
+}
+
+/// A history that is told apart does not follow restored tables, so only a program counts that passes on a faithful one.
 fn assert_caught(defect: &Mutant, features: &[Feature], path: RecoveryPath) {
-    let mut results = (0..PROGRAMS)
-        .map(|it| program(it, features))
-        .map(|it| (control::judge(defect, &[&it]).remove(0), it));
-    let (result, case) = results
-        .find(|it| it.0.verdict != Verdict::Pass)
-        .expect("no program fails");
+    let is_caught = (0..PROGRAMS).any(|number| {
+        let (whole, script) = program(number, features);
+        let result = control::judge(defect, &[&whole]).remove(0);
+        let findings = control::findings(&result);
+        let Some(first) = findings
+            .iter()
+            .filter(|it| it.blamed.path() == Some(path))
+            .filter_map(|it| it.step.index)
+            .min()
+        else {
+            return false;
+        };
+        let case = parse(&script.ending_at(first));
+        control::judge(&faithful(), &[&case]).remove(0).verdict == Verdict::Pass
+    });
+    assert!(is_caught, "no program blames {path:?}");
+}
+
+/// Lets the other clients of a race overtake the first, whose item is the largest.
+struct Overtaken(AtomicUsize);
+
+#[async_trait]
+impl Hooks for Overtaken {
+    async fn call(&self, inner: &dyn Target, request: &Request) -> Result<RawAnswer, Unreachable> {
+        if request.body.len() > 5000 {
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+        let answer = inner.call(request).await?;
+        let has_first_won = request.operation == "GetItem" && answer.body.len() > 5000;
+        self.0.fetch_add(has_first_won.into(), Ordering::Relaxed);
+        Ok(answer)
+    }
+}
+
+fn any_client_may_win_a_race_but_the_log_has_to_agree(corpus: &Corpus) {
+    let story = control::case(corpus, "data-pitr/story-races");
+    let run = |service: Mutant| {
+        let Layer::Model(behaviour) = service.layer else {
+            panic!("no mutant of the model")
+        };
+        let hooks = Arc::new(Overtaken(0.into()));
+        let target = || {
+            Arc::new(ModifiedTarget::with_hooks(
+                runner::model(&behaviour),
+                hooks.clone(),
+            )) as _
+        };
+        let result = runner::judge(target, &[story]).remove(0);
+        assert!(
+            hooks.0.load(Ordering::Relaxed) >= 12,
+            "the writes were sent in turn"
+        );
+        result
+    };
+    assert_eq!(run(faithful()).verdict, Verdict::Pass);
+    // This log ends as if the first write had come first.
+    let in_order_of_arrival =
+        mutant("", "").tells_history(|_, call| (call.raw.len() <= 5000).then_some(call));
+    assert_eq!(
+        Vec::from_iter(control::blamed_paths(&run(in_order_of_arrival))),
+        [RecoveryPath::PointInTime]
+    );
+}
+
+fn backups_have_to_outlast_the_time_to_live(corpus: &Corpus) {
+    let deletes_backups = mutant("", "")
+        .on("UpdateTimeToLive")
+        .handles(|model, call| {
+            for backup in model.backups(call.table_name()) {
+                model.call("DeleteBackup", json!({ "BackupArn": backup["BackupArn"] }));
+            }
+            model.forward(&call)
+        });
+    let story = control::case(corpus, "data-backup/story-time-to-live-off");
+    let result = control::judge(&deletes_backups, &[story]).remove(0);
     assert_eq!(
         Vec::from_iter(control::blamed_paths(&result)),
-        [path],
-        "{}",
-        control::summary(&result)
-    );
-    let faithful = mutant("faithful", "").tells_history(|_, call| Some(call));
-    let result = control::judge(&faithful, &[&case]).remove(0);
-    assert_eq!(
-        result.verdict,
-        Verdict::Pass,
-        "{}",
-        control::summary(&result)
+        [RecoveryPath::Backup]
     );
 }

@@ -156,7 +156,7 @@ async fn a_saved_finding_keeps_its_tier() {
 
 #[tokio::test]
 async fn the_first_programs_of_a_guided_run_judge_every_path() {
-    let mut settings = settings(50);
+    let mut settings = settings(0);
     settings.is_guided = true;
     let run = explore(service(IGNORES_RESTORE_TIME), settings)
         .await
@@ -168,7 +168,8 @@ async fn the_first_programs_of_a_guided_run_judge_every_path() {
     let expected = [
         ("backup", 1, 0),
         ("SYSTEM backup", 1, 0),
-        ("point in time", 0, 1),
+        // The restore to the latest time is right.
+        ("point in time", 1, 1),
         ("full export", 1, 0),
         ("incremental export", 1, 0),
         ("import", 1, 0),
@@ -182,12 +183,13 @@ async fn a_wrong_live_table_is_in_the_table_and_keeps_no_path_from_being_judged(
         (operation == "PutItem").then(|| request["Item"]["added"] = json!({ "BOOL": true }));
         None
     };
-    let mut settings = settings(1);
+    let mut settings = settings(0);
     settings.is_guided = true;
     let run = explore(service(adds_attribute), settings).await.recovery;
     let [live, backup] = [0, 1].map(|row| run.table_of_paths()[row].1.unwrap());
     assert!(live.wrong > 0 && live.right == 0, "{live:?}");
-    assert_eq!((backup.right, backup.wrong), (1, 0));
+    // The probes of backups and of overrides.
+    assert_eq!((backup.right, backup.wrong), (2, 0));
 }
 
 #[test]
