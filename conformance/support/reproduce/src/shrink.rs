@@ -21,6 +21,8 @@ use crate::{literal, margins, start, step};
 
 /// No try starts after this time. On a real clock, one try takes all the waits of its case.
 const DURATION_MAX: Duration = Duration::from_secs(120);
+/// How long the search for a first candidate may take once the run has been asked to stop.
+const GRACE: Duration = Duration::from_secs(20);
 /// How many candidates run at once on a real clock, so that their waits overlap.
 const REAL_CLOCK_WIDTH: usize = 6;
 /// How often a candidate runs if its failure depends on chance.
@@ -50,12 +52,14 @@ pub enum NotReproduced {
     ByModel,
     /// The service does not fail it in the same way.
     ByService,
+    OutOfTime,
 }
 
 impl std::fmt::Display for NotReproduced {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         out.write_str(match self {
             Self::ByModel => "the reference model does not confirm what its calls expect",
+            Self::OutOfTime => "the run was stopped, or its time ran out",
             Self::ByService => {
                 "its calls alone did not fail again, so it may be flaky or need other traffic"
             }
@@ -298,8 +302,20 @@ impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
                     false => None,
                 };
                 guesses.push(sequence);
+                // The reference server has no PartiQL, so a test keeps its statements only if the failure needs them.
+                let plain = guesses.iter().map(|it| match it.calls("ExecuteStatement") {
+                    true => edit::without_statements(it),
+                    false => None,
+                });
+                let pairs = plain
+                    .zip(guesses.clone())
+                    .flat_map(|(plain, it)| plain.into_iter().chain([it]));
+                let mut guesses = Vec::from_iter(pairs);
                 guesses.dedup();
                 while !guesses.is_empty() {
+                    if (self.limits.stops)() && self.started.elapsed() > GRACE {
+                        return Err(NotReproduced::OutOfTime);
+                    }
                     let guess = guesses.remove(0);
                     match self
                         .confirm(guess, &failure, ending.is_original, guesses.is_empty())
