@@ -157,7 +157,7 @@ pub fn mutants() -> Vec<Mutant> {
             .edits_response(|model, call, body| {
                 if let Some(last) = body.get("LastEvaluatedBackupArn") {
                     let next = call.with("ExclusiveStartBackupArn", last.clone());
-                    let next = model.forward(&next).body["BackupSummaries"][0]["BackupArn"].take();
+                    let next = model.forward(&next).body["BackupSummaries"][0]["BackupArn"].clone();
                     body.put("/LastEvaluatedBackupArn", next);
                 }
             }),

@@ -188,8 +188,7 @@ async fn a_wrong_live_table_is_in_the_table_and_keeps_no_path_from_being_judged(
     let run = explore(service(adds_attribute), settings).await.recovery;
     let [live, backup] = [0, 1].map(|row| run.table_of_paths()[row].1.unwrap());
     assert!(live.wrong > 0 && live.right == 0, "{live:?}");
-    // The probes of backups and of overrides.
-    assert_eq!((backup.right, backup.wrong), (2, 0));
+    assert!(backup.right > 0 && backup.wrong == 0, "{backup:?}");
 }
 
 #[test]

@@ -107,7 +107,9 @@ pub fn all() -> Vec<(&'static str, &'static str, Defect)> {
             "an-index-lacks-an-item",
             "numbers",
             Read(|operation, request, answer| {
-                if matches!(operation, "Query" | "Scan") && request["IndexName"] == "by-group" {
+                if matches!(operation, "Query" | "Scan")
+                    && matches!(request["IndexName"].as_str(), Some("by-group" | "index"))
+                {
                     answer["Items"].as_array_mut().unwrap().pop();
                 }
             }),
@@ -191,11 +193,11 @@ fn is_conditional(request: &Value) -> bool {
     request.to_string().contains("ConditionExpression")
 }
 
-/// Changes the attributes `value` and `rank` where they have this type, such as `N`. Primary keys are untouched,
+/// Changes the attributes `value`, `rank` and `a` where they have this type, such as `N`. Primary keys are untouched,
 /// so only a comparison of values reveals the change.
 fn edit_scalars(items: &mut [Value], type_tag: &str, change: impl Fn(&str) -> String) {
     for item in items {
-        for name in ["value", "rank"] {
+        for name in ["value", "rank", "a"] {
             if let Some(Value::String(text)) = item.pointer_mut(&format!("/{name}/{type_tag}")) {
                 *text = change(text);
             }

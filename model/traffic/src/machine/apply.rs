@@ -71,7 +71,7 @@ impl Machine {
                 self.restore(source, name, overrides)?
             }
             Operation::Export(export) => self.export(export)?,
-            Operation::Upload(ref object) => self.upload(object),
+            Operation::Upload(ref object) => self.upload(object)?,
             Operation::Import(ref files, ref definition, name) => {
                 self.import(files, definition, name)?
             }

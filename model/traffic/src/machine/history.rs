@@ -11,12 +11,13 @@ use super::Item;
 /// What one key may hold, with `None` for no item. There are several where the contract leaves a choice.
 pub(super) type Candidates = Vec<Option<Rc<Item>>>;
 
+pub(super) fn number(value: &Value) -> Option<Number> {
+    value.get("N")?.as_str()?.parse().ok()
+}
+
 /// The same text for every spelling of a number.
 pub(super) fn canonical(value: &Value) -> String {
-    let number = value
-        .get("N")
-        .and_then(|it| it.as_str()?.parse::<Number>().ok());
-    number.map_or_else(|| value.to_string(), |it| it.to_string())
+    number(value).map_or_else(|| value.to_string(), |it| it.to_string())
 }
 
 pub(super) fn key_id(key: &Item) -> Vec<String> {

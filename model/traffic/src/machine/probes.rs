@@ -18,12 +18,13 @@ use crate::recovery::{Format, Origin, Place, Script};
 use crate::story::{EXPIRES, IonLine};
 
 impl Feature {
-    pub fn probe(self, ion_line: IonLine) -> Script {
+    /// If the service `has_backups`, a change of a table has to spare one that was taken before.
+    pub fn probe(self, has_backups: bool, ion_line: IonLine) -> Script {
         let machine = Machine {
             is_probe: true,
             ..Machine::new([self].into(), ion_line)
         };
-        let mut script = machine.run(self.operations());
+        let mut script = machine.run(self.operations(has_backups));
         if self == Self::TimeToLive {
             let step = json!({
                 "call": "GetItem",
@@ -42,7 +43,7 @@ impl Feature {
         script
     }
 
-    fn operations(self) -> Vec<Operation> {
+    fn operations(self, has_backups: bool) -> Vec<Operation> {
         let items = || vec![item("a", "first"), item("b", "first")];
         let kept = |path, then: &[Operation]| {
             [&kept_by(path, items().into_iter().map(put)), then].concat()
@@ -79,7 +80,12 @@ impl Feature {
             [&[create, put(item("a", "first"))], then, &[CHECK]].concat()
         };
         let live = |then: &[Operation]| indexed(Vec::new(), then);
-        let configured = |setting| live(&[Configure(TABLE, setting)]);
+        let configured = |setting| {
+            let backup = [Wait(BAND_S), CreateBackup(TABLE)]
+                .into_iter()
+                .filter(|_| has_backups);
+            live(&Vec::from_iter(backup.chain([Configure(TABLE, setting)])))
+        };
         let count = |route| {
             Write::new(
                 route,

@@ -107,10 +107,12 @@ fn the_second_program_takes_over_a_mebibyte_of_difficult_text_through_each_path(
         let bytes = |step: &Value| -> usize {
             let items = step["are"]
                 .as_array()
+                .or(step["contain"].as_array())
                 .or(step["changes"].as_array())
                 .into_iter()
                 .flatten();
-            let texts = items.filter_map(|it| it.get("new").unwrap_or(it)["large"]["S"].as_str());
+            let texts =
+                items.filter_map(|it| it.get("new").unwrap_or(it)[write::LARGE]["S"].as_str());
             let parts = texts.map(|it| Vec::from_iter(it.trim_end_matches('}').split(':')));
             parts
                 .filter(|it| it[1].contains("\",\n"))
@@ -134,6 +136,23 @@ fn the_second_program_takes_over_a_mebibyte_of_difficult_text_through_each_path(
             "seed {seed}"
         );
     }
+}
+
+#[test]
+fn no_object_begins_like_utf_16() {
+    use super::object::{Encoding, Object};
+    let encoding = Encoding {
+        header_list: Some(vec!["pk", "sk"]),
+        ..Encoding::of(crate::recovery::Format::Csv, None)
+    };
+    let upload = |name| {
+        Machine::new(BTreeSet::new(), ion_line).apply(&Upload(Object::new(
+            "a".to_owned(),
+            &encoding,
+            vec![key(name)],
+        )))
+    };
+    assert_eq!([upload("a\0"), upload("abcd\0")], [None, Some(())]);
 }
 
 proptest! {

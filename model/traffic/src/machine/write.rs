@@ -9,6 +9,9 @@ use super::operation::Name;
 use crate::recovery::merged;
 use crate::story::{batch_checks, statement};
 
+/// The attribute that makes an item large. No update is possible on such an item, which may be at the limit of its size.
+pub(super) const LARGE: &str = "value";
+
 /// One request.
 #[derive(Clone, Debug)]
 pub(super) struct Write {
@@ -138,6 +141,7 @@ impl Action {
             Self::Put(item) => Some(item.clone()),
             Self::Delete(_) => None,
             Self::ConditionCheck(_) => old.cloned(),
+            Self::Update(..) if old.is_some_and(|it| it.contains_key(LARGE)) => return None,
             Self::Update(key, edits) => {
                 let mut item = old.unwrap_or(key).clone();
                 edits
@@ -214,9 +218,9 @@ impl Write {
                 // No item has this attribute, so a defect that has damaged one does not change the outcome.
                 let condition = holds.map(|it| {
                     if it {
-                        "attribute_not_exists(z)"
+                        "attribute_not_exists(absent)"
                     } else {
-                        "attribute_exists(z)"
+                        "attribute_exists(absent)"
                     }
                 });
                 let (kind, input) = action.input();

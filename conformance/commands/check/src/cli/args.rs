@@ -138,7 +138,7 @@ pub struct CheckArgs {
     /// a case with another ending such as .jsonc, and a broken link give status 2.
     #[arg(long = "case-file", value_name = "FILE", num_args = 1.., help_heading = CASES)]
     pub case_files: Vec<PathBuf>,
-    /// Run the cases that fail in this report of --json; of a red gate, only those that got worse
+    /// Run the cases that fail in this report of --json; of a failed gate, only those that got worse
     #[arg(long, value_name = "FILE", help_heading = CASES)]
     pub failed: Option<PathBuf>,
     /// The service of --start-cmd keeps its data through a crash: kill and start it again within the cases (docs/services.md)

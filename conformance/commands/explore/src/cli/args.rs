@@ -177,7 +177,7 @@ pub struct ExploreArgs {
     /// Send recovery programs through aws-sdk-dynamodb; needs a build with --features sdk
     ///
     /// The SDK builds and retries the requests, and the report names the responses that it cannot parse. A request of a saved
-    /// case bypasses the SDK if it has a member that recovery programs do not use.
+    /// case bypasses the SDK if it has a field that recovery programs do not use.
     #[arg(long, help_heading = RECOVERY)]
     pub sdk: bool,
     /// How the explored model or reference server decides what the documentation leaves open

@@ -121,8 +121,11 @@ impl Explorer {
             let is_last = ended.is_none();
             if let Some((number, probed, mut executions)) = ended {
                 schedule.note_end(number);
-                for (execution, _) in &executions {
+                for (execution, model_failure) in &executions {
                     self.note_end(summary, execution);
+                    if model_failure.is_none() && probed.is_none() && settings.keeps_going {
+                        self.save_drafts(execution);
+                    }
                 }
                 if let Some((feature, (probe, _))) = probed.zip(executions.first()) {
                     let support = probe.support(feature);
@@ -171,6 +174,20 @@ impl Explorer {
                     .filter_map(|it| it.path),
             );
         }
+    }
+
+    /// An earlier program may wait for a real timer for minutes, and a run may be killed meanwhile.
+    fn save_drafts(&self, execution: &Execution) {
+        let (Some(drafts), gate) = (&self.settings.drafts, &self.settings.gate) else {
+            return;
+        };
+        let mut alone = Summary::default();
+        execution
+            .findings(gate)
+            .into_iter()
+            .for_each(|it| alone.add(it, gate));
+        let new = alone.findings.iter().filter(|it| it.is_new);
+        new.for_each(|it| drafts.add_recovery(it));
     }
 
     fn batch_size(&self) -> usize {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::finding::{Finding, Findings, Kind, StepKind};
+use lookback_cases::finding::{Finding, Findings, Got, Kind, StepKind};
 use lookback_cases::released::outline::{StepDifference, by_step};
 use lookback_traffic::recovery::Script;
 
@@ -33,12 +33,11 @@ pub(super) fn of_literal_items(failure: &Findings, script: &Script) -> Vec<StepD
 
 fn symptom(finding: &Finding) -> String {
     let how = match &finding.kind {
+        // The report gives the first wrong item as its example.
+        Kind::Listed { .. } if finding.got == Got::Nothing => "missing",
         Kind::Listed {
             counts: Some(it), ..
-        } if it.missing > 0 => "missing",
-        Kind::Listed {
-            counts: Some(it), ..
-        } if it.extra > 0 => "extra",
+        } if it.changed == 0 && it.extra > 0 => "extra",
         Kind::Listed { .. } => "changed",
         _ => "wrong",
     };

@@ -279,7 +279,13 @@ impl Execution {
                 .and_then(|it| Some((it, self.case.steps.get(it)?)));
             let own_path = step
                 .and_then(|(index, step)| RecoveryPath::of_compared_items(&self.case, index, step));
-            let own_subject = step.map_or("preparation", |_| &origin.subject);
+            // Expectations have recorded the first of these words for a finding without a step.
+            let without_step = if self.program.is_some() {
+                "preparation"
+            } else {
+                "any step"
+            };
+            let own_subject = step.map_or(without_step, |_| &origin.subject);
             // A program calls a copy a live table once it writes to it, and knows nothing of what an earlier path has lost.
             let is_other = |path| own_path != Some(path) || own_subject == LIVE_TABLE;
             let (subject, clause) = match difference.blamed {

@@ -175,9 +175,10 @@ impl Queue {
     }
 
     fn next_probe(&mut self) -> Option<(u64, Planned)> {
+        let backups = self.support.get(&Feature::Backups).copied();
         loop {
             let (&number, &feature) = self.probes.iter().find(|(_, it)| {
-                (BASIC.contains(it) || self.has_recovery())
+                (BASIC.contains(it) || (self.has_recovery() && backups.is_some()))
                     && it.needs().iter().all(|it| self.support.contains_key(it))
             })?;
             self.probes.remove(&number);
@@ -188,7 +189,11 @@ impl Queue {
             {
                 return Some((
                     number,
-                    Planned::of_machine(feature.probe(ion_line), Some(feature), 0),
+                    Planned::of_machine(
+                        feature.probe(backups == Some(Support::Works), ion_line),
+                        Some(feature),
+                        0,
+                    ),
                 ));
             }
             self.support.insert(feature, Support::Missing);

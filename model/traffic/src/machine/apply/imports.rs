@@ -17,14 +17,27 @@ use crate::recovery::{Format, merged};
 use crate::story::BUCKET;
 
 impl Machine {
-    pub(super) fn upload(&mut self, object: &Object) {
+    pub(super) fn upload(&mut self, object: &Object) -> Option<()> {
+        let step = object.step(self.ion_line);
+        // A reader may take an object with a zero among its first bytes for UTF-16.
+        let start = step
+            .get("text")
+            .or(step.pointer("/lines/0"))
+            .and_then(|it| it.as_str());
+        start
+            .unwrap_or_default()
+            .bytes()
+            .take(4)
+            .all(|it| it != 0)
+            .then_some(())?;
         self.await_jobs_if(|it| matches!(it, Job::Import(..)));
         self.script.has_bucket = true;
         self.about("upload", "");
-        self.push(object.step(self.ion_line));
+        self.push(step);
         self.state
             .objects
             .insert(object.key.clone(), object.clone());
+        Some(())
     }
 
     /// The items under a prefix, if all its objects have this encoding. This also says what the next steps check.

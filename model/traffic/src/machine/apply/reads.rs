@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::call;
 use crate::machine::Machine;
 use crate::machine::definition::Definition;
-use crate::machine::history::{Contents, canonical};
+use crate::machine::history::{Contents, canonical, number};
 use crate::recovery::merged;
 use crate::story::ITSELF;
 
@@ -73,7 +73,7 @@ impl Machine {
         let partition = contents
             .certain_items()
             .filter(|it| it.get(hash).map(canonical) == item.get(hash).map(canonical));
-        let partition = Vec::from_iter(
+        let mut partition = Vec::from_iter(
             partition
                 .take(QUERIED_MAX + 1)
                 .map(|it| json!({ "$item": it })),
@@ -87,6 +87,14 @@ impl Machine {
             ));
             return Some(());
         }
+        // Text may refer to variables, so only the order of numbers is known here.
+        let expected = match definition.keys.get(1).filter(|it| it.1 == "N") {
+            Some(range) => {
+                partition.sort_by_cached_key(|it| number(it.get("$item")?.get(range.0)?));
+                json!(partition)
+            }
+            None => json!({ "$unordered": partition }),
+        };
         self.push(json!({
             "pages": "Query",
             "in": {
@@ -99,7 +107,7 @@ impl Machine {
             "collect": "/Items",
             "cursor": "/LastEvaluatedKey",
             "as_input": "ExclusiveStartKey",
-            "expect": { "body": { "$unordered": partition } },
+            "expect": { "body": expected },
         }));
         Some(())
     }

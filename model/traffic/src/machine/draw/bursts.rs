@@ -12,11 +12,9 @@ use crate::machine::object::{Encoding, Object};
 use crate::machine::operation::Operation::{self, CreateBackup, Wait};
 use crate::machine::operation::{Export, Files, Name, Scope, Writers};
 use crate::machine::state::{BAND_S, DAY_S};
-use crate::machine::write::{Action, Write};
+use crate::machine::write::{Action, Edit, LARGE, Write};
 use crate::machine::{Feature, Item};
 use crate::recovery::Format;
-
-const LARGE: &str = "large";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Burst {
@@ -42,6 +40,7 @@ impl Burst {
             10 => Some(Self::Objects),
             14 | 29 => Some(Self::Items(270)),
             50 => Some(Self::Bytes(30)),
+            62 => Some(Self::Items(10_100)),
             _ => None,
         }
     }
@@ -88,7 +87,7 @@ impl Draw {
         for (number, item) in items.iter_mut().enumerate() {
             let mut bytes = self.rng.between(140, 180) as usize * 1000;
             if number == 1 {
-                bytes = 402_000;
+                bytes = 409_300;
                 // An item of nearly 400 KB leaves no room for an entry in a local index.
                 item.remove("g");
             }
@@ -227,10 +226,10 @@ impl Draw {
     fn many_versions(&mut self, count: u64) -> Option<()> {
         let (table, schema) = self.recoverable_table()?;
         for version in 0..count {
-            let mut item = numbered_key(&schema, 0, 1);
-            item.insert("n".to_owned(), plain("N", version));
+            let edits = [("v", Edit::Set(plain("N", version)))].into();
+            let update = Action::Update(numbered_key(&schema, 0, 1), edits);
             self.machine
-                .perform(&Operation::Write(Write::single(table, Action::Put(item))));
+                .perform(&Operation::Write(Write::single(table, update)));
             if version % 23 == 12 {
                 self.batch(table);
                 let backup = self.require(Feature::Backups).map(|()| CreateBackup(table));

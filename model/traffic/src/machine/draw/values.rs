@@ -255,8 +255,9 @@ impl Draw {
                 let members = BTreeMap::from_iter(members.map(|it| (canonical(&it), it)));
                 json!({ format!("{kind}S"): Vec::from_iter(members.values().map(|it| it.get(kind))) })
             }
-            9 if depth == 0 && self.is_hard(8) => (0..14).fold(
-                self.scalar(kind),
+            // DynamoDB allows 32 levels.
+            9 if depth == 0 && self.is_hard(8) => (0..15).fold(
+                json!({ "L": [self.scalar(kind)] }),
                 |it, _| json!({ "M": { "a": { "L": [it] } } }),
             ),
             9 | 10 => json!({ "L": Value::from_iter((0..count).map(|_| self.value(depth + 1))) }),

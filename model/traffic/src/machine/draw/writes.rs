@@ -157,7 +157,14 @@ impl Draw {
         if self.maybe(Feature::LegacyUpdates, 50) {
             return self.apply(Operation::Write(Write::new(Route::Legacy, table, [update])));
         }
-        key.keys().eq(["pk", "sk"]).then_some(())?;
+        // Only a case that takes a path gets past a service without PartiQL, and a saved case may end at any step.
+        let has_recovered = self
+            .machine
+            .script
+            .origins()
+            .iter()
+            .any(|it| it.compares_items);
+        (has_recovered && key.keys().eq(["pk", "sk"])).then_some(())?;
         let actions = self.rng.sample(
             vec![
                 Action::Put(update.result(None)??),

@@ -31,7 +31,11 @@ impl<'a> CitedRelations<'a> {
             .map(String::as_str)
             .filter(counts)
             .collect();
-        if !clauses.is_empty() && (case.unspecified.is_some() || case.has_generated_data()) {
+        // A random program cites a clause for each of its steps, and is about none of their responses.
+        let is_program = case.takes_detours() && !case.is_story();
+        if !clauses.is_empty()
+            && (case.unspecified.is_some() || is_program || case.has_generated_data())
+        {
             clauses.clear();
         }
         Self {
