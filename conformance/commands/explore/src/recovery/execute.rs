@@ -246,9 +246,14 @@ impl Execution {
             None => super::differences::of_literal_items(it, &self.script),
         });
         for difference in differences {
+            // Among deleted tables of one name, blame takes the most similar for the source of a SYSTEM backup. After a loss, that
+            // may be another one.
             let has_own_cause = self.program.is_none()
                 && difference.is_about_items
-                && difference.blamed.path().is_some();
+                && difference
+                    .blamed
+                    .path()
+                    .is_some_and(|it| it != RecoveryPath::SystemBackup);
             if step_with_wrong_data.is_some_and(|step| step != difference.step) && !has_own_cause {
                 continue;
             }
@@ -272,7 +277,7 @@ impl Execution {
                 && difference.is_about_items;
             let goes_on = is_live || (is_live_read && !gate.ends_at_live_read);
             if tier == Tier::Data && !goes_on && !gate.judges_whole_programs {
-                step_with_wrong_data = Some(difference.step);
+                step_with_wrong_data.get_or_insert(difference.step);
             }
             let step = difference
                 .step
