@@ -33,7 +33,7 @@ pub struct Plan {
     has_small_data: bool,
     /// The features that it uses. A caller removes those that its service lacks.
     pub features: BTreeSet<Feature>,
-    /// It has at least so many operations.
+    /// It has about so many operations, and usually a few more.
     pub length: usize,
 }
 
@@ -132,7 +132,7 @@ impl Plan {
                 }
             }
         }
-        draw.finish();
+        draw.finish(matches!(self.burst, Some(Burst::Bytes(_))));
         draw.machine.script
     }
 }
@@ -241,14 +241,17 @@ impl Draw {
         }
     }
 
-    /// Deletes the tables, which leaves their SYSTEM backups and must spare all others.
-    fn finish(&mut self) {
+    /// Deletes the tables, which leaves their SYSTEM backups and must spare all others. A last write or a long wait could keep
+    /// large items from coming back that way.
+    fn finish(&mut self, has_large_items: bool) {
         for table in self.tables() {
-            self.single_writes(table);
+            if !has_large_items {
+                self.single_writes(table);
+            }
             self.unprotect(table);
             self.apply(Operation::DeleteTable(table));
         }
-        if self.chance(40) {
+        if self.chance(40) && !has_large_items {
             self.days("");
         }
         let seed = self.rng.below(u64::MAX);

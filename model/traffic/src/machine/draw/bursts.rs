@@ -68,8 +68,10 @@ impl Draw {
             Burst::Objects => self.many_objects(),
             Burst::Keys => self.every_key(),
         };
-        // Without a path that takes it, a burst has hardly any operation.
-        self.operations_until(length);
+        // Further operations could delete the large items, or end the history, before a SYSTEM backup has them.
+        if !matches!(burst, Burst::Bytes(_)) {
+            self.operations_until(length);
+        }
     }
 
     /// A table whose next writes every path can bring back, and its key schema.
