@@ -30,14 +30,13 @@ def saved_test(shell: Shell, explore: Part, sample: Part) -> None:
 def recovery_programs(shell: Shell, explore: Part, check: Part, sample: Part) -> None:
     """The sample is of ministack on a moved clock. The reference server stands for the fixed service."""
     shell.peer("ministack", "ministack")
-    shell.replace(ENDPOINT, MINISTACK)
     found = ["found/point-in-time-missing-items.json"]
     # Lookback would wait in real time for SYSTEM backups, which ministack never lists.
     options = "--seed 7 --steps 50 --jobs 1 --small-data --lacks system-backups"
     output = shell.run(explore, 1, wrote=found, options=options)
     shell.compare(output, sample, FIGURES)
     shell.run(check, 1, "FAIL")
-    shell.replace(ENDPOINT, ENDPOINT)
+    shell.replace(MINISTACK, ENDPOINT)
     shell.serve()
     shell.run(check, 0, ONE_PASSED, PASSED)
 
