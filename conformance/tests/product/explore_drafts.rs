@@ -1,5 +1,6 @@
 //! `explore --regressions` saves each cause when it is found.
 
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -73,6 +74,45 @@ async fn a_cause_is_a_case_before_anything_is_shrunk() {
     explore(&pair, &plan, &control).await;
     assert!(control.steps.load(Ordering::Relaxed) > 0);
     assert!(load_regressions(folder.path()).unwrap().len() > cases.len());
+}
+
+/// An explorer that saves into `folder`.
+fn explorer_of(operations: &'static [&str], folder: &Path) -> (Explorer, Arc<Drafts>) {
+    let drafts = Arc::new(Drafts::new(folder.to_owned(), None, "test".to_owned()));
+    let mut settings = Settings::default();
+    (settings.steps, settings.drafts) = (20, Some(drafts.clone()));
+    settings.is_guided = true;
+    (Explorer::new(broken_in(operations), settings), drafts)
+}
+
+#[tokio::test]
+async fn a_saved_case_is_shrunk_later_only_for_its_own_defect_and_if_nobody_has_edited_it() {
+    const DEFECT: &[&str] = &["RestoreTableFromBackup"];
+    let (folder, mut found) = (tempfile::tempdir().unwrap(), Summary::default());
+    explorer_of(DEFECT, folder.path())
+        .0
+        .explore(&mut found)
+        .await;
+    let replay = async |operations| {
+        let ((explorer, drafts), mut summary) =
+            (explorer_of(operations, folder.path()), Summary::default());
+        explorer
+            .replay(&load_regressions(folder.path()).unwrap(), &mut summary)
+            .await;
+        (
+            summary.findings[0].cause == found.findings[0].cause,
+            drafts.count(),
+        )
+    };
+    assert_eq!(replay(DEFECT).await, (true, 1));
+    assert_eq!(replay(&["CreateBackup"]).await, (false, 0));
+
+    let mut case = load_regressions(folder.path()).unwrap().remove(0);
+    std::fs::write(&case.id, format!("{:#}", case.source)).unwrap();
+    assert_eq!(replay(DEFECT).await, (true, 1));
+    case.source["why"] = json!("A note of the maintainer");
+    std::fs::write(&case.id, case.source.to_string()).unwrap();
+    assert_eq!(replay(DEFECT).await, (true, 0));
 }
 
 #[test]

@@ -26,7 +26,7 @@ use crate::report::CauseReport;
 use crate::shrink::{Shrunk, shrink, shrink_until};
 #[doc(hidden)]
 pub use drafts::Drafts;
-pub(crate) use entry::Entry;
+pub(crate) use entry::{Entry, failure_id, is_as_saved};
 use selection::Open;
 
 const DEFAULT_TARGET: &str = "explored";
@@ -373,14 +373,13 @@ impl<'a> Saver<'a> {
         self.drafts.entries().remove(&open.cause());
         let entry = match shrinking {
             Shrinking::Done(mut entry, shrunk) => {
-                // A case without the field `found` is the user's own.
                 let same = self
                     .drafts
                     .entries()
                     .values()
                     .find(|it| {
                         is_regression
-                            && it.case.found().is_some()
+                            && is_as_saved(&it.case)
                             && it.found.shrunk
                             && it.has_calls_of(&shrunk)
                     })

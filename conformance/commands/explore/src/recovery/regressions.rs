@@ -14,6 +14,7 @@ use lookback_traffic::recovery::RECOVERY_CLAUSES;
 
 use super::execute::explanation;
 use super::{Explorer, Finding, Summary};
+use crate::save::{failure_id, is_as_saved};
 
 /// The cases in the `.json` files of a folder and its subfolders, each with its path as its id. A missing folder has none.
 ///
@@ -57,26 +58,39 @@ fn tier(case: &Case, failure: &Findings) -> Tier {
     }
 }
 
-/// The failure that a case was saved for. Before it is shrunk, it may have others too.
-fn failure_for(cause: &str, findings: &Findings) -> Option<Failure> {
-    let has_cause = |it: &Failure| {
-        by_step(&Findings(vec![it.0.clone()]))
-            .iter()
-            .any(|it| cause.ends_with(&it.cause))
-    };
-    Failure::all_of(findings)
-        .into_iter()
-        .rev()
-        .max_by_key(|it| {
-            (
-                has_cause(it),
-                it.0.step.index,
-                std::cmp::Reverse(it.mismatch()),
-            )
-        })
+/// The failure that a case was saved for, if it has the `id` of one, and else its last.
+fn own_failure(id: Option<&str>, findings: &Findings) -> Option<Failure> {
+    let failures = Failure::all_of(findings).into_iter();
+    failures
+        .filter(|it| id.is_none_or(|id| failure_id(it) == id))
+        .min_by_key(|it| (std::cmp::Reverse(it.0.step.index), it.mismatch()))
 }
 
 impl Explorer {
+    fn replayed(&self, case: &Case, findings: &Findings, detail: String) -> Finding {
+        let id = case
+            .found()
+            .and_then(|it| it.failure)
+            .filter(|_| is_as_saved(case));
+        let own = own_failure(id.as_deref(), findings);
+        if id.is_some() && own.is_none() {
+            let cause = "a saved case fails, but not with the defect that it was saved for";
+            return Finding::new(findings.tier(), cause.to_owned(), detail);
+        }
+        if let Some((drafts, own)) = self.settings.drafts.as_ref().zip(own) {
+            drafts.add_replayed(case, findings, own);
+        }
+        let found = case
+            .found()
+            .and_then(|it| Some((it.tier, it.causes.into_iter().next()?)));
+        let (tier, cause) = found.unwrap_or_else(|| (tier(case, findings), case.title.clone()));
+        Finding {
+            clause: case.clause().to_owned(),
+            heading: case.found().and_then(|it| it.heading),
+            ..Finding::new(tier, cause, detail)
+        }
+    }
+
     /// Runs saved cases. A failure is reported under the cause that the case was saved for, or else under its title.
     pub async fn replay(&self, cases: &[Case], summary: &mut Summary) {
         let runs = match self
@@ -92,28 +106,7 @@ impl Explorer {
             let detail = format!("{}: {}", case.id, explanation(&run));
             match (&run.failure, run.verdict) {
                 (Some(failure), _) => {
-                    let found = case
-                        .found()
-                        .and_then(|it| Some((it.tier, it.causes.into_iter().next()?)));
-                    let (tier, cause) =
-                        found.unwrap_or_else(|| (tier(case, failure), case.title.clone()));
-                    if let Some((drafts, own)) = self
-                        .settings
-                        .drafts
-                        .as_ref()
-                        .zip(failure_for(&cause, failure))
-                    {
-                        drafts.add_replayed(case, failure, own);
-                    }
-                    let finding = Finding::new(tier, cause, detail);
-                    summary.add(
-                        Finding {
-                            clause: case.clause().to_owned(),
-                            heading: case.found().and_then(|it| it.heading),
-                            ..finding
-                        },
-                        &self.settings.gate,
-                    );
+                    summary.add(self.replayed(case, failure, detail), &self.settings.gate)
                 }
                 // A case that only records responses has nothing to pass or fail.
                 (None, Verdict::Unspecified) if case.unspecified.is_some() => {

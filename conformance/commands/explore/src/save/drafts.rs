@@ -88,13 +88,13 @@ impl Drafts {
         }
     }
 
-    /// Takes note of a saved case that still fails. Only one that says so itself may be replaced.
+    /// Takes note of a saved case that still fails. One that a user has written or edited counts as shrunk, and so stays as it is.
     pub(crate) fn add_replayed(&self, case: &Case, findings: &Findings, failure: Failure) {
         let (path, tier) = (PathBuf::from(&case.id), findings.tier());
-        let found = case.found().unwrap_or_else(|| Found {
-            shrunk: true,
-            ..Found::new(case.title.clone(), tier)
-        });
+        let mut found = case
+            .found()
+            .unwrap_or_else(|| Found::new(case.title.clone(), tier));
+        found.shrunk |= !super::is_as_saved(case);
         let name = path
             .file_stem()
             .unwrap_or_default()

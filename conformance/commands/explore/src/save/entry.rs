@@ -5,6 +5,8 @@ use std::path::{Path, PathBuf};
 use lookback_cases::case::found::{FOUND, Found};
 use lookback_cases::case::{Case, load};
 use lookback_cases::corpus::Corpus;
+use lookback_cases::finding::Findings;
+use lookback_cases::released::outline::by_step;
 use lookback_command::CommandError;
 use lookback_reproduce::json::Json as _;
 use lookback_reproduce::{Failure, Reproduction, case_text, files};
@@ -92,6 +94,8 @@ impl Entry {
 
     /// Writes its case over the earlier version, or else into a new file in `folder`.
     pub fn write_case(&mut self, folder: &Path) -> Result<PathBuf, CommandError> {
+        self.found.case_crc = Some(crc(&self.case));
+        self.found.failure = (!self.found.shrunk).then(|| failure_id(&self.failure));
         self.case.source.set(FOUND, json!(self.found));
         let text = case_text(&self.case.source);
         let path = match self.path.clone() {
@@ -142,6 +146,26 @@ impl Entry {
             ))
         })
     }
+}
+
+/// Whether a run has saved this case, and nobody has edited it since. A change of its layout does not count.
+pub(crate) fn is_as_saved(case: &Case) -> bool {
+    case.found()
+        .is_some_and(|it| it.case_crc == Some(crc(case)))
+}
+
+fn crc(case: &Case) -> u32 {
+    let fields = Vec::from_iter(case.source.fields("").filter(|it| it.0 != FOUND));
+    crc32fast::hash(&serde_json::to_vec(&fields).unwrap_or_default())
+}
+
+/// The step of a failure, and the name that expectations have for its cause.
+pub(crate) fn failure_id(failure: &Failure) -> String {
+    let step = failure.0.step.index.map(|it| format!("steps/{it}"));
+    let causes = by_step(&Findings(vec![failure.0.clone()]))
+        .into_iter()
+        .map(|it| it.cause);
+    Vec::from_iter(step.into_iter().chain(causes)).join(" ")
 }
 
 fn test_beside(case: &Path) -> PathBuf {

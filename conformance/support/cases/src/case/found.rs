@@ -23,6 +23,12 @@ pub struct Found {
     /// The CRC-32 of the pytest file beside the case. If that file has changed, it is never replaced.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pytest_crc: Option<u32>,
+    /// The CRC-32 of the rest of this case. If that has changed, the case is never replaced or removed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub case_crc: Option<u32>,
+    /// Identifies the failure that the case was saved for. Until it is shrunk, it may have others too.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failure: Option<String>,
 }
 
 impl Found {
@@ -34,6 +40,8 @@ impl Found {
             tier,
             shrunk: false,
             pytest_crc: None,
+            case_crc: None,
+            failure: None,
         }
     }
 }
