@@ -78,7 +78,7 @@ impl Builds<'_> {
             .change
             .explorer
             .limits(options.tries_max, &stops, &note);
-        let is_of_items = matches!(suspect.sample, Sample::Items { .. });
+        let is_of_items = matches!(suspect.sample(), Sample::Items { .. });
         let service = |case| async move { Some(self.run_on_both(case, is_of_items).await?.0) };
         let Ok(shrunk) = Box::pin(reproduce(&entry.case, &entry.failure, limits, service)).await
         else {
@@ -154,7 +154,7 @@ impl Builds<'_> {
 
     async fn entry_of(&self, suspect: &Suspect, options: &Options, command: &str) -> Option<Entry> {
         let loss = &suspect.loss;
-        if let Sample::Items { program, .. } = &suspect.sample {
+        if let Sample::Items { program, .. } = suspect.sample() {
             let whole = Shrunk::up_to(loss.difference.clone()?, program.clone(), 0);
             let lease = self.change.explorer.instances.lease().await;
             let pair = Pair {
@@ -195,7 +195,7 @@ impl Builds<'_> {
                 loss.sides.expected, loss.sides.change
             ),
         );
-        let script = suspect.sample.script_up_to(None)?;
+        let script = suspect.sample().script_up_to(None)?;
         let own_clause = loss
             .step
             .and_then(|it| script.origins().get(it))

@@ -1,7 +1,7 @@
 //! Repeats on both builds what the [trial](lookback_gate::baseline::Trial) asks for.
 
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::sync::{Arc, OnceLock};
 
 use lookback_cases::tier::Tier;
 use lookback_command::{CommandError, counted, print_diagnostic};
@@ -24,8 +24,7 @@ pub(super) struct Sent {
 
 #[derive(Clone)]
 pub(super) struct Suspect {
-    /// Its sample, up to its step.
-    pub sample: Sample,
+    sample: OnceLock<Sample>,
     pub loss: Loss,
     /// The position of its sample in [`State::sent`].
     number: usize,
@@ -35,14 +34,27 @@ pub(super) struct Suspect {
 
 impl Suspect {
     pub fn new(loss: Loss, number: usize, first: Arc<Sent>) -> Self {
-        let is_at_step = loss.check.as_ref().is_some_and(|it| !it.is_incidental());
         Self {
-            sample: first.sample.up_to(loss.step.filter(|_| is_at_step)),
+            sample: OnceLock::new(),
             loss,
             number,
             first,
             evidence: String::new(),
         }
+    }
+
+    /// Its sample, up to its step. One defect raises hundreds of suspects, and only the few that are repeated need this copy.
+    pub fn sample(&self) -> &Sample {
+        let is_at_step = self
+            .loss
+            .check
+            .as_ref()
+            .is_some_and(|it| !it.is_incidental());
+        self.sample.get_or_init(|| {
+            self.first
+                .sample
+                .up_to(self.loss.step.filter(|_| is_at_step))
+        })
     }
 
     fn charge(&self) -> Charge {
@@ -54,7 +66,7 @@ impl Suspect {
     }
 
     pub fn entry(&self, standing: Standing) -> Entry {
-        let entry = self.loss.entry(standing, &self.sample);
+        let entry = self.loss.entry(standing, &self.first.sample);
         entry.with("evidence", &self.evidence)
     }
 }
@@ -196,7 +208,7 @@ impl Builds<'_> {
     ) -> Result<Vec<Option<[Badness; 2]>>, CommandError> {
         let samples = suspects
             .iter()
-            .flat_map(|(_, it, count)| vec![(&it.sample, None); *count]);
+            .flat_map(|(_, it, count)| vec![(it.sample(), None); *count]);
         let Some(runs) = self.on_both(Scope::Alone, &Vec::from_iter(samples)).await? else {
             return Ok(Vec::new());
         };
