@@ -177,7 +177,7 @@ async fn a_wrong_case_gets_no_test() {
         shrunk(&wrong, no_defect).await.err(),
         Some(NotReproduced::ByModel)
     );
-    assert!(
+    assert_eq!(
         shrunk(
             &own(vec![
                 json!({ "items": "${t}", "are": [{ "pk": { "S": "a" } }] })
@@ -185,7 +185,8 @@ async fn a_wrong_case_gets_no_test() {
             no_defect
         )
         .await
-        .is_err()
+        .err(),
+        Some(NotReproduced::ByModel)
     );
 }
 
