@@ -47,12 +47,13 @@ pub fn plans(has_small_data: bool) -> impl Strategy<Value = Plan> {
 type Choice = fn(&mut Draw, Name) -> Option<()>;
 
 /// Each with the number of its cards in the deck.
-const CHOICES: [(Choice, usize); 28] = [
-    (Draw::single_writes, 12),
+const CHOICES: [(Choice, usize); 29] = [
+    (Draw::single_writes, 10),
     (Draw::batch, 3),
     (Draw::transaction, 3),
     (Draw::unusual_write, 2),
-    (Draw::one_key, 2),
+    (Draw::one_key, 3),
+    (Draw::rewrite, 2),
     (Draw::race, 1),
     (Draw::wipe, 1),
     (Draw::pause, 6),
@@ -131,6 +132,10 @@ impl Plan {
                     draw.check(3);
                 }
             }
+        }
+        // A service that accepts the request ends the program, so few have one.
+        if self.number % 8 == 2 {
+            draw.restore_outside_window();
         }
         draw.finish(matches!(self.burst, Some(Burst::Bytes(_))));
         draw.machine.script

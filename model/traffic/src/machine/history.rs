@@ -15,9 +15,29 @@ pub(super) fn number(value: &Value) -> Option<Number> {
     value.get("N")?.as_str()?.parse().ok()
 }
 
-/// The same text for every spelling of a number.
+/// The same text for every spelling of a number, and for every order of a set.
 pub(super) fn canonical(value: &Value) -> String {
-    number(value).map_or_else(|| value.to_string(), |it| it.to_string())
+    match value.as_object().and_then(|it| it.iter().next()) {
+        Some((kind, Value::Array(list))) if kind == "L" => format!(
+            "L[{}]",
+            Vec::from_iter(list.iter().map(canonical)).join(",")
+        ),
+        Some((set, Value::Array(members))) => {
+            let kind = set.get(..1).unwrap_or_default();
+            let mut members =
+                Vec::from_iter(members.iter().map(|it| canonical(&json!({ kind: it }))));
+            members.sort_unstable();
+            format!("{set}[{}]", members.join(","))
+        }
+        Some((_, Value::Object(map))) => format!(
+            "M[{}]",
+            String::from_iter(
+                map.iter()
+                    .map(|(name, it)| format!("{name:?}:{},", canonical(it)))
+            )
+        ),
+        _ => number(value).map_or_else(|| value.to_string(), |it| it.to_string()),
+    }
 }
 
 pub(super) fn key_id(key: &Item) -> Vec<String> {

@@ -203,6 +203,15 @@ impl State {
             .filter(|_| recovery.instants.contains(&instant))
     }
 
+    /// Whether an instant is certainly too early. A shorter period may have been reset (PITR-CFG-013), so the longest counts.
+    pub fn is_before_window(&self, name: Name, instant: Number) -> bool {
+        let recovery = self.table(name).and_then(|it| it.recovery.as_ref());
+        let oldest_s = self.now.s_min - RETENTION_DAYS * DAY_S;
+        recovery
+            .zip(self.instants.get(instant))
+            .is_some_and(|(it, at)| at.s_min + BAND_S <= it.since_s.max(oldest_s))
+    }
+
     /// Whether a backup exists; `None` around its end.
     pub fn has_backup(&self, number: Number) -> Option<bool> {
         let (backup, retention_s) = (self.backups.get(number)?, RETENTION_DAYS * DAY_S);

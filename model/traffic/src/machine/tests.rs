@@ -101,6 +101,41 @@ fn the_state_decides_whether_a_request_is_rejected() {
 }
 
 #[test]
+fn an_instant_before_the_window_is_rejected() {
+    let expected = |days| {
+        let restore = Restore(Source::Instant(TABLE, 0), None, Overrides::default());
+        let enable = Configure(TABLE, Setting::Recovery(None));
+        steps(vec![
+            enable,
+            Wait(5),
+            SaveInstant,
+            Wait(days * DAY_S),
+            restore,
+        ])
+        .pop()
+        .unwrap()["expect"]
+            .take()
+    };
+    assert_eq!(
+        [expected(34), expected(36)],
+        [Value::Null, json!({ "status": 400 })]
+    );
+}
+
+#[test]
+fn the_order_of_a_list_is_a_change_and_that_of_a_set_is_not() {
+    let text = |value| history::canonical(&json!({ "M": { "a": value } }));
+    assert_eq!(
+        text(json!({ "NS": ["1.50", "2"] })),
+        text(json!({ "NS": ["2", "1.5"] }))
+    );
+    assert_ne!(
+        text(json!({ "L": [{ "N": "1" }, { "N": "2" }] })),
+        text(json!({ "L": [{ "N": "2" }, { "N": "1" }] }))
+    );
+}
+
+#[test]
 fn the_second_program_takes_over_a_mebibyte_of_difficult_text_through_each_path() {
     for seed in 0..3 {
         let script = Plan::new(seed, 1, false).draw(ion_line);

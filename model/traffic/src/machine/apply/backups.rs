@@ -113,6 +113,15 @@ impl Machine {
                     (backup.snapshot, backup.shape),
                 )
             }
+            Source::Instant(table, instant) if self.state.is_before_window(table, instant) => {
+                let input = json!({ "SourceTableName": full_name(table), "TargetTableName": target, "RestoreDateTime": variable("instant", instant) });
+                self.reject(
+                    &call("RestoreTableToPointInTime", input),
+                    "time before the recovery window",
+                    "PITR-RESTORE-004",
+                );
+                return Some(());
+            }
             Source::Instant(table, _) | Source::Latest(table) => {
                 let instant = match source {
                     Source::Instant(_, number) => Some(number),

@@ -6,13 +6,13 @@ use serde_json::json;
 
 use super::Draw;
 use super::values::{large_text, numbered_key, plain};
-use crate::machine::definition::Attribute;
+use crate::machine::definition::{Attribute, Definition};
 use crate::machine::history::key_id;
 use crate::machine::object::{Encoding, Object};
 use crate::machine::operation::Operation::{self, CreateBackup, Wait};
 use crate::machine::operation::{Export, Files, Name, Scope, Writers};
-use crate::machine::state::{BAND_S, DAY_S};
-use crate::machine::write::{Action, Edit, LARGE, Write};
+use crate::machine::state::{BAND_S, DAY_S, PERIOD_S_MIN};
+use crate::machine::write::{Action, Edit, LARGE, Route, Write};
 use crate::machine::{Feature, Item};
 use crate::recovery::Format;
 
@@ -38,7 +38,7 @@ impl Burst {
             5 | 45 => Some(Self::Versions(270)),
             6 | 38 => Some(Self::Keys),
             10 => Some(Self::Objects),
-            14 | 29 => Some(Self::Items(270)),
+            9 | 29 => Some(Self::Items(270)),
             50 => Some(Self::Bytes(30)),
             62 => Some(Self::Items(10_100)),
             _ => None,
@@ -95,13 +95,55 @@ impl Draw {
             }
             item.insert(LARGE.to_owned(), json!({ "S": large_text(number, bytes) }));
         }
-        self.through_each_path(table, &schema, &items, usize::MAX)
+        self.through_each_path(table, &schema, &items, usize::MAX);
+        self.replace_large_item(table, items.get(1)?.clone())
+    }
+
+    /// The two images of its record exceed the size of an item.
+    fn replace_large_item(&mut self, table: Name, mut item: Item) -> Option<()> {
+        self.require(Feature::IncrementalExports)?;
+        let from = self.machine.state.instants.len();
+        item.insert(LARGE.to_owned(), json!({ "S": large_text(2, 409_300) }));
+        self.apply_all(Operation::quiet_instant(BAND_S));
+        self.apply(Operation::Write(Write::single(table, Action::Put(item))));
+        self.apply_all(Operation::quiet_instant(PERIOD_S_MIN));
+        let period = Scope::Period {
+            from,
+            to: from + 1,
+            has_old_images: true,
+        };
+        self.apply(Operation::Export(Export::plain(table, period)))
     }
 
     fn many_items(&mut self, count: u64) -> Option<()> {
         let ((table, schema), width) = (self.recoverable_table()?, self.rng.pick(7, &[150]));
         let items = self.numbered_items(&schema, count, width);
-        self.through_each_path(table, &schema, &items, 1)
+        self.through_each_path(table, &schema, &items, 1);
+        // The others take all their items into a SYSTEM backup.
+        (count < 1_000).then_some(())?;
+        // A page of a store that keeps tombstones then has no item. The transaction has the largest size.
+        let definition = Definition::of(&schema);
+        let deletions = Vec::from_iter(
+            items
+                .iter()
+                .skip(5)
+                .filter_map(|it| definition.key(it))
+                .map(Action::Delete),
+        );
+        let (first, others) =
+            deletions.split_at_checked(if self.machine.has(Feature::Transactions) {
+                100
+            } else {
+                0
+            })?;
+        self.apply(Operation::Write(Write::new(
+            Route::Transaction { has_token: false },
+            table,
+            first.to_vec(),
+        )));
+        self.send_batches(table, others.get(5..)?);
+        self.backup(table);
+        self.check_past(table, 1)
     }
 
     fn many_objects(&mut self) -> Option<()> {

@@ -300,6 +300,17 @@ impl Draw {
         }
     }
 
+    pub(super) fn restore_outside_window(&mut self) -> Option<()> {
+        self.require(Feature::PointInTime)?;
+        let (table, state) = (self.table()?, &self.machine.state);
+        let instant = (0..state.instants.len()).rfind(|it| state.is_before_window(table, *it))?;
+        self.apply(Operation::Restore(
+            Source::Instant(table, instant),
+            None,
+            Default::default(),
+        ))
+    }
+
     pub(super) fn export(&mut self, table: Name) -> Option<()> {
         let export = if self.maybe(Feature::IncrementalExports, 40) {
             self.machine.periods(&mut self.rng, table, 2).pop()?
@@ -344,8 +355,8 @@ impl Draw {
         self.require(Feature::Backups)?;
         let first = self.machine.state.backups.len();
         for _ in 0..3 {
-            if self.chance(65) {
-                self.batch(table);
+            if self.chance(75) {
+                self.uniform_writes(table);
             }
             self.apply_all([Wait(BAND_S), Operation::CreateBackup(table), Wait(BAND_S)]);
         }

@@ -28,8 +28,11 @@ const NUMBERS: [[&str; 2]; 11] = [
     ["-99999999999999999999999999999999999999", "18446744073709551616"], ["0.00000012", "-0.1"], ["2E+21", "2147483648"],
 ];
 #[rustfmt::skip]
-const BYTES: [[&str; 2]; 7] = [
+const BYTES: [[&str; 2]; 8] = [
     ["/w==", "/g=="], ["YQ==", "YQA="], ["AA==", "AAA="], ["YWFh", "ywfh"], ["//8=", "++//"], ["Cg==", "DQo="], ["WVE9PQ==", "gMM="],
+    // Longer than a line of MIME's base64.
+    ["AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8gISIjJCUmJygpKissLS4vMDEyMzQ1Njc4OTo7gA==",
+     "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8gISIjJCUmJygpKissLS4vMDEyMzQ1Njc4OTo7gQ=="],
 ];
 #[rustfmt::skip]
 const NAMES: [&str; 22] = [
@@ -197,6 +200,15 @@ fn lookalikes(value: &Value) -> Vec<Value> {
     match (kind.as_str(), inner) {
         (_, Value::Bool(flag)) => vec![json!({ "BOOL": !flag })],
         ("L", Value::Array(list)) => vec![json!({ "L": Vec::from_iter(list.iter().rev()) })],
+        (set, Value::Array(members)) => {
+            let kind = set.get(..1).unwrap_or_default();
+            let others =
+                (0..members.len() as u64).filter_map(|it| plain(kind, it).get(kind).cloned());
+            vec![
+                json!({ set: Value::from_iter(others) }),
+                json!({ "L": Value::from_iter(members.iter().map(|it| json!({ kind: it }))) }),
+            ]
+        }
         ("M", Value::Object(map)) => {
             let entries = map
                 .iter()
@@ -279,6 +291,9 @@ impl Draw {
 
     /// An item that every index takes. Updates rely on the types of `n`, `s`, `l` and `m`.
     pub(super) fn item(&mut self, key: &Item) -> Item {
+        if self.chance(5) {
+            return key.clone();
+        }
         let mut attributes = Vec::new();
         for _ in 0..self.rng.below(4) {
             attributes.push((self.attribute_name(), self.value(0)));
@@ -314,21 +329,41 @@ impl Draw {
         })
     }
 
+    /// The item with one value replaced by a similar one, or with one attribute renamed or removed.
+    pub(super) fn slightly_changed(&mut self, key: &Item, item: &Item) -> Item {
+        let is_free =
+            |name: &str| !key.contains_key(name) && !["g", "h", "n", EXPIRES].contains(&name);
+        let mut changes = vec![("n", Some(("n", plain("N", self.rng.between(1, 8)))))];
+        for (name, value) in item.iter().filter(|it| is_free(it.0)) {
+            let name = name.as_str();
+            changes.extend(
+                lookalikes(value)
+                    .into_iter()
+                    .map(|it| (name, Some((name, it)))),
+            );
+            if self.chance(30) {
+                changes.push((name, self.chance(50).then(|| ("c", value.clone()))));
+            }
+        }
+        let mut item = item.clone();
+        if let Some((old, new)) = self.rng.choose(&changes) {
+            item.remove(old);
+            item.extend(new.map(|(name, it)| (name.to_owned(), it)));
+        }
+        item
+    }
+
     /// An item for a table: a new one, or one that the key has had before, perhaps with one slight change.
     pub(super) fn item_for(&mut self, table: Name, key: &Item) -> Option<Item> {
         let table = self.machine.state.table(table)?;
         let (mut earlier, indexed) = (table.history.items_of(key), table.shape.indexed.clone());
         earlier.extend(earlier.last().cloned());
         if let Some(item) = self.rng.choose(&earlier).filter(|_| self.chance(35)) {
-            let mut item = (*item).clone();
-            let is_free =
-                |name: &str| !key.contains_key(name) && !["g", "h", "n", EXPIRES].contains(&name);
-            let mut changes = vec![("n".to_owned(), plain("N", self.rng.between(1, 8)))];
-            for (name, value) in item.iter().filter(|it| is_free(it.0)) {
-                changes.extend(lookalikes(value).into_iter().map(|it| (name.clone(), it)));
-            }
-            item.extend(self.rng.choose(&changes).filter(|_| self.chance(80)));
-            return Some(item);
+            return Some(if self.chance(80) {
+                self.slightly_changed(key, &item)
+            } else {
+                (*item).clone()
+            });
         }
         let mut item = self.item(key);
         // An index that comes later leaves such an item out, and the table keeps it.

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use super::Draw;
+use super::{Choice, Draw};
 use crate::machine::history::key_id;
 use crate::machine::operation::{Name, Operation, Writers};
+use crate::machine::state::{BAND_S, INSTANT_S};
 use crate::machine::write::{Action, Edit, Route, Write};
 use crate::machine::{Feature, Item};
 use crate::story::EXPIRES;
@@ -178,14 +179,48 @@ impl Draw {
             .find_map(|it| self.apply(Operation::Write(Write::new(Route::Statement, table, [it]))))
     }
 
-    /// Several writes of one key within a second.
+    /// Several writes of one key: within a second, or with an instant after each.
     pub(super) fn one_key(&mut self, table: Name) -> Option<()> {
-        let key = self.key(table)?;
-        for _ in 0..self.rng.pick(2, &[3, 4, 11]) {
+        let (key, count) = (self.key(table)?, self.rng.pick(2, &[3, 4, 11]));
+        let margin_s = self
+            .rng
+            .pick(None, &[None, Some(INSTANT_S), Some(BAND_S)])
+            .filter(|_| count < 5);
+        for _ in 0..count {
             let action = self.action(table, key.clone(), Route::Single)?;
             self.apply(Operation::Write(Write::single(table, action)));
+            self.apply_all(margin_s.into_iter().flat_map(Operation::quiet_instant));
         }
         Some(())
+    }
+
+    /// Changes each item so slightly that a careless store sees no change.
+    pub(super) fn rewrite(&mut self, table: Name) -> Option<()> {
+        let entries = self.machine.state.table(table)?.history.present().0;
+        let puts = self
+            .rng
+            .sample(entries, 25)
+            .into_iter()
+            .filter_map(|(key, mut candidates)| {
+                let item = candidates.pop()??;
+                Some(Action::Put(self.slightly_changed(&key, &item)))
+            });
+        let puts = Vec::from_iter(puts);
+        self.send_batches(table, &puts);
+        Some(())
+    }
+
+    /// Writes of only one kind. A store may overlook that kind, and catch up with the next write of another.
+    pub(super) fn uniform_writes(&mut self, table: Name) -> Option<()> {
+        let kinds: [Choice; 6] = [
+            Self::batch,
+            Self::batch,
+            Self::wipe,
+            Self::rewrite,
+            Self::transaction,
+            Self::single_writes,
+        ];
+        self.rng.choose(&kinds)?(self, table)
     }
 
     pub(super) fn race(&mut self, table: Name) -> Option<()> {
