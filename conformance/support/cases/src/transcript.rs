@@ -94,6 +94,8 @@ pub struct Table {
     /// The number of the first state in which they could.
     expiring_from: Option<usize>,
     is_deleted: bool,
+    /// The ARN of the SYSTEM backup that its deletion is known to have left.
+    system_backup: Option<String>,
 }
 
 /// What is known of one state.
@@ -116,6 +118,8 @@ pub struct Transcript {
     pub reads_bystanders: bool,
     /// False in the replay of a release whose twins did not expire items.
     pub expires_in_twins: bool,
+    /// False in the replay of a release that took any deleted namesake for the source of a SYSTEM backup.
+    pub tells_namesakes_apart: bool,
     tables: Vec<Table>,
     /// For each ARN, every state for which the service has returned it. A correct service returns it for one.
     backups: BTreeMap<String, Vec<State>>,
@@ -134,6 +138,7 @@ impl Transcript {
             reads_first,
             reads_bystanders: true,
             expires_in_twins: true,
+            tells_namesakes_apart: true,
             other_region: format!(":{other_region}:"),
             ..Self::default()
         }

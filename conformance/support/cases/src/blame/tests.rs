@@ -52,12 +52,16 @@ impl Run {
             .put("t", written)
     }
 
-    fn call(mut self, operation: &str, input: Value) -> Self {
+    fn call(self, operation: &str, input: Value) -> Self {
         let body = json!({
             "BackupDetails": { "BackupArn": input["TableName"] },
             "BackupSummaries": [{ "BackupArn": input["TableName"] }],
             "ExportDescription": { "ExportArn": "export" },
         });
+        self.exchange(operation, input, body)
+    }
+
+    fn exchange(mut self, operation: &str, input: Value, body: Value) -> Self {
         let answer = Answer::new(RawAnswer {
             status: 200,
             body: body.to_string().into_bytes(),
@@ -114,6 +118,17 @@ impl Run {
         run
     }
 
+    /// Deletes `t` with recovery on, and gets this listing of its SYSTEM backups.
+    fn delete(self, shown: &str, arns: &str) -> Self {
+        let recovery = json!({ "PointInTimeRecoveryEnabled": true });
+        let input = json!({ "TableName": "t", "BackupType": "SYSTEM", "PointInTimeRecoverySpecification": recovery });
+        let listed = Value::from_iter(arns.split(' ').map(|it| json!({ "BackupArn": it })));
+        self.call("UpdateContinuousBackups", input.clone())
+            .shows("t", shown)
+            .call("DeleteTable", input.clone())
+            .exchange("ListBackups", input, json!({ "BackupSummaries": listed }))
+    }
+
     fn import(mut self, expected: &str) -> Self {
         self = self.call(
             "ImportTable",
@@ -129,7 +144,8 @@ impl Run {
         } else {
             Subject::Table(name)
         };
-        blames(&self.0, subject, &compared(expected, found), None)
+        let items = Items::Listed(items(expected));
+        blames(&self.0, subject, &compared(expected, found), Some(&items))
     }
 }
 
@@ -186,6 +202,28 @@ fn the_twin_of_a_copy_lacks_later_writes_although_its_backup_was_listed_as_a_sys
         );
     let twin = run.0.twin_of(run.0.state_of("c").unwrap());
     assert_eq!(run.0.recipe(twin, "twin").unwrap().history.len(), 1);
+}
+
+#[test]
+fn the_source_of_a_system_backup_is_not_guessed_among_namesakes() {
+    // Two tables `t` got `a1 b1`. What each showed, the second listing, the restored backup, and the blame for the loss of `b1`.
+    for ([first, second], listed, arn, expected) in [
+        (["a1 b1", "a1"], "new", "new", LiveTable),
+        (["a1 b1", "a1"], "new", "old", Own),
+        (["a1", "a1 b1"], "new", "old", LiveTable),
+        (["a1", "a1 b1"], "new", "new", Own),
+        (["a1 b1", "a1"], "old", "old", Unjudged),
+        (["a1", "a1 b1"], "old new", "old", Unjudged),
+        (["a1 b1", "a1 b1"], "old", "old", Own),
+    ] {
+        let run = Run::with("a1 b1").delete(first, "old");
+        let run = run.call("CreateTable", table("t")).put("t", "a1 b1");
+        let input = json!({ "BackupArn": arn, "TargetTableName": "c" });
+        let run = run.delete(second, listed);
+        let run = run.call("RestoreTableFromBackup", input);
+        let blames = run.blames("c", "a1 b1", "a1").unwrap();
+        assert_eq!(blames, [expected], "{first}; {second}; {listed}; {arn}");
+    }
 }
 
 #[test]

@@ -192,6 +192,9 @@ impl<'t> Tracer<'t> {
         copy: Option<State>,
         it: Symptom<'_>,
     ) -> Result<Blamed, Lack> {
+        if self.transcript.is_ambiguous(source) {
+            return self.any_namesake(source, copy, it);
+        }
         let Some((state, control)) = self.nearest(&source.states)? else {
             return Ok(Blamed::Unjudged);
         };
@@ -210,6 +213,27 @@ impl<'t> Tracer<'t> {
         let is_shown = explains(it.expected, it.found.first(), image.as_ref());
         let it = Symptom::new(it.key, it.expected, as_list(live));
         self.passed_on(source, Some(is_shown), state, it)
+    }
+
+    /// A path whose source is not known is blamed only if none of the candidates can have passed the symptom on.
+    fn any_namesake(
+        &self,
+        source: &Source,
+        copy: Option<State>,
+        it: Symptom<'_>,
+    ) -> Result<Blamed, Lack> {
+        let were_right =
+            !it.key.is_null() && super::indirect::is_right(self.transcript, source, it.key);
+        for &state in &source.states {
+            let is_cleared = match self.shows(self.transcript.control(state)?, copy, it)? {
+                Some(false) => self.later(state, it)?.is_none(),
+                _ => were_right,
+            };
+            if !is_cleared {
+                return Ok(Blamed::Unjudged);
+            }
+        }
+        Ok(Blamed::Path(source.path))
     }
 
     /// Whose fault a wrong record of an incremental export is.

@@ -17,6 +17,7 @@ impl Added {
     pub const CONTROLS: Self = Self("reads_controls");
     pub const BYSTANDERS: Self = Self("reads_bystanders");
     pub const EXPIRY_IN_TWINS: Self = Self("expires_in_twins");
+    pub const NAMESAKES: Self = Self("tells_namesakes_apart");
     pub const WAIT_FOR_BUSY_TABLE: Self = Self("waits_for_busy_table");
     pub const STATUS_OF_PASS: Self = Self("proves_status_of_pass");
     pub const SIGHTED_STATUS: Self = Self("sights_status");

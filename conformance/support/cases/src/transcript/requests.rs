@@ -201,11 +201,21 @@ impl Transcript {
                     .insert(backup, table.definition.clone()?);
             }
             "ListBackups" if text("/BackupType") == Some("SYSTEM") => {
+                let mut new = Vec::new();
                 for summary in answer.at("/BackupSummaries")?.as_array()? {
                     let arn = summary.get("BackupArn")?.as_str()?;
                     if self.backups.contains_key(arn) {
                         self.note_backup(arn, state?);
+                    } else {
+                        new.push(arn);
                     }
+                }
+                // Of several backups in one listing, the case may take one for another.
+                if let [arn] = new[..]
+                    && let [deleted] = self.deleted_states(arn)[..]
+                    && self.tells_namesakes_apart
+                {
+                    self.tables.get_mut(deleted.table)?.system_backup = Some(arn.to_owned());
                 }
             }
             operation => self
@@ -260,8 +270,16 @@ impl Transcript {
                 && it.recoverable_from.is_some()
                 && (it.caller == Caller::OtherRegion) == arn.contains(&self.other_region)
                 && (!has_name || is_named(it))
+                && it.system_backup.as_ref().is_none_or(|own| own == arn)
         });
         deleted.map(|(state, _)| state).collect()
+    }
+
+    /// Whether a copy is of a SYSTEM backup that any of several tables may have left.
+    pub fn is_ambiguous(&self, source: &Source) -> bool {
+        self.tells_namesakes_apart
+            && source.path == RecoveryPath::SystemBackup
+            && source.states.len() > 1
     }
 
     fn add_restored(&mut self, caller: Caller, input: &Value, source: Source) -> Option<()> {

@@ -133,6 +133,7 @@ impl Transcript {
                 (Recipe::of(items), self.write_count(read))
             }
             (None, None) => (Recipe::default(), 0),
+            (None, Some(source)) if self.is_ambiguous(source) => return None,
             (None, Some(source)) => match source.original() {
                 Some(state) => (self.recipe(self.twin_of(state), name)?, 0),
                 None => (Recipe::of(table.writes.imported.as_ref()?.to_vec()), 0),

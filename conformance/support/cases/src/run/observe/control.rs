@@ -75,6 +75,7 @@ impl Controls {
         let mut transcript = Transcript::new(other_region, reads_first);
         transcript.reads_bystanders = env.tape.does(Added::BYSTANDERS, takes_a_path);
         transcript.expires_in_twins = env.tape.does(Added::EXPIRY_IN_TWINS, takes_a_path);
+        transcript.tells_namesakes_apart = env.tape.does(Added::NAMESAKES, takes_a_path);
         Self {
             transcript: has_transcript.then_some(transcript),
             can_read,
