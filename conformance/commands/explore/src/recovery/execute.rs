@@ -246,14 +246,9 @@ impl Execution {
             None => super::differences::of_literal_items(it, &self.script),
         });
         for difference in differences {
-            // Among deleted tables of one name, blame takes the most similar for the source of a SYSTEM backup. After a loss, that
-            // may be another one.
             let has_own_cause = self.program.is_none()
                 && difference.is_about_items
-                && difference
-                    .blamed
-                    .path()
-                    .is_some_and(|it| it != RecoveryPath::SystemBackup);
+                && difference.blamed.path().is_some();
             if step_with_wrong_data.is_some_and(|step| step != difference.step) && !has_own_cause {
                 continue;
             }
