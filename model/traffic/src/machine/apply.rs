@@ -53,6 +53,7 @@ impl Machine {
             Operation::Configure(name, ref setting) => self.configure(name, setting)?,
             Operation::Namesake(name, place) => self.visit_namesake(name, place)?,
             Operation::Write(ref write) => self.write(write, None)?,
+            Operation::InvalidWrite(ref write) => self.invalid_write(write)?,
             Operation::Race(name, ref item, clients) => self.race(name, item, clients)?,
             Operation::Overlap(ref operation, ref writers) => {
                 self.beside = Some(writers.clone());
@@ -71,6 +72,7 @@ impl Machine {
                 self.restore(source, name, overrides)?
             }
             Operation::Export(export) => self.export(export)?,
+            Operation::FailingExport(name) => self.failing_export(name)?,
             Operation::Upload(ref object) => self.upload(object)?,
             Operation::Import(ref files, ref definition, name) => {
                 self.import(files, definition, name)?

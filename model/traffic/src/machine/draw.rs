@@ -7,6 +7,7 @@
 mod bursts;
 mod controls;
 mod imports;
+mod scalars;
 mod values;
 mod waits;
 mod writes;
@@ -47,13 +48,14 @@ pub fn plans(has_small_data: bool) -> impl Strategy<Value = Plan> {
 type Choice = fn(&mut Draw, Name) -> Option<()>;
 
 /// Each with the number of its cards in the deck.
-const CHOICES: [(Choice, usize); 29] = [
+const CHOICES: [(Choice, usize); 31] = [
     (Draw::single_writes, 10),
     (Draw::batch, 3),
     (Draw::transaction, 3),
     (Draw::unusual_write, 2),
     (Draw::one_key, 3),
     (Draw::rewrite, 2),
+    (Draw::invalid_write, 2),
     (Draw::race, 1),
     (Draw::wipe, 1),
     (Draw::pause, 6),
@@ -66,6 +68,7 @@ const CHOICES: [(Choice, usize); 29] = [
     (Draw::delete_backup, 1),
     (Draw::restore, 3),
     (Draw::export, 1),
+    (Draw::failing_export, 1),
     (Draw::import, 3),
     (Draw::repeat, 1),
     (Draw::create_table, 1),

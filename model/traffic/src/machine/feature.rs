@@ -13,6 +13,7 @@ pub enum Feature {
     RecoveryPeriods,
     IonExports,
     FilteredExports,
+    OpenPeriods,
     IonImports,
     CsvImports,
     ZstdImports,
@@ -22,6 +23,7 @@ pub enum Feature {
     LegacyUpdates,
     GlobalIndexes,
     LocalIndexes,
+    SystemIndexes,
     IndexChanges,
     Overrides,
     Streams,
@@ -34,7 +36,7 @@ pub enum Feature {
 
 impl Feature {
     /// Each feature, after those that it needs, with its name in reports and the percentage of sparse programs that use it.
-    pub(super) const TABLE: [(Self, &str, u64); 26] = [
+    pub(super) const TABLE: [(Self, &str, u64); 28] = [
         (Self::Backups, "backups", 90),
         (Self::PointInTime, "point-in-time recovery", 90),
         (Self::Imports, "imports", 75),
@@ -44,6 +46,11 @@ impl Feature {
         (Self::RecoveryPeriods, "recovery periods", 50),
         (Self::IonExports, "exports as Ion", 80),
         (Self::FilteredExports, "filtered exports", 50),
+        (
+            Self::OpenPeriods,
+            "incremental exports without ExportToTime",
+            70,
+        ),
         (Self::IonImports, "imports of Ion", 80),
         (Self::CsvImports, "imports of CSV", 80),
         (Self::ZstdImports, "imports with Zstandard", 70),
@@ -53,6 +60,7 @@ impl Feature {
         (Self::LegacyUpdates, "AttributeUpdates", 50),
         (Self::GlobalIndexes, "global indexes", 65),
         (Self::LocalIndexes, "local indexes", 50),
+        (Self::SystemIndexes, "indexes of SYSTEM backups", 70),
         (Self::IndexChanges, "changes of indexes", 60),
         (Self::Overrides, "overrides of restores", 70),
         (Self::Streams, "streams", 50),
@@ -79,6 +87,8 @@ impl Feature {
             Self::SystemBackups => &[Self::Backups, Self::PointInTime],
             Self::IncrementalExports | Self::IonExports | Self::FilteredExports => &[Self::Exports],
             Self::IonImports | Self::CsvImports | Self::ZstdImports => &[Self::Imports],
+            Self::OpenPeriods => &[Self::IncrementalExports],
+            Self::SystemIndexes => &[Self::SystemBackups, Self::GlobalIndexes, Self::LocalIndexes],
             Self::Tokens => &[Self::Transactions],
             Self::IndexChanges => &[Self::GlobalIndexes],
             Self::Overrides => &[Self::Backups, Self::GlobalIndexes],

@@ -156,6 +156,22 @@ impl Contents {
         Self(entries.collect())
     }
 
+    /// What a key would hold if one of its candidates were merged into another, unless a candidate has all those attributes.
+    pub fn mixtures(&self) -> Vec<Item> {
+        let mut mixtures = Vec::new();
+        for (_, candidates) in &self.0 {
+            let items = || candidates.iter().flatten();
+            let pairs = items().flat_map(|old| items().map(move |new| (old, new)));
+            let merged = pairs.map(|(old, new)| {
+                Item::from_iter(Item::clone(old).into_iter().chain(Item::clone(new)))
+            });
+            mixtures.extend(merged.filter(|merged| {
+                items().all(|item| merged.keys().any(|it| !item.contains_key(it)))
+            }));
+        }
+        mixtures
+    }
+
     /// The fields of an `items` or `export` step that hold whichever candidates the service has chosen.
     pub fn expectation(&self) -> Value {
         if self.is_certain() {

@@ -142,7 +142,15 @@ impl Machine {
         }
         if self.has(Feature::IncrementalExports) {
             for export in self.periods(rng, name, count + 1) {
-                if self.export(export).is_some() {
+                let is_open_ended = self.has(Feature::OpenPeriods) && rng.chance_per_mille(400);
+                if self
+                    .export(Export {
+                        is_open_ended,
+                        ..export
+                    })
+                    .or_else(|| self.export(export))
+                    .is_some()
+                {
                     self.await_jobs();
                     let edges = rng.sample(self.instants_amid_writes(name), usize::MAX);
                     edges.into_iter().find_map(|it| self.export_in_parts(it));
@@ -248,6 +256,7 @@ impl Machine {
                     None,
                 ],
             ),
+            is_open_ended: false,
             is_ion: rng.chance_per_mille(400) && self.has(Feature::IonExports),
             filter: (rng.chance_per_mille(200) && self.has(Feature::FilteredExports))
                 .then_some("g"),

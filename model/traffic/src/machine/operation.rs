@@ -19,6 +19,8 @@ pub(super) enum Operation {
     /// A table of the same name comes and goes in another region or account.
     Namesake(Name, Place),
     Write(Write),
+    /// A write that the service has to reject as a whole, because its last change is invalid.
+    InvalidWrite(Write),
     /// So many clients each write their version of one item, all at once.
     Race(Name, Item, usize),
     /// Other clients write while the request of an operation waits for its response.
@@ -37,6 +39,8 @@ pub(super) enum Operation {
     /// Starts a restore. Without a name, the copy is only compared.
     Restore(Source, Option<Name>, Overrides),
     Export(Export),
+    /// An export to a bucket that does not exist.
+    FailingExport(Name),
     Upload(Object),
     Import(Files, Definition, Option<Name>),
     /// Waits for the jobs that have started, and compares their results.
@@ -96,6 +100,8 @@ pub(super) struct Export {
     pub scope: Scope,
     pub prefix: Option<&'static str>,
     pub is_ion: bool,
+    /// Whether the request leaves the end of its period to the service.
+    pub is_open_ended: bool,
     /// The attribute that an exported item has to have.
     pub filter: Option<&'static str>,
 }
@@ -125,6 +131,7 @@ impl Export {
             scope,
             prefix: Some("out"),
             is_ion: false,
+            is_open_ended: false,
             filter: None,
         }
     }

@@ -1,6 +1,6 @@
 //! For each feature, a short list of operations on plain items that shows whether a service offers it, and whether it works at all.
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::apply::{full_name, variable};
 use super::definition::{Attribute, Definition, Index};
@@ -9,7 +9,7 @@ use super::operation::Operation::{
     self, Await, Check, Configure, CreateBackup, CreateTable, DeleteTable, Restore, Wait,
 };
 use super::operation::{Export, Overrides, Scope, Setting, Source};
-use super::state::{BAND_S, EXPIRY_WAIT_S};
+use super::state::{BAND_S, EXPIRY_WAIT_S, PERIOD_S_MIN};
 use super::stories::{CHECK, KEYS, TABLE, import, item, kept_by, key, put};
 use super::write::{Action, Edit, Route, Write};
 use super::{Feature, Machine};
@@ -20,18 +20,13 @@ use crate::story::{EXPIRES, IonLine};
 impl Feature {
     /// If the service `has_backups`, a change of a table has to spare one that was taken before.
     pub fn probe(self, has_backups: bool, ion_line: IonLine) -> Script {
+        let path = (self == Self::SystemIndexes).then_some(Self::SystemBackups);
         let machine = Machine {
             is_probe: true,
-            ..Machine::new([self].into(), ion_line)
+            ..Machine::new([path.unwrap_or(self)].into(), ion_line)
         };
         let mut script = machine.run(self.operations(has_backups));
-        if self == Self::TimeToLive {
-            let step = json!({
-                "call": "GetItem",
-                "in": { "TableName": full_name(TABLE), "Key": key("b"), "ConsistentRead": true },
-                "expect": { "absent": ["/Item/pk"] },
-                "else_unspecified": "expired items are not deleted",
-            });
+        if let Some(step) = self.last_question() {
             script.push(
                 step,
                 Origin {
@@ -41,6 +36,25 @@ impl Feature {
             );
         }
         script
+    }
+
+    /// The step that shows a feature to be missing, if no request for it is rejected.
+    fn last_question(self) -> Option<Value> {
+        match self {
+            Self::TimeToLive => Some(json!({
+                "call": "GetItem",
+                "in": { "TableName": full_name(TABLE), "Key": key("b"), "ConsistentRead": true },
+                "expect": { "absent": ["/Item/pk"] },
+                "else_unspecified": "expired items are not deleted",
+            })),
+            Self::SystemIndexes => Some(json!({
+                "call": "DescribeTable",
+                "in": { "TableName": full_name(TABLE) },
+                "expect": { "body": { "Table": { "GlobalSecondaryIndexes": [{ "IndexName": "index" }], "LocalSecondaryIndexes": [{ "IndexName": "local" }] } } },
+                "else_unspecified": "the restored table has no indexes",
+            })),
+            _ => None,
+        }
     }
 
     fn operations(self, has_backups: bool) -> Vec<Operation> {
@@ -64,7 +78,7 @@ impl Feature {
         let export = |export| kept(Path::Export, &[Operation::Export(export), Await]);
         let present = Export::plain(TABLE, Scope::Present);
         let index = |is_local| Index {
-            name: "index",
+            name: if is_local { "local" } else { "index" },
             keys: vec![Attribute("pk", "S"), Attribute("g", "S")],
             included: None,
             is_local,
@@ -112,6 +126,33 @@ impl Feature {
                 filter: Some("g"),
                 ..present
             }),
+            Self::OpenPeriods => {
+                let period = Scope::Period {
+                    from: 0,
+                    to: 2,
+                    has_old_images: true,
+                };
+                let export = Export {
+                    is_open_ended: true,
+                    ..Export::plain(TABLE, period)
+                };
+                kept(
+                    Path::Incremental,
+                    &[
+                        Wait(PERIOD_S_MIN),
+                        Operation::SaveInstant,
+                        Operation::Export(export),
+                    ],
+                )
+            }
+            Self::SystemIndexes => indexed(
+                vec![index(false), index(true)],
+                &[
+                    Configure(TABLE, Setting::Recovery(None)),
+                    DeleteTable(TABLE),
+                    Restore(Source::Backup(0), Some(TABLE), Overrides::default()),
+                ],
+            ),
             Self::RecoveryPeriods => configured(Setting::Recovery(Some(7))),
             Self::Transactions => live(&[transaction(false)]),
             Self::Tokens => live(&[transaction(true), Operation::RepeatTransaction]),

@@ -136,6 +136,28 @@ fn the_order_of_a_list_is_a_change_and_that_of_a_set_is_not() {
 }
 
 #[test]
+fn either_of_two_imported_items_may_win_but_not_their_mixture() {
+    let with = |names: &[&str]| {
+        Item::from_iter(
+            key("a").into_iter().chain(
+                names
+                    .iter()
+                    .map(|it| (it.to_string(), json!({ "NULL": true }))),
+            ),
+        )
+    };
+    let absent = |items| {
+        let encoding = object::Encoding::of(crate::recovery::Format::Json, None);
+        copies(stories::import(encoding, items))[0]["lack"][0].take()
+    };
+    assert_eq!(
+        absent(vec![with(&["x"]), with(&["y"])]),
+        json!(with(&["x", "y"]))
+    );
+    assert_eq!(absent(vec![with(&["x"]), with(&["x", "y"])]), Value::Null);
+}
+
+#[test]
 fn the_second_program_takes_over_a_mebibyte_of_difficult_text_through_each_path() {
     for seed in 0..3 {
         let script = Plan::new(seed, 1, false).draw(ion_line);

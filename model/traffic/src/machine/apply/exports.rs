@@ -5,7 +5,9 @@ use serde_json::{Value, json};
 use super::{call, full_name, variable};
 use crate::machine::history::{Contents, canonical};
 use crate::machine::operation::{Export, Name, Number, Scope};
-use crate::machine::state::{BAND_S, DAY_S, Exported, Job, PERIOD_S_MIN, Snapshot, State};
+use crate::machine::state::{
+    BAND_S, DAY_S, Exported, JOB_S_MAX, Job, PERIOD_S_MIN, Snapshot, State,
+};
 use crate::machine::{Item, Machine};
 use crate::recovery::situation::Path;
 use crate::recovery::{Format, merged};
@@ -36,6 +38,17 @@ impl State {
         let (from, to) = (self.recoverable(name, from)?, self.recoverable(name, to)?);
         let is_valid = to.s_min - from.s_min > PERIOD_S_MIN && to.s_max - from.s_max < DAY_S;
         is_valid.then_some([from.s_min, to.s_min])
+    }
+
+    /// Whether a period has the same records if it lasts until the present (EXPORT-INCR-004).
+    fn may_end_now(&self, name: Name, from: Number, to_s: i64) -> bool {
+        self.table(name)
+            .zip(self.instants.get(from))
+            .is_some_and(|(table, from)| {
+                table.history.write_count(to_s - BAND_S) == table.history.write_count(i64::MAX)
+                    && !table.has_time_to_live
+                    && self.now.s_max - from.s_max + JOB_S_MAX < DAY_S
+            })
     }
 
     /// The records of an incremental export, unless they are uncertain.
@@ -123,10 +136,12 @@ impl Machine {
                 has_old_images,
             } => {
                 let [_, to_s] = self.state.period(name, from, to)?;
-                let period = json!({ "ExportFromTime": variable("instant", from), "ExportToTime": variable("instant", to) });
+                (!export.is_open_ended || self.state.may_end_now(name, from, to_s)).then_some(())?;
+                let end = (!export.is_open_ended).then(|| variable("instant", to));
+                let period = json!({ "ExportFromTime": variable("instant", from) });
                 let period = merged(
                     period,
-                    json!({ "ExportViewType": (!has_old_images).then_some("NEW_IMAGE") }),
+                    json!({ "ExportToTime": end, "ExportViewType": (!has_old_images).then_some("NEW_IMAGE") }),
                 );
                 (
                     to_s,
@@ -136,11 +151,9 @@ impl Machine {
         };
         let number = self.state.exports.len();
         // The same request has the same token. Whether or not that still counts, the same items have to come.
-        let first = self
-            .state
-            .exports
-            .iter()
-            .position(|it| it.request == export && scope != Scope::Present);
+        let first = self.state.exports.iter().position(|it| {
+            it.request == export && scope != Scope::Present && !export.is_open_ended
+        });
         let filter = export
             .filter
             .map(|it| json!({ "FilterExpression": format!("attribute_exists({it})") }));
@@ -171,6 +184,22 @@ impl Machine {
             merged(bind, json!(excuse)),
         ));
         self.state.jobs.push(Job::Export(number));
+        if export.is_open_ended {
+            self.wait(BAND_S);
+        }
+        Some(())
+    }
+
+    /// The catalogue checks how it fails. Here it only has to leave later exports alone.
+    pub(super) fn failing_export(&mut self, name: Name) -> Option<()> {
+        self.state.table(name)?.recovery.as_ref()?;
+        let input = json!({ "TableArn": self.arn(name)?, "S3Bucket": full_name("no-such-bucket") });
+        self.about("failing export", "");
+        self.push(merged(
+            call("ExportTableToPointInTime", input),
+            json!({ "observe": true }),
+        ));
+        self.wait(JOB_S_MAX);
         Some(())
     }
 
@@ -233,6 +262,7 @@ impl Machine {
                     to,
                     has_old_images: true,
                 },
+                is_open_ended: false,
                 ..whole
             };
             self.state.records(part).is_none().then_some(part)

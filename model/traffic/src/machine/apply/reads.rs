@@ -7,6 +7,7 @@ use crate::machine::Machine;
 use crate::machine::definition::Definition;
 use crate::machine::history::{Contents, canonical, number};
 use crate::recovery::merged;
+use crate::recovery::situation::Path;
 use crate::story::ITSELF;
 
 /// The most items that a Query is expected to return. Patterns are slower to match than lists of items.
@@ -34,10 +35,14 @@ impl Machine {
         contents: &Contents,
     ) {
         let is_empty = contents.certain_items().next().is_none();
-        self.compare(
-            merged(json!({ "items": table }), contents.expectation()),
-            is_empty,
-        );
+        let mut expectation = contents.expectation();
+        // Items with one key overwrite each other (IMPORT-014).
+        if let (Some(Value::Array(absent)), Some(Path::Import)) =
+            (expectation.get_mut("lack"), self.origin.path)
+        {
+            absent.extend(contents.mixtures().into_iter().map(Value::from));
+        }
+        self.compare(merged(json!({ "items": table }), expectation), is_empty);
         let is_copy = self.origin.path.is_some();
         self.read_by_key(table, definition, contents);
         self.origin.clause = if is_copy {

@@ -45,8 +45,14 @@ impl Machine {
             return Some(());
         }
         let leaves_backup = table.recovery.is_some() && self.has(Feature::SystemBackups);
-        // It is not known whether a SYSTEM backup has indexes (SYSTEM-BACKUP-011).
-        let shape = table.shape.keys_only();
+        // It is not known whether a SYSTEM backup has indexes (SYSTEM-BACKUP-011). If a service restores them, they have to be right.
+        let shape = match self.has(Feature::SystemIndexes) && !self.is_probe {
+            true => Shape {
+                is_complete: false,
+                ..table.shape.clone()
+            },
+            false => table.shape.keys_only(),
+        };
         // Only a backup is known to survive a deletion right after its request.
         if self
             .state

@@ -76,6 +76,33 @@ impl Machine {
         Some(())
     }
 
+    pub(super) fn invalid_write(&mut self, write: &Write) -> Option<()> {
+        let (name, last) = write.changes.last()?;
+        let table = self.state.table(name)?;
+        let is_invalid = match last {
+            Action::Put(item) => !table
+                .shape
+                .definition
+                .attributes()
+                .iter()
+                .all(|it| it.admits(item)),
+            Action::Update(key, edits) => edits.iter().any(|(name, edit)| {
+                matches!(edit, Edit::Append(_))
+                    && table
+                        .history
+                        .latest(key)
+                        .iter()
+                        .flatten()
+                        .all(|it| !it.contains_key(*name))
+            }),
+            _ => false,
+        };
+        let tables = Vec::from_iter(write.changes.iter().map(|it| full_name(it.0)));
+        let step = write.step(&tables, "").filter(|_| is_invalid)?;
+        self.reject(&step, "live table", "ITEM-024");
+        Some(())
+    }
+
     /// Adds the writes that overlap with the last step. No two have a key in common, so their order does not matter.
     pub(super) fn write_beside(&mut self, deleted: Option<Name>) {
         let Some(writers) = self.beside.take() else {

@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use serde_json::json;
 
 use super::Draw;
-use super::values::{large_text, numbered_key, plain};
+use super::values::{large_ascii, large_text, numbered_key, plain, wide_attributes};
 use crate::machine::definition::{Attribute, Definition};
 use crate::machine::history::key_id;
 use crate::machine::object::{Encoding, Object};
 use crate::machine::operation::Operation::{self, CreateBackup, Wait};
-use crate::machine::operation::{Export, Files, Name, Scope, Writers};
+use crate::machine::operation::{Export, Files, Name, Number, Scope, Source, Writers};
 use crate::machine::state::{BAND_S, DAY_S, PERIOD_S_MIN};
 use crate::machine::write::{Action, Edit, LARGE, Route, Write};
 use crate::machine::{Feature, Item};
@@ -33,7 +33,7 @@ pub(super) enum Burst {
 impl Burst {
     pub fn scheduled(number: u64) -> Option<Self> {
         match number % 64 {
-            1 | 25 => Some(Self::Bytes(7)),
+            1 | 25 => Some(Self::Bytes(8)),
             3 | 35 => Some(Self::Items(1_100)),
             5 | 45 => Some(Self::Versions(270)),
             6 | 38 => Some(Self::Keys),
@@ -87,13 +87,17 @@ impl Draw {
         let (table, schema) = self.recoverable_table()?;
         let mut items = self.numbered_items(&schema, count, 3);
         for (number, item) in items.iter_mut().enumerate() {
-            let mut bytes = self.rng.between(140, 180) as usize * 1000;
-            if number == 1 {
-                bytes = 409_300;
-                // An item of nearly 400 KB leaves no room for an entry in a local index.
-                item.remove("g");
-            }
-            item.insert(LARGE.to_owned(), json!({ "S": large_text(number, bytes) }));
+            let bytes = self.rng.between(180, 195) as usize * 1000;
+            let text = match number {
+                0 => large_text(number, bytes),
+                1 => {
+                    // An item of nearly 400 KB leaves no room for an entry in a local index.
+                    item.remove("g");
+                    large_text(number, 409_300)
+                }
+                _ => large_ascii(bytes),
+            };
+            item.insert(LARGE.to_owned(), json!({ "S": text }));
         }
         self.through_each_path(table, &schema, &items, usize::MAX);
         self.replace_large_item(table, items.get(1)?.clone())
@@ -117,7 +121,8 @@ impl Draw {
 
     fn many_items(&mut self, count: u64) -> Option<()> {
         let ((table, schema), width) = (self.recoverable_table()?, self.rng.pick(7, &[150]));
-        let items = self.numbered_items(&schema, count, width);
+        let mut items = self.numbered_items(&schema, count, width);
+        items.first_mut()?.extend(wide_attributes());
         self.through_each_path(table, &schema, &items, 1);
         // The others take all their items into a SYSTEM backup.
         (count < 1_000).then_some(())?;
@@ -182,12 +187,30 @@ impl Draw {
             self.apply(Wait(BAND_S));
             self.apply(Operation::Export(Export::plain(table, Scope::Present)));
         }
+        // The instant before the burst has to survive whatever a store does with a long log.
+        if let Some(&early) = self
+            .machine
+            .state
+            .table(table)?
+            .recovery
+            .as_ref()
+            .and_then(|it| it.instants.first())
+        {
+            self.recover(table, early);
+        }
         self.check_past(table, 0);
         for format in self.rng.sample(self.formats(schema), format_count) {
             let compression = self.compression().filter(|_| format != Format::Csv);
             self.import_items(schema, Encoding::of(format, compression), items, usize::MAX);
         }
         Some(())
+    }
+
+    fn recover(&mut self, table: Name, instant: Number) {
+        let export = Operation::Export(Export::plain(table, Scope::Instant(instant)));
+        let restore = Operation::Restore(Source::Instant(table, instant), None, Default::default());
+        self.apply_all(self.machine.has(Feature::Exports).then_some(export));
+        self.apply_all(self.machine.has(Feature::PointInTime).then_some(restore));
     }
 
     /// Deletions move the later items of a table to earlier pages. The large ones stay.

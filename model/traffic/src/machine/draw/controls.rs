@@ -333,6 +333,12 @@ impl Draw {
         self.export(other)
     }
 
+    pub(super) fn failing_export(&mut self, table: Name) -> Option<()> {
+        self.require(Feature::Exports)
+            .filter(|()| self.world.has_rejections)?;
+        self.apply(Operation::FailingExport(table))
+    }
+
     /// Sends a request with a token again, after what it has made has changed.
     pub(super) fn repeat(&mut self, _: Name) -> Option<()> {
         let is_imported = |it: &Name| {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
+use super::scalars::composed;
 use super::{Burst, Draw, Plan};
 use crate::machine::definition::Attribute;
 use crate::machine::history::canonical;
@@ -78,6 +79,27 @@ pub(in crate::machine) fn large_text(number: usize, bytes: usize) -> String {
     )
 }
 
+/// Like [`large_text`], but as large to a service that counts characters instead of bytes.
+pub(super) fn large_ascii(bytes: usize) -> String {
+    const UNIT: &str = "a line that ends with a \"quote\",\n";
+    format!("${{repeat:{UNIT}:{}}}", bytes / UNIT.len())
+}
+
+/// Attributes that are too many or too long for a count of one byte.
+pub(super) fn wide_attributes() -> Item {
+    let numbers = || (0..260).map(|it| (format!("w{it}"), plain("N", it)));
+    let mut attributes = Item::from_iter(numbers());
+    attributes.insert(
+        "w".repeat(260),
+        json!({ "L": Value::from_iter(numbers().map(|it| it.1)) }),
+    );
+    attributes.insert(
+        "w".to_owned(),
+        json!({ "SS": Value::from_iter(numbers().map(|it| it.0)) }),
+    );
+    attributes
+}
+
 fn pairs(kind: &str) -> &'static [[&'static str; 2]] {
     match kind {
         "S" => &TEXTS,
@@ -113,7 +135,12 @@ fn key_pool(rng: &mut SeededRng, schema: &[Attribute], pair_count: usize) -> Vec
     let mut keys =
         Vec::from_iter((0..if is_hard { 2 } else { 8 }).map(|it| numbered_key(schema, it, 2)));
     for Attribute(name, kind) in schema {
-        for text in rng.sample(pairs(kind).to_vec(), pair_count).concat() {
+        let composed = Vec::from_iter((0..pair_count.min(12) / 3).map(|_| composed(rng, kind)));
+        let listed = rng.sample(pairs(kind).to_vec(), pair_count).concat();
+        for text in listed
+            .into_iter()
+            .chain(composed.iter().map(String::as_str))
+        {
             let mut key = numbered_key(schema, 1, 1);
             key.insert((*name).to_owned(), json!({ *kind: text }));
             keys.push(key);
@@ -241,6 +268,7 @@ impl Draw {
             self.rng.choose(pairs(kind).as_flattened()),
             self.is_hard(80),
         ) {
+            (_, true) if self.chance(35) => json!({ kind: composed(&mut self.rng, kind) }),
             (Some(text), true) => json!({ kind: text }),
             _ => plain(kind, self.rng.below(10)),
         }
@@ -263,7 +291,8 @@ impl Draw {
             1 if kind != "N" && self.world.has_hard_values => json!({ kind: "" }),
             1 => json!({ "NULL": true }),
             2 | 3 => {
-                let members = (0..=count).map(|_| self.scalar(kind));
+                let empty = (kind != "N" && self.is_hard(15)).then(|| json!({ kind: "" }));
+                let members = (0..=count).map(|_| self.scalar(kind)).chain(empty);
                 let members = BTreeMap::from_iter(members.map(|it| (canonical(&it), it)));
                 json!({ format!("{kind}S"): Vec::from_iter(members.values().map(|it| it.get(kind))) })
             }

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use serde_json::json;
+
 use super::{Choice, Draw};
 use crate::machine::history::key_id;
 use crate::machine::operation::{Name, Operation, Writers};
@@ -145,6 +147,42 @@ impl Draw {
         (has_token && self.chance(50)).then_some(())?;
         self.batch(table);
         self.apply(Operation::RepeatTransaction)
+    }
+
+    /// A service may have logged a part of it by the time that it meets the invalid one.
+    pub(super) fn invalid_write(&mut self, table: Name) -> Option<()> {
+        self.world.has_rejections.then_some(())?;
+        let route = match self.maybe(Feature::Transactions, 30) {
+            true => Route::Transaction { has_token: false },
+            false => self.rng.pick(Route::Single, &[Route::Single, Route::Batch]),
+        };
+        let mut write = self.write(table, route, if route == Route::Single { 1 } else { 3 })?;
+        write.return_values = None;
+        write.condition = None;
+        let (table, last) = write.changes.last_mut()?;
+        let definition = &self.machine.state.table(table)?.shape.definition;
+        let key = definition.key(last.item())?;
+        let indexed = definition
+            .attributes()
+            .into_iter()
+            .find(|it| !key.contains_key(it.0));
+        *last = match indexed.filter(|_| route == Route::Batch || self.chance(50)) {
+            Some(it) => Action::Put(
+                key.into_iter()
+                    .chain([(it.0.to_owned(), json!({ "BOOL": true }))])
+                    .collect(),
+            ),
+            None if route == Route::Batch => return None,
+            None => Action::Update(
+                key,
+                [
+                    ("a", Edit::Set(self.value(2))),
+                    ("absent", Edit::Append(self.value(2))),
+                ]
+                .into(),
+            ),
+        };
+        self.apply(Operation::InvalidWrite(write))
     }
 
     /// AttributeUpdates or PartiQL.
