@@ -4,6 +4,7 @@
 //! favoured, so that no correct program is blocked.
 
 use serde_json::Value;
+use wildmatch::WildMatch;
 
 #[doc(hidden)]
 #[derive(Clone, Debug)]
@@ -46,24 +47,7 @@ fn element<'a>(statement: &'a Value, name: &str) -> (Vec<&'a str>, bool) {
 
 /// Whether a text fits a pattern in which `*` stands for anything, and `?` for one character.
 pub(crate) fn fits(pattern: &str, text: &str) -> bool {
-    let (mut pattern, mut text) = (pattern.chars(), text.chars());
-    // Where to try again, with one more character for the last `*`.
-    let mut retry = None;
-    loop {
-        let wanted = pattern.next();
-        if wanted == Some('*') {
-            retry = Some((pattern.clone(), text.clone()));
-            continue;
-        }
-        let Some(found) = text.next() else {
-            return wanted.is_none();
-        };
-        if wanted != Some(found) && wanted != Some('?') {
-            let Some(rest) = &mut retry else { return false };
-            rest.1.next();
-            (pattern, text) = rest.clone();
-        }
-    }
+    WildMatch::new(pattern).matches(text)
 }
 
 fn has_effect(statement: &Value, effect: &str) -> bool {
