@@ -2,18 +2,27 @@
 //! if it is missing.
 
 use std::fs;
-use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use crate::program::{CommandOutput, run_to_end};
+
+/// Makes an executable copy in a child process. If this process wrote it, a fork by another test could inherit the open file,
+/// and running the copy would fail with ETXTBSY.
+fn install(source: &Path, copy: &Path) {
+    let output = run_to_end(Command::new("install").args([source, copy]));
+    assert_eq!(output.status, Some(0), "{}", output.err);
+}
 
 /// Copies `lookback` into an empty folder.
 fn isolated_copy(name: &str) -> PathBuf {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
     let _ignored = fs::remove_dir_all(&folder);
     fs::create_dir_all(&folder).unwrap();
-    fs::copy(env!("CARGO_BIN_EXE_lookback"), folder.join("lookback")).unwrap();
+    install(
+        Path::new(env!("CARGO_BIN_EXE_lookback")),
+        &folder.join("lookback"),
+    );
     folder
 }
 
@@ -25,9 +34,9 @@ fn run(folder: &Path, args: &[&str]) -> CommandOutput {
 #[test]
 fn arguments_and_exit_status_are_forwarded() {
     let folder = isolated_copy("sibling");
-    let program = folder.join("lookback-simulate");
-    fs::write(&program, "#!/bin/sh\necho \"$@\"\nexit 7\n").unwrap();
-    fs::set_permissions(&program, fs::Permissions::from_mode(0o755)).unwrap();
+    let script = folder.join("script");
+    fs::write(&script, "#!/bin/sh\necho \"$@\"\nexit 7\n").unwrap();
+    install(&script, &folder.join("lookback-simulate"));
     for args in [
         &["simulate", "--seed", "3", "--help"][..],
         &["report", "merge", "a.json", "--json", "b c.json"],
