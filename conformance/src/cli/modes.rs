@@ -8,6 +8,8 @@ use lookback_verify_export::table::SCHEME;
 /// `check` is also the program without a command.
 const CHECK: &[&str] = &["check", ""];
 const SERVICE_TESTS: &[&str] = &["check", "", "explore", "soak"];
+/// The inputs of `verify-export`.
+const LOCATIONS: &str = "export against incremental";
 
 /// An option is named with the first mode that ignores it, so the modes that read least come first.
 pub(super) const MODES: &[Mode] = &[
@@ -119,6 +121,17 @@ pub(super) const MODES: &[Mode] = &[
         refused: "",
     },
     Mode {
+        commands: &["explore"],
+        applies: |it| {
+            it.value("endpoint") == Some(MODEL)
+                && it.values("against").all(|it| it == MODEL)
+                && !it.has("baseline-endpoint baseline-cmd")
+        },
+        when: "with --endpoint model, which makes no connection",
+        unread: Only("access-key secret-key region ca-bundle"),
+        refused: "",
+    },
+    Mode {
         commands: &["bench"],
         applies: |it| it.has("report"),
         when: "with --report, which shows all that was measured",
@@ -158,6 +171,27 @@ pub(super) const MODES: &[Mode] = &[
         applies: |it| !is_table(it.value("export")) && !is_table(it.value("against")),
         when: "without a dynamodb://TABLE",
         unread: Only("read-rate segments"),
+        refused: "",
+    },
+    Mode {
+        commands: &["verify-export"],
+        applies: |it| reads_only_folders(it) && !(it.has("repair") && it.has("endpoint")),
+        when: "on exports in folders, which need no connection",
+        unread: Only("endpoint s3-endpoint region profile-name ca-bundle"),
+        refused: "",
+    },
+    Mode {
+        commands: &["verify-export"],
+        applies: |it| !it.values(LOCATIONS).any(is_in_s3),
+        when: "without an export in S3",
+        unread: Only("s3-endpoint"),
+        refused: "",
+    },
+    Mode {
+        commands: &["sweep"],
+        applies: |it| it.has("dry-run"),
+        when: "with --dry-run, except as a limit on retries, because nothing is deleted",
+        unread: Only("max-wait"),
         refused: "",
     },
     Mode {
@@ -268,6 +302,16 @@ fn explored(given: &Given) -> Option<&str> {
         .value("focus")
         .or(is_against_service.then_some("items"))
         .or(given.has("choices").then_some("recovery"))
+}
+
+fn reads_only_folders(given: &Given) -> bool {
+    !given
+        .values(LOCATIONS)
+        .any(|it| is_in_s3(it) || is_table(Some(it)))
+}
+
+fn is_in_s3(location: &str) -> bool {
+    location.starts_with("s3://")
 }
 
 fn is_table(location: Option<&str>) -> bool {

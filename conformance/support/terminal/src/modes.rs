@@ -60,6 +60,13 @@ impl Given {
         self.0.keys().any(|name| is_in(names, name))
     }
 
+    /// All values of these options and operands.
+    #[doc(hidden)]
+    pub fn values(&self, names: &str) -> impl Iterator<Item = &str> {
+        let named = self.0.iter().filter(move |(name, _)| is_in(names, name));
+        named.flat_map(|(_, values)| values).map(String::as_str)
+    }
+
     /// The last value of an option or an operand.
     pub fn value(&self, name: &str) -> Option<&str> {
         self.0.get(name)?.last().map(String::as_str)
