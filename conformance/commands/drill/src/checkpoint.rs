@@ -52,6 +52,9 @@ pub struct State {
     /// The id of the job that restores a recovery point.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub job: Option<String>,
+    /// The description of the source just before a point-in-time restore, which takes over its indexes. The files of 0.5.0 lack it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub source: Option<Value>,
 }
 
 /// The state of a drill, and the file that it is kept in, if any.

@@ -18,7 +18,7 @@ pub fn labels(service: &Service) -> Vec<String> {
 }
 
 /// Deletes what the drill's ledger holds, and records in `report` what is deleted and what remains. Returns a sentence for each
-/// folder whose files stay as old versions.
+/// folder whose files may stay as old versions.
 pub async fn delete(service: &Service, report: &mut CleanupReport) -> Vec<String> {
     service.target.wait_until_idle(service.patience).await;
     let (mut ledger, copy) = (service.target.ledger().clone(), service.copy());
@@ -43,13 +43,15 @@ pub async fn delete(service: &Service, report: &mut CleanupReport) -> Vec<String
     for resource in cleanup.deleted {
         let label = resource.to_string();
         if let Resource::Folder { bucket, prefix } = resource {
-            if matches!(
-                Folder { bucket, prefix }.delete_probe(service).await,
-                Ok(true)
-            ) {
-                caveats.push(format!(
+            let folder = Folder { bucket, prefix };
+            match folder.delete_probe(service).await {
+                Ok(false) => {}
+                Ok(true) => caveats.push(format!(
                     "the bucket is versioned: the {label} stay as old versions until a lifecycle rule removes them"
-                ));
+                )),
+                Err(error) => caveats.push(format!(
+                    "it is not known whether the {label} stay as old versions ({error})"
+                )),
             }
         } else {
             let is_gone = async || {

@@ -91,6 +91,9 @@ async fn run_drill(
         None => target.clone(),
     };
     let plan = Plan::across_regions(target, copy_target, options).await?;
+    if plan.options.has_no_later_writes && !plan.is_system_backup && plan.ending.is_none() {
+        print_diagnostic("warning: --no-later-writes has no effect without a SYSTEM backup");
+    }
     print(&format!("{}\n", plan.text()));
     if let Some(budget) = args.budget.filter(|budget| plan.cost() > *budget) {
         return Err(CommandError(format!(

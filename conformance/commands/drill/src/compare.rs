@@ -1,6 +1,8 @@
 //! Compares the copy's settings, items and indexes with what they should be, and enters the findings into the record.
 
 mod data;
+mod expiry;
+mod export;
 mod indexes;
 mod lookups;
 mod schema;
@@ -14,15 +16,16 @@ use lookback_verifier::table::TableScan;
 
 use crate::json::JsonPointerExt;
 use crate::plan::{Point, SettingsThen};
-use crate::record::Report;
+use crate::record::{Check, Report, Status};
 use crate::restore::{Restored, Work};
-use indexes::ExpectedIndexes;
+use indexes::{Checksum, ExpectedIndexes, scan_checksum};
 use lookups::ItemSample;
 
 /// A copy whose items have been read, with what they imply for its indexes and lookups.
 pub struct Scanned {
     scan: TableScan,
-    observers: Arc<(ExpectedIndexes, ItemSample)>,
+    /// The checksum is of the items of a given copy.
+    observers: Arc<(ExpectedIndexes, ItemSample, Option<Checksum>)>,
 }
 
 /// Compares the schema, the settings and the items.
@@ -33,13 +36,16 @@ pub async fn content(
 ) -> Result<Scanned, CommandError> {
     let (plan, copy) = (&work.plan, &copy);
     let then = plan.settings_then();
+    let names_then = plan.point.as_ref().and_then(Point::index_names);
     if then == SettingsThen::Unknown {
+        report
+            .checks
+            .extend(schema::check_without_source(copy, names_then.as_ref()));
         let limitation = "That the copy has the key, the indexes and the settings of the table of that time, which no longer exists.";
         report.not_proved.push(limitation.to_owned());
     } else {
         work.progress.set("comparing the settings");
-        let names_then = plan.point.as_ref().and_then(Point::index_names);
-        let check = schema::check(&plan.source_description, copy, then, names_then.as_ref());
+        let check = schema::check(&plan.expected_schema(), copy, then, names_then.as_ref());
         report.checks.push(check);
         report.settings = settings::compare(plan, copy).await;
         let limitations = settings::not_proved(plan, copy, &report.settings);
@@ -54,11 +60,15 @@ pub async fn content(
     let observers = Arc::new((
         ExpectedIndexes::of(copy, &scan.key),
         ItemSample::new(&scan.key),
+        plan.options.copy.is_some().then(Checksum::default),
     ));
     let (mut observed_scan, shared_observers) = (scan.clone(), Arc::clone(&observers));
     observed_scan.observer = Some(Arc::new(move |item| {
         shared_observers.0.add(item);
         shared_observers.1.add(item);
+        if let Some(checksum) = &shared_observers.2 {
+            checksum.add(item.digest());
+        }
     }));
     data::compare(work, observed_scan, export_arn.transpose()?, report).await?;
     Ok(Scanned { scan, observers })
@@ -66,11 +76,31 @@ pub async fn content(
 
 /// Checks that the indexes, GetItem and Query agree with the Scan. That completes the record.
 pub async fn reads(work: &Work, scanned: Scanned, report: &mut Report) -> Result<(), CommandError> {
-    let ((indexes, sample), scan) = (&*scanned.observers, &scanned.scan);
-    indexes.check(work, scan, &mut report.checks).await?;
+    let mut checks = Vec::new();
+    let result = check_reads(work, &scanned, &mut checks).await;
+    // Clients or its time to live may change a given copy, and the first Scan then no longer says what to expect.
+    if let Some(before) = scanned.observers.2.as_ref().map(Checksum::get)
+        && checks.iter().any(|it| it.status == Status::Failed)
+        && scan_checksum(work, scanned.scan.clone(), None, before.0).await? != before
+    {
+        for check in checks.iter_mut().filter(|it| it.status == Status::Failed) {
+            check.status = Status::Unproved;
+            check.detail += ", but the copy has changed since its Scan; drill a copy without writes or time to live";
+        }
+    }
+    report.checks.extend(checks);
+    report.is_complete = result.is_ok();
+    result
+}
+
+async fn check_reads(
+    work: &Work,
+    scanned: &Scanned,
+    checks: &mut Vec<Check>,
+) -> Result<(), CommandError> {
+    let ((indexes, sample, _), scan) = (&*scanned.observers, &scanned.scan);
+    indexes.check(work, scan, checks).await?;
     work.progress.set("looking up a sample of keys");
-    let lookups = sample.check(&work.plan.copy_service, scan).await?;
-    report.checks.extend(lookups);
-    report.is_complete = true;
+    checks.extend(sample.check(&work.plan.copy_service, scan).await?);
     Ok(())
 }

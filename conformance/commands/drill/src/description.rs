@@ -20,7 +20,7 @@ pub fn vectors(table: &Value) -> &[Value] {
     table.list("/VectorIndexes")
 }
 
-fn is_index_building(index: &Value) -> bool {
+pub fn is_index_building(index: &Value) -> bool {
     index.text("/IndexStatus") == "CREATING" || index.at("/Backfilling") == true
 }
 

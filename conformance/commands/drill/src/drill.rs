@@ -180,6 +180,14 @@ impl Drill {
             _ if !cleanup.left.is_empty() => {
                 (Status::Error, "something could not be deleted".to_owned())
             }
+            _ if plan.may_be_in_wrong_account => (
+                Status::Passed,
+                format!(
+                    "nothing is left in this account, but the drill has not found its source or its copy here. If it began with \
+                     other credentials, run `lookback sweep --prefix {}` with those",
+                    plan.name()
+                ),
+            ),
             Some(caveat) => (
                 Status::Passed,
                 format!("the copy and the files are deleted, but {caveat}"),

@@ -74,6 +74,8 @@ pub struct Plan {
     pub(crate) instant_us: i64,
     /// The source table's point-in-time recovery window, if recovery is enabled.
     pub(crate) recovery_window: Option<RecoveryWindow>,
+    /// Whether the request for that window has failed.
+    is_window_unknown: bool,
     /// The service's time when the plan was made, in seconds since the Unix epoch.
     pub(crate) planned_at_s: f64,
     pub(crate) compared_with: ComparedWith,
@@ -92,6 +94,8 @@ pub struct Plan {
     pub(crate) has_predecessor: bool,
     /// Set if a resumed drill only cleans up. The source may then not have been read.
     pub(crate) ending: Option<Ending>,
+    /// Whether a resumed drill has found neither its source nor its copy.
+    pub(crate) may_be_in_wrong_account: bool,
 }
 
 impl Plan {
@@ -140,6 +144,7 @@ impl Plan {
             is_system_backup: false,
             instant_us: 0,
             recovery_window: None,
+            is_window_unknown: false,
             planned_at_s: 0.0,
             compared_with: ComparedWith::Nothing,
             given_copy: None,
@@ -150,6 +155,7 @@ impl Plan {
             has_predecessor: checkpoint.is_resumed,
             checkpoint,
             ending: None,
+            may_be_in_wrong_account: false,
         };
         match plan.has_predecessor {
             true => plan.resume().await?,
@@ -200,6 +206,7 @@ impl Plan {
                 began_s: Some(self.planned_at_s),
                 record: None,
                 job: None,
+                source: None,
                 ..self.checkpoint.get()
             };
             self.checkpoint.set(state);
@@ -254,7 +261,10 @@ impl Plan {
             let is_needed =
                 options.bucket.is_some() || (backup.is_none() && options.copy.is_none());
             self.recovery_window = match RecoveryWindow::of(service, &self.table).await {
-                Err(_) if !is_needed => None,
+                Err(_) if !is_needed => {
+                    self.is_window_unknown = true;
+                    None
+                }
                 window => window?,
             };
         }

@@ -11,6 +11,9 @@ use serde_json::Value;
 /// A drill that is resumed later than this says nothing about today's restores. Most schedules have run again by then.
 pub(crate) const STALE_AFTER_S: f64 = 24.0 * 3_600.0;
 
+/// The most by which polling overstates the time of a restore. A longer gap is an outage or an interruption.
+pub(crate) const POLLING_ERROR_S_MAX: f64 = 30.0;
+
 /// The result of a check or of the whole drill, from best to worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -83,12 +86,20 @@ pub struct Times {
     pub(crate) unready_s: Option<f64>,
     /// From the drill's start to that of its latest invocation. `None` unless it was resumed.
     pub(crate) resumed_after_s: Option<f64>,
-    /// The age of the newest restorable instant when the drill began. `None` without point-in-time recovery.
+    /// The age of the newest restorable instant when the drill last read it. `None` without point-in-time recovery.
     pub latest_restorable_age_s: Option<f64>,
     /// The age of the restored instant when the drill began.
     pub restored_age_s: f64,
     /// The wall-clock time taken to read and compare the items.
     pub comparison_s: Option<f64>,
+}
+
+impl Times {
+    /// Whether the drill was watching when the copy became ready. Otherwise the times are only upper bounds.
+    pub(crate) fn is_measured(&self) -> bool {
+        let bounds = self.unready_s.zip(self.indexes_ready_s);
+        bounds.is_some_and(|(least_s, most_s)| most_s - least_s <= POLLING_ERROR_S_MAX)
+    }
 }
 
 /// The comparison of the items. Each differing key is counted in one of `violations`, `within_band`, `undecided` and `drifted`.
@@ -123,7 +134,7 @@ pub struct Data {
     /// How many of the undecided keys are missing items that the copy's time to live may have deleted.
     #[serde(default)]
     pub(crate) expired: u64,
-    /// Why agreement with the export of `--export` proves nothing.
+    /// Why this comparison cannot pass, whatever is tolerated.
     pub(crate) doubt: Option<String>,
 }
 
@@ -136,7 +147,7 @@ impl Data {
         self.compared_with == Self::LIVE
     }
 
-    fn count(&self, kind: DifferenceKind) -> u64 {
+    pub(crate) fn count(&self, kind: DifferenceKind) -> u64 {
         self.difference_counts.get(&kind).copied().unwrap_or(0)
     }
 
@@ -218,6 +229,8 @@ pub(crate) enum Proof {
     KeptExport,
     /// The same, because point-in-time recovery is off.
     NoRecovery,
+    /// The recovery window could not be read.
+    Unknown,
 }
 
 impl Proof {
@@ -225,6 +238,9 @@ impl Proof {
     pub fn advice(self) -> &'static str {
         match self {
             Self::NewExport => "give --bucket",
+            Self::Unknown => {
+                "give --bucket or --export; the recovery window could not be read, and --bucket needs DescribeContinuousBackups"
+            }
             Self::KeptExport => {
                 "give --export an export that was kept of that instant; keep one with each backup"
             }
@@ -300,6 +316,9 @@ pub struct Report {
     pub(crate) is_instant_requested: bool,
     /// `None` in the reports of earlier releases.
     pub(crate) band: Option<Band>,
+    /// Whether the backup is the one that the deletion of its table has left.
+    #[serde(default)]
+    pub(crate) is_system_backup: bool,
     #[serde(default)]
     pub(crate) proof: Proof,
     /// Whether every comparison was made. Nothing else passes.

@@ -42,9 +42,9 @@ pub async fn run(work: &Work, report: &mut Report) -> Result<Restored, CommandEr
         };
         report.not_proved.push(limitation.to_owned());
         let copy = wait_for_given_copy(work).await?;
-        if let Some(job) = plan.job.filter(|_| !is_building(&copy)) {
+        if let Some(job) = plan.job {
             // A job completes when its table is ACTIVE (rule 34 in `corpus/aws-backup.md`). Nothing records when an index
-            // became ready, so all that is known is that it is ready now.
+            // became ready, so all that is known is whether it is ready now.
             let job_s = seconds(job.completed_us - job.created_us);
             let ready_s = match copy.list("/GlobalSecondaryIndexes").is_empty()
                 && vectors(&copy).is_empty()
@@ -54,7 +54,7 @@ pub async fn run(work: &Work, report: &mut Report) -> Result<Restored, CommandEr
             };
             let times = &mut report.times;
             (times.active_s, times.unready_s) = (Some(job_s), Some(job_s));
-            times.indexes_ready_s = Some(ready_s);
+            times.indexes_ready_s = (!is_building(&copy)).then_some(ready_s);
         }
         return Ok(Restored {
             copy,
@@ -151,8 +151,13 @@ async fn start(plan: &Plan) -> Result<(), CommandError> {
             if is_earlier_copy_deleting(plan).await? {
                 return Ok(None);
             }
+            let source = match plan.backup_arn() {
+                Some(_) => None,
+                None => plan.service.table(&plan.table).await?,
+            };
             let requested_s = service.now().await?;
             plan.checkpoint.save(|state| {
+                state.source = source;
                 state.timing = Timing {
                     requested_s,
                     ..Timing::default()
@@ -208,8 +213,9 @@ async fn wait(work: &Work, report: &mut Report) -> Result<Value, CommandError> {
     let mut timing = plan.checkpoint.get().timing;
     // If the drill was killed before the response arrived, the restore had at least begun when this invocation was planned.
     let accepted_s = *timing.accepted_s.get_or_insert(plan.planned_at_s);
+    let deadline_s = limit_s.map(|it| accepted_s + it);
     let copy = service
-        .poll("the restore", async || {
+        .poll_around(deadline_s, "the restore", async || {
             let asked_s = service.now().await?;
             // A job may fail, and its table may be missing or ACTIVE before its end.
             if let Some(id) = &job

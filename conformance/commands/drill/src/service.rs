@@ -7,6 +7,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use lookback_client::ledger::{GuardedTarget, Ledger, Resource};
 use lookback_client::listing::{ListError, Listing};
+use lookback_client::pagination::Cursors;
 use lookback_client::retry::Backoff;
 use lookback_client::s3::{Buckets, S3Error};
 use lookback_client::wait::Wait;
@@ -15,12 +16,14 @@ use lookback_command::CommandError;
 use lookback_verifier::table::PATIENCE;
 use serde_json::{Value, json};
 
-use crate::json::JsonPointerExt;
+use crate::json::{JsonPointerExt, with_member};
 
 /// The pause between polls, as a fraction of the time waited so far. This bounds the relative error of a measured duration.
 const PAUSE_FRACTION: f64 = 0.05;
 const PAUSE_MIN: Duration = Duration::from_millis(500);
 const PAUSE_MAX: Duration = Duration::from_secs(10);
+/// How many pauses of [`PAUSE_MIN`] precede a deadline. Together they exceed [`PAUSE_MAX`], so no long pause passes it.
+const SHORT_PAUSES: u32 = 24;
 /// DescribeTable may briefly fail to find a new table (TABLE-002). A copy or a job that is missing for this long counts as gone.
 pub const VISIBILITY_DELAY_S_MAX: f64 = 120.0;
 
@@ -191,6 +194,20 @@ impl Service {
         self.table(name).await
     }
 
+    /// The first page of a Query that has items, or else the last. An empty page with a cursor does not end a Query.
+    pub async fn query(&self, mut request: Value) -> Result<Value, CommandError> {
+        let mut cursors = Cursors::default();
+        loop {
+            let page = self.call("Query", request.clone()).await?;
+            match cursors.follow(page.get("LastEvaluatedKey"), 0) {
+                Ok(Some(key)) if page.list("/Items").is_empty() => {
+                    request = with_member(request, "ExclusiveStartKey", key);
+                }
+                _ => return Ok(page),
+            }
+        }
+    }
+
     /// The entries of all pages of a listing. `None` if the service does not implement it.
     pub async fn list(
         &self,
@@ -271,12 +288,31 @@ impl Service {
     pub async fn poll<T>(
         &self,
         description: &str,
+        check: impl AsyncFnMut() -> Result<Option<T>, CommandError>,
+    ) -> Result<T, CommandError> {
+        self.poll_around(None, description, check).await
+    }
+
+    /// As [`Self::poll`], with short pauses before `deadline_s` and a call just after it. Those show whether it was met.
+    pub async fn poll_around<T>(
+        &self,
+        deadline_s: Option<f64>,
+        description: &str,
         mut check: impl AsyncFnMut() -> Result<Option<T>, CommandError>,
     ) -> Result<T, CommandError> {
-        let mut wait = self.new_wait();
+        let (mut wait, mut short_pauses) = (self.new_wait(), 0);
         loop {
             if let Some(found) = check().await? {
                 return Ok(found);
+            }
+            if let Some(deadline_s) = deadline_s.filter(|_| short_pauses <= SHORT_PAUSES) {
+                let left_s = deadline_s - self.now().await?;
+                if (0.0..(PAUSE_MIN * SHORT_PAUSES).as_secs_f64()).contains(&left_s) {
+                    short_pauses += 1;
+                    self.wait(Duration::from_secs_f64(left_s + 0.001).min(PAUSE_MIN))
+                        .await?;
+                    continue;
+                }
             }
             wait.pause(self.target.as_ref())
                 .await

@@ -18,33 +18,40 @@ pub async fn send(service: &Service, job: &str, report: &Report) -> Option<Check
         _ => return None,
     };
     let (status, detail) = match put(service, job, result, &report.headline()).await {
-        Ok(()) => (
+        Ok(false) => (
+            Status::Passed,
+            format!(
+                "AWS Backup has accepted the result {result}, but the job {job} does not show it yet"
+            ),
+        ),
+        Ok(true) => (
             Status::Passed,
             format!("AWS Backup has the result {result} for the job {job}"),
         ),
         Err(error) => (
             Status::Error,
-            format!("AWS Backup has not taken the result {result}: {error}"),
+            format!("AWS Backup has not confirmed the result {result}: {error}"),
         ),
     };
     Some(Check::new("validation", status, detail))
 }
 
+/// Returns whether the job shows the result.
 async fn put(
     service: &Service,
     job: &str,
     result: &str,
     message: &str,
-) -> Result<(), CommandError> {
+) -> Result<bool, CommandError> {
     let request = json!({
         "RestoreJobId": job, "ValidationStatus": result, "ValidationStatusMessage": format!("lookback drill: {message}"),
     });
-    let answer = service.send_unchecked(PUT, &request).await?;
+    let answer = service.send_unchecked(PUT, &request).await;
     // A second result may be rejected or ignored, and may be this one's retry. Only the job shows which result counts.
     let described = jobs::describe(service, job).await?.unwrap_or_default();
     match described.text("/ValidationStatus") {
-        recorded if recorded == result => Ok(()),
-        "" | "VALIDATING" => require_success(PUT, answer).map(drop),
+        recorded if recorded == result => Ok(true),
+        "" | "VALIDATING" => require_success(PUT, answer?).map(|_| false),
         recorded => Err(CommandError(format!(
             "the job {job} already has the result {recorded}, which is final"
         ))),

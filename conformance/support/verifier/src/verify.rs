@@ -135,6 +135,12 @@ impl Verified {
         ends.max()
     }
 
+    /// The TableId in the manifest of the first export.
+    #[doc(hidden)]
+    pub fn table_id(&self) -> Option<&str> {
+        Some(&self.inputs.exports.first()?.summary.table_id)
+    }
+
     /// Asks `service` whether the exports hold their whole table.
     #[doc(hidden)]
     pub async fn extent(&self, service: &dyn Target) -> Extent {

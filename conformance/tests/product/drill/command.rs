@@ -29,6 +29,9 @@ async fn each_drill_outcome_has_its_exit_status_and_message() {
         .await
         .unwrap();
     orders.target.wait(Duration::from_hours(1)).await.unwrap();
+    let export = json!({ "TableArn": ORDERS, "S3Bucket": "drills", "S3Prefix": "kept" });
+    orders.call_ok("ExportTableToPointInTime", export).await;
+    orders.target.wait(Duration::from_hours(1)).await.unwrap();
     orders
         .call_ok(
             "PutItem",
@@ -67,6 +70,11 @@ async fn each_drill_outcome_has_its_exit_status_and_message() {
             "give --at a time between",
         ),
         ("absent", 2, "there is no table absent"),
+        (
+            "orders --export s3://drills/kept --no-later-writes --dry-run",
+            0,
+            "warning: --no-later-writes has no effect",
+        ),
     ] {
         let line = format!("drill --endpoint {url} --table {options}");
         let output = tokio::task::block_in_place(|| lookback(&line.split(' ').collect::<Vec<_>>()));

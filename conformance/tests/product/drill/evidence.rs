@@ -13,7 +13,7 @@ use super::recovery_point::assert_report;
 use super::service::{TestService, write_request};
 
 /// Gives every item of a table today's value.
-async fn rewrite(service: &TestService, table: &str) {
+pub async fn rewrite(service: &TestService, table: &str) {
     for key in 0..10 {
         let request = write_request(&key.to_string(), Some(1));
         let mut body: serde_json::Value = serde_json::from_slice(&request.body).unwrap();
@@ -24,7 +24,7 @@ async fn rewrite(service: &TestService, table: &str) {
 }
 
 /// Exports the table as it is now, and returns the export's location.
-async fn export(service: &TestService, prefix: &str) -> String {
+pub async fn export(service: &TestService, prefix: &str) -> String {
     let request = json!({ "TableArn": ORDERS, "S3Bucket": "drills", "S3Prefix": prefix });
     service.call_ok("ExportTableToPointInTime", request).await;
     let bucket = service.options(Origin::Latest).bucket.unwrap();

@@ -96,7 +96,7 @@ async fn enable_expiry(service: &TestService, table: &str) {
     service.advance_s(3.0 * 86_400.0).await;
 }
 
-async fn delete(service: &TestService, table: &str, id: &str) {
+pub async fn delete(service: &TestService, table: &str, id: &str) {
     let request = json!({ "TableName": table, "Key": { "id": { "S": id } } });
     service.call_ok("DeleteItem", request).await;
 }

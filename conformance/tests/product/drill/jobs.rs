@@ -11,17 +11,17 @@ use serde_json::{Value, json};
 use super::recovery_point::{assert_report, scene, validate};
 use super::service::{HookAction, TestService, write_request};
 
-async fn update(service: &TestService, mut request: Value) {
+pub async fn update(service: &TestService, mut request: Value) {
     request["TableName"] = request.get("TableName").cloned().unwrap_or(json!("orders"));
     service.call_ok("UpdateTable", request).await;
     service.advance_s(3_600.0).await;
 }
 
-fn without_the_index(table: &str) -> Value {
+pub fn without_the_index(table: &str) -> Value {
     json!({ "TableName": table, "GlobalSecondaryIndexUpdates": [{ "Delete": { "IndexName": "by-state" } }] })
 }
 
-fn with_an_index(name: &str, attribute: &str, kind: &str) -> Value {
+pub fn with_an_index(name: &str, attribute: &str, kind: &str) -> Value {
     let key = json!([{ "AttributeName": attribute, "KeyType": "HASH" }]);
     let index = json!({ "IndexName": name, "KeySchema": key, "Projection": { "ProjectionType": "KEYS_ONLY" } });
     json!({

@@ -8,6 +8,8 @@ mod evidence;
 mod given_copy;
 mod jobs;
 mod join;
+mod observed_content;
+mod observed_figures;
 mod outages;
 mod recovery_point;
 mod recovery_point_campaigns;

@@ -95,7 +95,7 @@ impl lookback_client::wrapper::Wrapper for Mortal {
 lookback_client::target_from_wrapper!(Mortal);
 
 /// A service, and the options of a drill with `--resume` in a folder of its own.
-async fn scene() -> (Arc<TestService>, Options, TempDir) {
+pub async fn scene() -> (Arc<TestService>, Options, TempDir) {
     let service = TestService::new(Choices::exact(), 3_600.0).await;
     let folder = tempfile::tempdir().unwrap();
     let options = Options {
@@ -178,7 +178,7 @@ async fn a_drill_that_is_killed_at_each_call_keeps_its_verdict_and_leaves_nothin
 }
 
 /// Runs a drill until its first Scan, and leaves its copy and its file.
-async fn interrupt_at_the_scan(service: &Arc<TestService>, options: &Options) {
+pub async fn interrupt_at_the_scan(service: &Arc<TestService>, options: &Options) {
     let scanning = Arc::new(Notify::new());
     let signal = scanning.clone();
     service.set_hook(move |operation, _| {

@@ -21,6 +21,8 @@ pub enum HookAction {
     Reject(&'static str),
     /// Responds with HTTP 403, as AWS Backup denies a request.
     Deny,
+    /// Applies the request, and edits the body of its response.
+    Edit(fn(&mut Value)),
     /// Applies the request, but returns a timeout.
     LoseResponse,
     /// Applies this other request first, as a concurrent client would.
@@ -157,6 +159,14 @@ impl TestService {
         )
     }
 
+    pub async fn delete_table(&self, name: &str) {
+        for operation in ["UpdateTable", "DeleteTable"] {
+            let table = json!({ "TableName": name, "DeletionProtectionEnabled": false });
+            self.call_ok(operation, table).await;
+            self.advance_s(600.0).await;
+        }
+    }
+
     pub fn set_hook(&self, hook: impl FnMut(&str, &mut Value) -> HookAction + Send + 'static) {
         *self.hook.lock().unwrap() = Box::new(hook);
     }
@@ -235,6 +245,13 @@ impl Hooks for TestService {
                 body: br#"{"__type":"AccessDeniedException"}"#.to_vec(),
                 ..RawAnswer::default()
             }),
+            HookAction::Edit(edit) => {
+                let mut response = inner.call(&request).await?;
+                let mut body = serde_json::from_slice(&response.body).unwrap();
+                edit(&mut body);
+                response.body = body.to_string().into();
+                Ok(response)
+            }
             HookAction::LoseResponse => {
                 inner.call(&request).await.and(Err(Unreachable::Timeout(1)))
             }

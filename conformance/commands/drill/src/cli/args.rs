@@ -55,7 +55,7 @@ pub struct DrillArgs {
     /// Compare with an export of the same instant, written here [default: with the live table]
     #[arg(long, value_name = "NAME[/PREFIX]")]
     bucket: Option<Bucket>,
-    /// Judge this existing table as the copy of --at or --backup; it is only read. An ARN may name another region
+    /// Check this existing table as the copy of --at or --backup; it is only read. An ARN may name another region
     #[arg(long, value_name = "NAME", value_parser = word, conflicts_with = "max_restore_time", help_heading = COMPARISON)]
     pub copy: Option<String>,
     /// The copy is a point-in-time restore: an item that is more than a second off is wrong
@@ -67,15 +67,15 @@ pub struct DrillArgs {
     /// Encrypt the exports with this KMS key [default: S3's own key]
     #[arg(long, value_name = "KEY", value_parser = word, requires = "bucket", help_heading = COMPARISON)]
     export_kms_key: Option<String>,
-    /// The role with which AWS Backup restores a recovery point [default: the role that made the point]
+    /// The role with which AWS Backup restores a recovery point [default: the role that created it]
     #[arg(long, value_name = "ARN", requires = "backup", help_heading = ELSEWHERE)]
     #[arg(conflicts_with_all = ["copy", "restore_job"])]
     restore_role: Option<String>,
-    /// Judge the table of this completed restore job, such as a restore test's, as the copy of its recovery point
+    /// Check the table of this completed restore job, such as a restore test's, as the copy of its recovery point
     #[arg(long, value_name = "ID", value_parser = values::job, help_heading = ELSEWHERE)]
     #[arg(conflicts_with_all = ["backup", "at_us", "copy", "join"])]
     restore_job: Option<String>,
-    /// Tell that job SUCCESSFUL after status 0, or FAILED after status 1. The result is final, and ends a restore test
+    /// Report the validation result to that job: SUCCESSFUL for exit status 0, FAILED for 1. The result is final, and ends a restore test
     #[arg(long, requires = "restore_job", help_heading = ELSEWHERE)]
     #[arg(conflicts_with_all = ["shard", "backup", "copy", "at_us", "join", "restore_role", "copy_kms_key", "point_in_time", "of_backup"])]
     pub(super) send_validation: bool,
@@ -96,7 +96,8 @@ pub struct DrillArgs {
     bucket_owner: Option<String>,
     /// Fail if the table and its indexes take longer, such as 45m
     ///
-    /// The drill polls, so it can overstate that time by 5 %, at most by 10 s. For a short restore, the error is up to 0.5 s.
+    /// The drill polls, so it can overstate that time by 5 %, at most by 10 s. It fails only a restore that it saw unfinished
+    /// after the limit, and is unproved if the limit lies between two polls.
     /// With --restore-job, the time counts from the job's creation. A job does not record when its global indexes were ready,
     /// so start the drill before the limit has passed.
     #[arg(long, value_name = "TIME", value_parser = age)]
@@ -104,10 +105,10 @@ pub struct DrillArgs {
     /// Real DynamoDB, with the credentials that the AWS SDKs find; not yet run on AWS
     #[arg(long, conflicts_with_all = ["clock_url", "access_key", "secret_key"])]
     pub aws: bool,
-    /// Carry the plan out; needed with --aws
+    /// Run the drill and accept its cost; needed with --aws
     #[arg(long)]
     pub i_accept_costs: bool,
-    /// Print the plan, and leave the service as it is. Earlier reports are still deleted, so that no job publishes them
+    /// Print the steps and their cost, and change nothing in the service. Earlier reports are still deleted, so that no CI job publishes them
     #[arg(long)]
     pub dry_run: bool,
     #[command(flatten)]
@@ -135,7 +136,7 @@ pub struct DrillArgs {
     /// Segments of a parallel Scan
     #[arg(long, value_name = "N", default_value = "4", value_parser = segments, help_heading = COMPARISON)]
     segments: NonZero<u32>,
-    /// Compare only part K of N of the keys, K from 0; each job restores a copy of its own, and --join gives the verdict
+    /// Compare only part K of N of the keys, K from 0; each shard restores a copy of its own, and --join gives the verdict
     #[arg(long, value_name = "K/N", default_value = "0/1", help_heading = COMPARISON)]
     shard: Shard,
     /// Join the --json reports of the shards of --at or --backup: passes if all ran and passed. Sends no request
@@ -155,7 +156,7 @@ pub struct DrillArgs {
     /// is deleted after the clean-up.
     #[arg(long, value_name = "FILE", conflicts_with = "keep", help_heading = LIMITS)]
     pub resume: Option<PathBuf>,
-    /// Start without trying the disk space and the rights to write and delete
+    /// Start without checking the disk space and the permissions to write and delete
     #[arg(long, help_heading = LIMITS)]
     no_preflight: bool,
     /// Write the report as JSON
@@ -173,7 +174,7 @@ pub struct DrillArgs {
     /// How many differing items are examined and listed
     #[arg(long, value_name = "N", default_value = "20", help_heading = REPORTS)]
     differences: usize,
-    /// Refuse a plan whose estimate is higher, in US dollars
+    /// Do not start if the estimated cost is higher, in US dollars
     ///
     /// The estimate assumes that the copy lives two hours longer than it takes to read. It counts each incremental export at
     /// the minimum billed size, although each covers about 16 minutes of writes.

@@ -22,14 +22,14 @@ use lookback_command::{CommandError, Shard, counted};
 use lookback_formats::manifest::ManifestTime;
 use lookback_formats::verify::JsonItem;
 use lookback_verifier::band::{DifferenceClassification, Refinements, RestoreWindow};
-use lookback_verifier::compare::DifferenceKind;
 use lookback_verifier::lookup::Difference;
 use lookback_verifier::scan::is_in_shard;
 use lookback_verifier::table::TableScan;
 use lookback_verifier::{self as verify, Expiry, Extent, Extras, Verified};
-use serde_json::{Value, json};
+use serde_json::Value;
 
-use crate::json::{JsonPointerExt, seconds};
+use super::{expiry, export};
+use crate::json::seconds;
 use crate::options::Bucket;
 use crate::plan::export_periods::ExportPeriods;
 use crate::plan::{ComparedWith, Plan, Point};
@@ -121,12 +121,23 @@ pub async fn compare(
         copy.items_read.load(Ordering::Relaxed),
     )?;
     data.items_in_shard = items_in_shard.map(|count| count.load(Ordering::Relaxed));
-    data.doubt = doubt_about_given_export(plan, &verified).await;
+    data.doubt = export::doubt(plan, &verified).await;
+    let (expiry, expiry_error) = match plan.compared_with {
+        ComparedWith::Live(_) => (None, None),
+        ComparedWith::GivenExport(_) if !plan.is_copy_successor => (None, None),
+        _ => match expiry::read(plan, &data).await {
+            Ok(expiry) => (expiry, None),
+            Err(error) => (None, Some(error)),
+        },
+    };
     let mut classification_result = Ok(());
     match &plan.compared_with {
         ComparedWith::Live(_) => {
             // Later writes may explain any difference from the live table, so all count as drift.
             data.drifted = std::mem::take(&mut data.undecided);
+        }
+        ComparedWith::NewExport(_) if data.doubt.is_some() => {
+            "the new export".clone_into(&mut data.compared_with);
         }
         ComparedWith::NewExport(bucket) if data.undecided > 0 => {
             classification_result = classify_differences(
@@ -134,6 +145,7 @@ pub async fn compare(
                 bucket,
                 verified,
                 inputs,
+                expiry,
                 &mut data,
                 &mut report.not_proved,
             )
@@ -146,8 +158,11 @@ pub async fn compare(
                 && data.doubt.is_none()
                 && data.undecided > 0 =>
         {
+            if let Extent::Unknown(why) = verified.extent(service.target.as_ref()).await {
+                report.not_proved.push(format!("That the export has no filter and no projection, which would make items look extra or changed: {why}."));
+            }
             classification_result =
-                classify_by_export_alone(work, verified, inputs.0, &mut data).await
+                classify_by_export_alone(work, verified, inputs.0, expiry, &mut data).await
         }
         _ => {}
     }
@@ -155,84 +170,11 @@ pub async fn compare(
         data.examples.iter_mut().for_each(hide_values);
     }
     report.not_proved.extend(limitations(&data, plan));
+    if let Some(error) = expiry_error {
+        expiry::allow_for_unknown(&mut data, &error);
+    }
     report.data = Some(data);
     classification_result
-}
-
-/// Why agreement with the export of `--export` would prove nothing: it is of another table, of part of the table, or of another
-/// instant.
-async fn doubt_about_given_export(plan: &Plan, verified: &Verified) -> Option<String> {
-    let ComparedWith::GivenExport(_) = plan.compared_with else {
-        return None;
-    };
-    let export = verified.report.exports.first()?.read.as_ref()?;
-    let table = export.export_arn.split('/').nth(1);
-    if let Some(table) = table.filter(|it| *it != plan.table) {
-        let advice = match plan.options.copy {
-            Some(_) if plan.backup_arn().is_none() => {
-                format!("; for a copy of that table, give --table {table} and --at")
-            }
-            _ => String::new(),
-        };
-        return Some(format!("that is an export of the table {table}{advice}"));
-    }
-    // A backup records its table's ARN. Otherwise the table may have moved to another account or region.
-    let arn = plan.source_description.text("/TableArn");
-    if let Some((exported, _)) = export.export_arn.split_once("/export/")
-        && plan.backup_arn().is_some()
-        && ![exported, ""].contains(&arn)
-    {
-        return Some(format!("that is an export of {exported}"));
-    }
-    if let Extent::Part(statement) = verified.extent(plan.service.target.as_ref()).await {
-        return Some(format!("{statement}; give --export one of the whole table"));
-    }
-    let export_us = verified.last_export_us()?;
-    // A SYSTEM backup has to hold every write. One that has lost the last ones equals an earlier export.
-    if plan.is_system_backup && export_us <= plan.instant_us {
-        return (!plan.options.has_no_later_writes).then(|| {
-            format!(
-                "that cannot show a write between {} and the deletion at {}; if there was none, give --no-later-writes",
-                ManifestTime(export_us),
-                ManifestTime(plan.instant_us)
-            )
-        });
-    }
-    (!plan.proving_us().contains(&export_us)).then(|| {
-        format!(
-            "that shows the table as of {}, and not at the instant {}",
-            ManifestTime(export_us),
-            ManifestTime(plan.instant_us)
-        )
-    })
-}
-
-/// The time to live of a given copy that lacks items, if that is on.
-async fn expiry(plan: &Plan, data: &Data) -> Result<Option<Expiry>, CommandError> {
-    let lacks_items = data
-        .difference_counts
-        .contains_key(&DifferenceKind::Missing);
-    if plan.options.copy.is_none() || !lacks_items {
-        return Ok(None);
-    }
-    let (service, request) = (
-        plan.copy_service.impatient(),
-        json!({ "TableName": plan.copy_name() }),
-    );
-    let answer = service.call("DescribeTimeToLive", request).await;
-    let answer = answer.unwrap_or_default();
-    let setting = answer.at("/TimeToLiveDescription");
-    // Items also go while the setting changes.
-    if !matches!(
-        setting.text("/TimeToLiveStatus"),
-        "ENABLED" | "ENABLING" | "DISABLING"
-    ) {
-        return Ok(None);
-    }
-    Ok(Some(Expiry {
-        attribute: setting.text("/AttributeName").to_owned(),
-        now_s: plan.service.now().await?,
-    }))
 }
 
 /// Makes a Scan count its items whose keys lie in the shard. The verifier reads all items, but compares only those.
@@ -263,7 +205,7 @@ async fn scan_without_comparing(
     work.run_blocking(move |runtime| copy.observe(runtime, &cancel))
         .await?;
     let detail = format!(
-        "the copy has {}, but the table no longer exists; --export names an export to compare with",
+        "the copy has {}, but the table no longer exists in this account; --export names an export to compare with",
         counted(items.load(Ordering::Relaxed), "item")
     );
     report
@@ -311,6 +253,7 @@ async fn classify_differences(
     bucket: &Bucket,
     verified: Verified,
     (options, extras): VerifierInputs,
+    expiry: Option<Expiry>,
     data: &mut Data,
     not_proved: &mut Vec<String>,
 ) -> Result<(), CommandError> {
@@ -361,7 +304,7 @@ async fn classify_differences(
     let copied_point = plan.point.as_ref().filter(|it| it.is_band_too_long);
     let refinements = Refinements {
         proving_us: Some(copied_point.map_or(periods.proving_window_us, Point::proving_us)),
-        expiry: expiry(plan, data).await?,
+        expiry,
     };
     let mut classified = work
         .run_blocking(move |runtime| {
@@ -391,9 +334,9 @@ async fn classify_by_export_alone(
     work: &Work,
     verified: Verified,
     options: verify::Options,
+    expiry: Option<Expiry>,
     data: &mut Data,
 ) -> Result<(), CommandError> {
-    let expiry = expiry(&work.plan, data).await?;
     let mut classified = work
         .run_blocking(move |_| verified.classify_without_window(expiry.as_ref(), &options))
         .await?;

@@ -43,15 +43,15 @@ pub(super) fn key_type(table: &Value, name: &str) -> Option<KeyType> {
 
 /// An order-independent checksum of a set of items: their count and the sum of their digests.
 #[derive(Default)]
-struct Checksum(Mutex<(u64, u128)>);
+pub struct Checksum(Mutex<(u64, u128)>);
 
 impl Checksum {
-    fn add(&self, digest: Digest) {
+    pub fn add(&self, digest: Digest) {
         let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         *state = (state.0 + 1, state.1.wrapping_add(digest.0));
     }
 
-    fn get(&self) -> (u64, u128) {
+    pub fn get(&self) -> (u64, u128) {
         *self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -99,7 +99,7 @@ impl ExpectedIndex {
             "ExpressionAttributeValues": Value::from_iter(values),
             "Limit": 1,
         });
-        let page = service.call("Query", request).await?;
+        let page = service.query(request).await?;
         Ok(!page.list("/Items").is_empty())
     }
 }
@@ -181,7 +181,7 @@ impl ExpectedIndexes {
                     ));
                 }
                 work.plan.service.wait(Duration::from_secs(pause_s)).await?;
-                found = scan_checksum(work, table.clone(), name, expected.0).await?;
+                found = scan_checksum(work, table.clone(), Some(name), expected.0).await?;
                 is_queryable = found == expected
                     && index
                         .is_queryable(&work.plan.copy_service, &table.name)
@@ -217,21 +217,24 @@ impl ExpectedIndexes {
     }
 }
 
-/// Scans an index and returns its item count and the sum of its items' digests.
-async fn scan_checksum(
+/// Scans an index or the table, and returns its item count and the sum of its items' digests.
+pub async fn scan_checksum(
     work: &Work,
     mut scan: TableScan,
-    index: &str,
+    index: Option<&str>,
     expected_items: u64,
 ) -> Result<(u64, u128), CommandError> {
     let checksum = Arc::new(Checksum::default());
     let (shared, cancel) = (Arc::clone(&checksum), work.cancel.clone());
-    scan.index = Some(index.to_owned());
+    scan.index = index.map(str::to_owned);
     scan.items_read = Arc::default();
     scan.items_estimate = Arc::new(expected_items.into());
     scan.observer = Some(Arc::new(move |item| shared.add(item.digest())));
-    work.progress
-        .set_with_scan(&format!("reading the index {index}"), &scan);
+    let step = match index {
+        Some(name) => format!("reading the index {name}"),
+        None => "reading the copy again".to_owned(),
+    };
+    work.progress.set_with_scan(&step, &scan);
     work.run_blocking(move |runtime| scan.observe(runtime, &cancel))
         .await?;
     Ok(checksum.get())

@@ -64,13 +64,14 @@ impl ItemSample {
         table: &TableScan,
     ) -> Result<Option<Check>, CommandError> {
         let items = std::mem::take(&mut *self.items.lock().unwrap_or_else(PoisonError::into_inner));
-        let mut problems = BTreeSet::new();
+        let (mut problems, mut has_seen_order) = (BTreeSet::new(), false);
         for (key, digest) in items.values() {
             let key: Value = serde_json::from_str(key).unwrap_or_default();
             if table.get(&key).await?.as_ref().map(Digest::of) != Some(*digest) {
                 problems.insert("GetItem does not return an item as Scan does");
             }
             let page = self.query_from(service, &table.name, &key).await?;
+            has_seen_order |= page.len() > 1;
             if !page.iter().any(|item| Digest::of(item) == *digest) {
                 problems.insert("Query does not return an item as Scan does");
             }
@@ -85,8 +86,9 @@ impl ItemSample {
                 "lookups",
                 Status::Passed,
                 format!(
-                    "GetItem and Query find a sample of {}, in order",
-                    counted(items.len(), "item")
+                    "GetItem and Query find a sample of {}{}",
+                    counted(items.len(), "item"),
+                    if has_seen_order { ", in order" } else { "" }
                 ),
             ),
             false => Check::new(
@@ -112,7 +114,7 @@ impl ItemSample {
             "ConsistentRead": true,
             "Limit": QUERY_ITEMS,
         });
-        let page = service.call("Query", request).await?;
+        let page = service.query(request).await?;
         let parse_item =
             |item: &Value| item_from_wire(serde_json::from_value(item.clone()).ok()?).ok();
         Ok(page

@@ -9,7 +9,7 @@ use lookback_client::definition::Definition;
 use serde_json::Value;
 
 use super::indexes::key_type;
-use crate::description::{FEATURES_UNKNOWN, indexes, vectors};
+use crate::description::{FEATURES_UNKNOWN, indexes, is_index_building, vectors};
 use crate::json::JsonPointerExt;
 use crate::plan::SettingsThen;
 use crate::record::{Check, Status};
@@ -36,6 +36,31 @@ fn name(index: &Value) -> &str {
     index.text("/IndexName")
 }
 
+/// The indexes that are unfinished, or that the recovery point names and the copy lacks, other than the `compared` ones.
+fn doubts_about_indexes(
+    copy: &Value,
+    names_then: Option<&BTreeSet<String>>,
+    compared: &[&Value],
+) -> Vec<String> {
+    let restored = || indexes(copy).chain(vectors(copy));
+    let known = BTreeSet::from_iter(restored().chain(compared.iter().copied()).map(name));
+    let lost = names_then
+        .into_iter()
+        .flatten()
+        .filter(|it| !known.contains(it.as_str()))
+        .map(|it| format!("the index {it} is missing{NAMED_BY_POINT}"));
+    let unfinished = restored()
+        .filter(|it| is_index_building(it))
+        .map(|it| format!("the index {} is still being built", name(it)));
+    lost.chain(unfinished).collect()
+}
+
+/// The check of a copy whose table is gone. Nothing can prove its schema, so there is only one in case of doubt.
+pub fn check_without_source(copy: &Value, names_then: Option<&BTreeSet<String>>) -> Option<Check> {
+    let doubts = doubts_about_indexes(copy, names_then, &[]);
+    (!doubts.is_empty()).then(|| Check::new("schema", Status::Unproved, doubts.join("; ")))
+}
+
 /// `names_then` are those of the indexes of a recovery point.
 pub fn check(
     source: &Value,
@@ -57,10 +82,11 @@ pub fn check(
     });
     let mut doubts = Vec::new();
     let restored = || indexes(copy).chain(vectors(copy));
-    for index in indexes(source)
+    let expected: Vec<&Value> = indexes(source)
         .chain(vectors(source))
         .filter(|index| !matches!(index.text("/IndexStatus"), "CREATING" | "DELETING"))
-    {
+        .collect();
+    for &index in &expected {
         let problem = match restored().any(|it| is_same(index, it)) {
             true => retyped(index),
             false => Some(format!("the index {} is missing or differs", name(index))),
@@ -76,17 +102,22 @@ pub fn check(
             doubts.push(problem + ", but the source may have got it after the instant");
         }
     }
-    for lost in names_then.into_iter().flatten() {
-        if !restored().chain(indexes(source)).any(|it| name(it) == lost) {
-            doubts.push(format!("the index {lost} is missing{NAMED_BY_POINT}"));
-        }
-    }
+    doubts.extend(doubts_about_indexes(copy, names_then, &expected));
     let (status, detail) = match problems.is_empty() {
         false => (Status::Failed, problems.join("; ")),
         true if !doubts.is_empty() => (Status::Unproved, doubts.join("; ")),
         true if source.get(FEATURES_UNKNOWN).is_some() => (
             Status::Passed,
             "the copy has the key of the source; the backup does not record its indexes".to_owned(),
+        ),
+        true if names_then.is_some() => (
+            Status::Passed,
+            "the copy has the key of the source, and the indexes that the recovery point names"
+                .to_owned(),
+        ),
+        true if then == SettingsThen::Later => (
+            Status::Passed,
+            "the copy has the key and the indexes of the source as it is today".to_owned(),
         ),
         true => (
             Status::Passed,

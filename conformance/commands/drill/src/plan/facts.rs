@@ -25,7 +25,7 @@ const FUTURE_S_MAX: f64 = 600.0;
 /// What the source's description says about the table that the copy was made from.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum SettingsThen {
-    /// It is that table's: a backup has recorded it, or DynamoDB restores with today's.
+    /// It is that table's: a backup has recorded it, or the drill has read it before its restore.
     Known,
     /// It is of the same table, which may since have got or lost anything but its key and its local indexes.
     Later,
@@ -49,8 +49,17 @@ impl Plan {
                     false => SettingsThen::Later,
                 }
             }
+            Origin::At(_) | Origin::Latest if self.checkpoint.get().source.is_none() => {
+                SettingsThen::Later
+            }
             _ => SettingsThen::Known,
         }
+    }
+
+    /// The description with the key and the indexes that the copy should have, as far as [`Self::settings_then`] says.
+    pub(crate) fn expected_schema(&self) -> Value {
+        let saved = self.checkpoint.get().source;
+        saved.unwrap_or_else(|| self.source_description.clone())
     }
 
     /// A description with the size and the capacity that the copy is going to have.
@@ -81,6 +90,7 @@ impl Plan {
     /// Where an export of the instant can come from.
     pub(crate) fn proof(&self) -> Proof {
         match self.recovery_window {
+            None if self.is_window_unknown => Proof::Unknown,
             None if self.live_description.is_some() => Proof::NoRecovery,
             Some(window)
                 if window.earliest_us <= self.instant_us && !self.is_instant_in_the_future() =>

@@ -31,6 +31,7 @@ impl Plan {
             instant: ManifestTime(state.instant_us),
             is_instant_requested: matches!(self.options.origin, Origin::At(_)),
             band: Some(self.band()),
+            is_system_backup: self.is_system_backup,
             proof: self.proof(),
             copy: self
                 .options
@@ -46,7 +47,7 @@ impl Plan {
             checks: Vec::new(),
             times: Times {
                 latest_restorable_age_s: window.map(|it| age_s(it.latest_us)),
-                restored_age_s: age_s(state.instant_us),
+                restored_age_s: (age_s(state.instant_us) - resumed_after_s.unwrap_or(0.0)).max(0.0),
                 resumed_after_s,
                 ..Times::default()
             },

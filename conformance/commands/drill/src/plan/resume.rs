@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{Obstacle, Plan};
+use crate::description::identity;
 use crate::jobs;
 use crate::json::JsonPointerExt;
 use crate::options::Origin;
@@ -50,9 +51,21 @@ impl Plan {
         };
         // Where neither the source nor the copy is found, the account may be wrong, and a clean-up would miss the copy.
         let is_right_account = is_copy_found || !self.source_description.is_null();
+        self.may_be_in_wrong_account = !is_right_account;
+        let judged_id = state.record.as_ref().and_then(|it| it.copy_id.as_ref());
+        let is_replaced = match judged_id.filter(|_| is_judged && !is_stale) {
+            Some(id) => {
+                let copy = self.copy_service.table(self.copy_name()).await?;
+                copy.is_some_and(|it| identity(&it) != *id)
+            }
+            None => false,
+        };
         self.ending = match read {
             Err(mismatch @ Obstacle::Mismatch(_)) => return Err(mismatch),
             Err(obstacle) if !is_stale && !is_right_account => return Err(obstacle),
+            _ if is_replaced => Some(Ending::Obstructed(
+                "the copy that it has checked was replaced by another table".to_owned(),
+            )),
             _ if is_judged => Some(Ending::Judged),
             Ok(()) => None,
             Err(obstacle @ Obstacle::Passing(_)) if !is_stale => return Err(obstacle),

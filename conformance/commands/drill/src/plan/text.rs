@@ -25,7 +25,10 @@ impl Plan {
         let table = format!(
             "{}: {}, {:.3} GB, by statistics that may be six hours old",
             self.table,
-            counted(source.count("/ItemCount"), "item"),
+            match source.at("/ItemCount").as_u64() {
+                Some(count) => counted(count, "item"),
+                None => "an unknown number of items".to_owned(),
+            },
             prices::gigabytes(self.expected_copy().count("/TableSizeBytes"))
         );
         let origin = match (self.backup_arn(), &self.point) {
@@ -136,7 +139,7 @@ impl Plan {
         let [read, write] = [capacity::READ_UNITS, capacity::WRITE_UNITS].map(|it| copy.count(it));
         (self.starts_job() && read > 0).then(|| {
             format!(
-                "the job restores the {read} read and {write} write units of the point. That of a global index is not recorded, \
+                "the job restores the {read} read and {write} write units of the recovery point. That of a global index is not recorded, \
                  and is estimated as at least the same"
             )
         })

@@ -26,6 +26,10 @@ fn list_section(heading: &str, lines: &[String]) -> Markup {
 impl Report {
     /// The report as an HTML page.
     pub fn html(&self) -> String {
+        let restore_time = |seen_s| match self.times.is_measured() {
+            true => duration(seen_s),
+            false => format!("at most {}", duration(seen_s)),
+        };
         let body = html! {
             main {
                 h1 { "Restore drill: " (self.table) }
@@ -37,8 +41,8 @@ impl Report {
                     " at " (self.endpoint.as_deref().unwrap_or("AWS")) ", into " code { (self.copy) }
                 }
                 dl.figures {
-                    (key_figure("Until ACTIVE", self.times.active_s.map(duration)))
-                    (key_figure("Until indexes were seen ready", self.times.indexes_ready_s.map(duration)))
+                    (key_figure("Until seen ACTIVE", self.times.active_s.map(restore_time)))
+                    (key_figure("Until indexes were seen ready", self.times.indexes_ready_s.map(restore_time)))
                     (key_figure("Newest restorable instant", self.times.latest_restorable_age_s.map(|age_s| duration(age_s) + " ago")))
                     (key_figure("Items in the copy", self.data.as_ref().map(|data| data.items.to_string())))
                 }

@@ -35,7 +35,7 @@ impl Report {
             case.time = self
                 .times
                 .indexes_ready_s
-                .filter(|_| check.name == "time")
+                .filter(|_| check.name == "time" && self.times.is_measured())
                 .and_then(|it| Duration::try_from_secs_f64(it).ok());
             checks.add_test_case(case);
         }

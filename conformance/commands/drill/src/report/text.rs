@@ -88,8 +88,11 @@ impl Report {
                 self.table,
                 counted(unproved, "key")
             ),
-            Status::Passed if self.data.as_ref().is_some_and(|data| data.items == 0) => {
-                format!("{} restores, but was empty at that instant", self.table)
+            Status::Passed if let Some(data) = self.data.as_ref().filter(|it| it.items == 0) => {
+                match data.is_live_comparison() || data.within_band > 0 {
+                    true => format!("{} restores, but the copy is empty", self.table),
+                    false => format!("{} restores, but was empty at that instant", self.table),
+                }
             }
             Status::Passed
                 if let Some(data) = self
@@ -140,11 +143,18 @@ impl Report {
                     self.table
                 )
             }
+            Status::Unproved if self.is_complete && names.clone().all(|it| it != "data") => {
+                format!(
+                    "{} restores, but these checks are unproved: {}",
+                    self.table,
+                    names.collect::<Vec<_>>().join(", ")
+                )
+            }
             Status::Unproved => {
                 format!("{} restores, but its data is not proved right", self.table)
             }
             Status::Error if names.clone().eq(["validation"]) => {
-                "the drill has its result, but AWS Backup has not taken it".to_owned()
+                "the drill has its result, but AWS Backup has not confirmed it".to_owned()
             }
             Status::Error => "the drill did not finish".to_owned(),
             Status::Failed => names.collect::<Vec<_>>().join(", "),
@@ -156,6 +166,9 @@ impl Report {
                 .is_some_and(|data| data.is_live_comparison())
         {
             summary += " (compared with its present items; only --bucket proves the instant)";
+        }
+        if verdict == Status::Passed && self.check("schema").is_none() {
+            summary += " (its schema was not compared)";
         }
         match self
             .settings
@@ -226,6 +239,12 @@ impl Report {
     /// The band, why it is that one, and its ends if differences were judged by it.
     pub(super) fn band_text(&self) -> Option<String> {
         let (width, kind, authority) = match self.band? {
+            _ if self.is_system_backup => {
+                return Some(
+                    "the deletion of the table, because a SYSTEM backup holds every earlier write"
+                        .to_owned(),
+                );
+            }
             Band::PointInTime(authority) => ("a second", "a point in time", Some(authority)),
             Band::Backup(authority) => ("a minute", "a backup", Some(authority)),
             Band::Unknown => ("a second or a minute", "", None),

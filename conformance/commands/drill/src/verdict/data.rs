@@ -14,12 +14,12 @@ use crate::record::{Check, Data, Report, Status};
 pub fn judge(record: &Report, data: &Data, limits: &Limits) -> Check {
     let check = judge_differences(record, data, limits);
     match &data.doubt {
-        Some(doubt) if check.status == Status::Passed => Check::new(
+        Some(doubt) => Check::new(
             "data",
-            Status::Unproved,
+            check.status.max(Status::Unproved),
             format!("{}, but {doubt}", check.detail),
         ),
-        _ => check,
+        None => check,
     }
 }
 
@@ -43,12 +43,13 @@ fn judge_differences(record: &Report, data: &Data, limits: &Limits) -> Check {
     let is_instant_unproved = data.is_live_comparison() && is_instant_named;
     let advice = record.proof.advice();
     if let Some(shard) = shard.filter(|_| data.is_of_empty_shard()) {
-        let status = match limits.has_other_keys {
-            true => Status::Passed,
-            false => Status::Unproved,
+        let (status, hint) = match limits.has_other_keys {
+            _ if is_instant_unproved => (Status::Unproved, format!("; {advice}")),
+            true => (Status::Passed, String::new()),
+            false => (Status::Unproved, String::new()),
         };
         let detail = format!(
-            "shard {shard} holds no key of the copy ({items}) or of {reference}, so nothing was compared"
+            "shard {shard} holds no key of the copy ({items}) or of {reference}, so nothing was compared{hint}"
         );
         return Check::new("data", status, detail);
     }

@@ -212,7 +212,12 @@ fn merge(parts: &BTreeMap<u64, Part>, limits: Limits) -> Option<Report> {
             .checks
             .push(Check::new("data", Status::Unproved, detail));
     }
-    let longest = |time: fn(&Report) -> Option<f64>| records().filter_map(time).reduce(f64::max);
+    // A shard without a time may have been the slowest.
+    let longest = |time: fn(&Report) -> Option<f64>| {
+        let longest_s = records().try_fold(0.0_f64, |most_s, it| Some(most_s.max(time(it)?)));
+        longest_s.filter(|_| parts.len() as u64 == count)
+    };
+    joined.times.unready_s = longest(|it| it.times.unready_s);
     joined.times.active_s = longest(|it| it.times.active_s);
     joined.times.indexes_ready_s = longest(|it| it.times.indexes_ready_s);
     joined.data = joined.data.map(|data| Data {
@@ -234,6 +239,12 @@ fn merge(parts: &BTreeMap<u64, Part>, limits: Limits) -> Option<Report> {
     }
     (joined.shard, joined.is_complete) = (None, true);
     let (shards, keys) = (counted(count, "shard"), counted(keys, "key"));
-    joined.joined = Some(format!("{passed} of {shards} passed; {keys} compared"));
+    let rest = match unproved {
+        0 => String::new(),
+        _ => format!(", {unproved} of them unproved"),
+    };
+    joined.joined = Some(format!(
+        "{passed} of {shards} passed; {keys} compared{rest}"
+    ));
     Some(joined)
 }

@@ -1,25 +1,18 @@
 //! Judges the time of a restore, which the drill knows only between two of its polls.
 
 use crate::layout::duration;
-use crate::record::{Check, Status};
-
-/// The most by which polling overstates the time of a restore. A longer gap is an outage or an interruption.
-const POLLING_ERROR_S_MAX: f64 = 30.0;
-/// The same for the shortest restores, which are polled most often.
-const POLLING_ERROR_S_MIN: f64 = 2.0;
+use crate::record::{Check, POLLING_ERROR_S_MAX, Status};
 
 /// The `time` check. `seen_s` says when the copy was seen ACTIVE and seen ready; the restore took at least `least_s`.
 pub fn judge(seen_s: Option<(f64, f64)>, least_s: f64, limit_s: Option<f64>) -> Check {
     let most_s = seen_s.map_or(f64::INFINITY, |(_, ready_s)| ready_s);
-    // Where the limit lies between the two, a shorter gap than that already decides the verdict.
-    let error_s_max = match limit_s.is_some_and(|it| (least_s..most_s).contains(&it)) {
-        true => POLLING_ERROR_S_MAX.min(POLLING_ERROR_S_MIN + most_s / 10.0),
-        false => POLLING_ERROR_S_MAX,
-    };
-    let is_measured = most_s - least_s <= error_s_max;
+    let is_limit_in_gap = limit_s.is_some_and(|it| (least_s..most_s).contains(&it));
+    let is_measured = most_s - least_s <= POLLING_ERROR_S_MAX && !is_limit_in_gap;
     let timing = match seen_s {
         Some((active_s, _)) if is_measured => format!(
-            "ACTIVE after {}, with all indexes after {}",
+            "ACTIVE after {}{}, with all indexes after {}",
+            // Only the last gap between two polls is known to be short.
+            if active_s < most_s { "at most " } else { "" },
             duration(active_s),
             duration(most_s)
         ),
@@ -32,7 +25,7 @@ pub fn judge(seen_s: Option<(f64, f64)>, least_s: f64, limit_s: Option<f64>) -> 
     };
     let (status, relation) = match limit_s {
         Some(limit_s) if most_s <= limit_s => (Status::Passed, "within"),
-        Some(limit_s) if is_measured || least_s > limit_s => (Status::Failed, "more than"),
+        Some(limit_s) if least_s > limit_s || limit_s <= 0.0 => (Status::Failed, "more than"),
         None if seen_s.is_some() => (Status::Passed, ""),
         _ => (Status::Unproved, "not known to be within"),
     };
@@ -47,7 +40,7 @@ mod tests {
     #[test]
     fn time_in_which_the_drill_could_not_watch_neither_fails_nor_passes_a_restore() {
         for (least_s, most_s, status) in [
-            (95.0, 105.0, Status::Failed),
+            (95.0, 105.0, Status::Unproved),
             (50.0, 150.0, Status::Unproved),
             (85.0, 105.0, Status::Unproved),
             (101.0, 900.0, Status::Failed),

@@ -62,7 +62,7 @@ pub fn not_proved(plan: &Plan, copy: &Value, settings: &[Setting]) -> Vec<String
             unread.map(|it| it.name.clone()).collect(),
         ),
         (
-            "Anything about the members of the tables' descriptions that the drill does not compare",
+            "Anything about the fields of the tables' descriptions that the drill does not compare",
             members.into_iter().collect(),
         ),
     ];

@@ -1,0 +1,56 @@
+//! Finds out whether the time to live of a given copy may have deleted the items that it lacks.
+
+use lookback_command::{CommandError, counted};
+use lookback_verifier::Expiry;
+use lookback_verifier::compare::DifferenceKind;
+use serde_json::json;
+
+use crate::json::JsonPointerExt;
+use crate::plan::Plan;
+use crate::record::Data;
+use crate::service::require_success;
+
+const DESCRIBE: &str = "DescribeTimeToLive";
+
+/// The time to live of a given copy that lacks items, if that is on.
+pub async fn read(plan: &Plan, data: &Data) -> Result<Option<Expiry>, CommandError> {
+    if plan.options.copy.is_none() || data.count(DifferenceKind::Missing) == 0 {
+        return Ok(None);
+    }
+    let request = json!({ "TableName": plan.copy_name() });
+    let response = plan.copy_service.send(DESCRIBE, &request).await?;
+    if response.not_implemented().is_some() {
+        return Ok(None);
+    }
+    let body = require_success(DESCRIBE, response)?;
+    let setting = body.at("/TimeToLiveDescription");
+    // Items also go while the setting changes.
+    if !matches!(
+        setting.text("/TimeToLiveStatus"),
+        "ENABLED" | "ENABLING" | "DISABLING"
+    ) {
+        return Ok(None);
+    }
+    Ok(Some(Expiry {
+        attribute: setting.text("/AttributeName").to_owned(),
+        now_s: plan.service.now().await?,
+    }))
+}
+
+/// Without the setting, any missing item may have expired. So only the violations beyond their number are certain.
+pub fn allow_for_unknown(data: &mut Data, error: &CommandError) {
+    let count = data.violations.min(data.count(DifferenceKind::Missing));
+    if count == 0 {
+        return;
+    }
+    data.violations -= count;
+    data.undecided += count;
+    if data.violations > 0 {
+        data.examples
+            .retain(|it| it.kind != DifferenceKind::Missing);
+    }
+    data.doubt = Some(format!(
+        "{} may have expired, since the copy's time to live is not known ({error})",
+        counted(count, "missing item")
+    ));
+}
