@@ -40,7 +40,7 @@ pub async fn run(args: &SweepArgs) -> Result<u8, CommandError> {
     for path in &args.resume {
         let (lock, state) = crate::resume::invocation::read(path).map_err(|error| {
             CommandError(format!(
-                "{error}. For the file of a drill, give its member `name` as --prefix instead"
+                "{error}. For the file of a drill, give its field `name` as --prefix instead"
             ))
         })?;
         suspended_prefixes.extend(state.suspended_prefixes());

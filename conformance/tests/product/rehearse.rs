@@ -192,18 +192,9 @@ fn inconclusive_commands_exit_with_3() {
             "last call ListTables: MissingAuthenticationToken",
         ),
         ("sys.exit('broken')", "must create its own tables"),
-        (
-            "db.call('ListTables'); sys.exit(run == 0)",
-            "does not repeat",
-        ),
-        (
-            "db.call('ListTables'); sys.exit(run == 2)",
-            "does not repeat",
-        ),
-        (
-            "db.call('ListTables'); sys.exit(run > 0)",
-            "does not repeat",
-        ),
+        ("db.call('ListTables'); sys.exit(run == 0)", "is flaky"),
+        ("db.call('ListTables'); sys.exit(run == 2)", "is flaky"),
+        ("db.call('ListTables'); sys.exit(run > 0)", "is flaky"),
     ] {
         let folder = tempdir().unwrap();
         assert_output(

@@ -25,7 +25,7 @@ Examples:
   lookback rehearse --replay rehearsal-17.json -- python restore_orders.py
 
 Exit status: 0 every seed passed, 1 a failure was found, 2 the run could not be made, 3 not judged: the \
-command fails without faults, does not repeat, or never calls the server.";
+command fails without faults, is flaky, or never calls the server.";
 
 const DEFAULT_TIMEOUT_S: u32 = 300;
 
@@ -54,7 +54,7 @@ pub struct RehearseArgs {
     /// Where a failure is saved [default: rehearsal-SEED.json, numbered if that holds another failure]
     #[arg(long, value_name = "FILE")]
     save: Option<PathBuf>,
-    /// Run once under a saved failure, and show all output
+    /// Replay a saved failure once, and show all output
     #[arg(long, value_name = "FILE", conflicts_with_all = ["seeds", "from", "jobs", "without", "save", "shrink_runs"])]
     replay: Option<PathBuf>,
     /// The limit on runs for shrinking a failure

@@ -88,7 +88,7 @@ impl Display for Verdict {
             Self::NotRepeatable(run) => {
                 writeln!(
                     f,
-                    "NOT JUDGED  the command does not repeat: the same faults and choices gave different results"
+                    "NOT JUDGED  the command is flaky: the same faults and choices gave different results"
                 )?;
                 write_unconfirmed_failure(f, run)?;
                 write_field(

@@ -35,7 +35,7 @@ Everything is in memory, and gone when the server stops; only buckets under --s3
 on, overwritten and deleted items are kept for the table's recovery period, 35 days of the server's clock: about 1.3 KB \
 for each overwritten item of 1 KB. --history-hours keeps less.
 
-  GET /_lookback/health          200 when it answers
+  GET /_lookback/health          200 when the server is ready
   GET, POST /_lookback/clock     shows and moves the clock: {\"advance_s\": 3600}
   GET, POST /_lookback/faults    makes calls fail:
                                  [{\"nth\": 1, \"kind\": \"lose_answer\"}]

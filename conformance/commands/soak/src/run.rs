@@ -115,7 +115,7 @@ pub enum SoakError {
     )]
     Table(String),
     /// The target's clock does not respond.
-    #[error("the target's clock does not answer: {0}")]
+    #[error("the service's clock does not respond: {0}")]
     Clock(String),
 }
 

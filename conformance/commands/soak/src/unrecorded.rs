@@ -52,7 +52,7 @@ impl lookback_client::wrapper::Wrapper for Unrecorded<'_> {
                 let call = self
                     .caller
                     .call(POLLING_CLIENT, operation, request.body.clone());
-                let unanswered = || Unreachable::Broken(format!("{operation}: no answer"));
+                let unanswered = || Unreachable::Broken(format!("{operation}: no response"));
                 return Ok(call.await.1.ok_or_else(unanswered)?.raw);
             }
             let clock_guard = time.lock_for_call().await;

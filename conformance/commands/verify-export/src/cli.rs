@@ -43,7 +43,7 @@ Examples:
   lookback verify-export MONDAY --against dynamodb://orders \\
     --repair repair.jsonl --if-unchanged
 
-Exit status: 0 sound, 1 something is wrong, 2 it could not be verified.";
+Exit status: 0 intact (`sound`), 1 something is wrong, 2 it could not be verified.";
 
 /// The text after the long help.
 pub const MORE_EXAMPLES: &str = "\
@@ -70,7 +70,7 @@ a full export and its incremental ones are checked for gaps and old images.
 A full export does not contain the key of its table. The key comes from an incremental export, if one is \
 given, or from --key; without it, items are compared as a whole.
 
-Exit status: 0 sound, 1 something is wrong, 2 it could not be verified.";
+Exit status: 0 intact (`sound`), 1 something is wrong, 2 it could not be verified.";
 
 /// AWS rejects the requests of a machine whose clock is further off.
 const CLOCK_SKEW_US_MAX: i64 = 15 * 60 * 1_000_000;
@@ -108,7 +108,7 @@ pub struct VerifyExportArgs {
     /// than 132 attributes. The report counts those.
     #[arg(long, requires = "repair")]
     if_unchanged: bool,
-    /// With --repair: vouch that the exports have no filter and no projection, where DescribeExport cannot tell
+    /// With --repair: confirm that the exports have no filter and no projection, where DescribeExport cannot tell
     #[arg(long, requires = "repair")]
     unfiltered: bool,
     /// Fail if the export, or the last one of its chain, shows the table as of longer ago than this, such as 26h; of several full exports, check the newest
@@ -120,8 +120,8 @@ pub struct VerifyExportArgs {
     /// A folder that jobs share: each --shard stores what it has read there, and a last run without --shard compares it all
     ///
     /// The last run rejects parts that are missing, left from an earlier comparison, or of other inputs. --read-rate applies to
-    /// each job. Without a shared folder, each --shard reads everything and judges its part of the keys, and the export is
-    /// sound only if every job says so.
+    /// each job. Without a shared folder, each --shard reads everything and checks its part of the keys, and the export is
+    /// intact only if every shard passes.
     #[arg(long, value_name = "DIR", help_heading = LIMITS_HEADING)]
     parts: Option<PathBuf>,
     /// The DynamoDB endpoint, where it is not that of AWS; also the default for S3 [default: AWS_ENDPOINT_URL]
@@ -154,10 +154,10 @@ pub struct VerifyExportArgs {
     /// How many differences are shown
     #[arg(long, value_name = "N", default_value = "20", help_heading = LIMITS_HEADING)]
     pub differences: usize,
-    /// How many findings are shown
+    /// How many defects of the export are shown
     #[arg(long, value_name = "N", default_value = "20", help_heading = LIMITS_HEADING)]
     pub findings: usize,
-    /// Threads that read [default: as many as there are cores]
+    /// The number of reader threads [default: as many as there are cores]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=256), help_heading = LIMITS_HEADING)]
     pub threads: Option<u16>,
     /// Where temporary files go: 32 bytes for each record, 64 with --against, beyond the first million or two [default:

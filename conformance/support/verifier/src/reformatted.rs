@@ -71,6 +71,6 @@ pub fn describe_change(bytes: &[u8], original: &[u8]) -> &'static str {
     } else if bytes.trim_ascii_end() == original.trim_ascii_end() {
         "a final newline added or removed"
     } else {
-        "indentation or the order of members"
+        "indentation or the order of fields"
     }
 }

@@ -171,7 +171,7 @@ fn the_help_has_examples_and_exit_statuses() {
     assert_eq!(status, 0);
     for expected in [
         "Examples:",
-        "Exit status: 0 sound, 1 something is wrong, 2",
+        "Exit status: 0 intact (`sound`), 1 something is wrong, 2",
         "--against",
     ] {
         assert!(out.contains(expected), "{out}");

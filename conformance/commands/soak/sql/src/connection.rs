@@ -65,7 +65,7 @@ pub async fn open(url: &str) -> Result<Client, ConnectError> {
             Err(_) => (
                 Cause::Access,
                 format!(
-                    "no answer within {} s (connect_timeout)",
+                    "no response within {} s (connect_timeout)",
                     settings.timeout.as_secs()
                 ),
             ),

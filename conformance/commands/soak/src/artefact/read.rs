@@ -134,7 +134,7 @@ impl Driver {
         while !self.caller.time.is_stopped() {
             let answer = self.request_unrecorded("Scan", &body).await?;
             let page: Page = serde_json::from_slice(&answer.raw.body).map_err(|_| {
-                AdminError::Inconclusive("Scan: the answer is not a page".to_owned())
+                AdminError::Inconclusive("Scan: the response is not a page".to_owned())
             })?;
             items.extend(page.items);
             let next = cursors.follow(page.last_evaluated_key.as_ref(), items.len());

@@ -50,7 +50,7 @@ impl AdminClient<'_> {
             _ => reason,
         };
         let (mut server_errors, mut may_have_taken_effect) = (0, false);
-        let mut last_error = AdminError::Inconclusive(format!("{operation}: no answer"));
+        let mut last_error = AdminError::Inconclusive(format!("{operation}: no response"));
         for attempt in 0..ATTEMPTS_MAX {
             if attempt > 0 {
                 self.check_deadline(operation)?;
@@ -82,7 +82,7 @@ impl AdminClient<'_> {
                 server_errors += u32::from(status == 500);
             } else if may_have_taken_effect && is_one_of(&ALREADY_APPLIED_ERRORS) {
                 return Err(AdminError::Skipped(format!(
-                    "{operation}: the answer of the attempt that took effect was lost"
+                    "{operation}: the response to the attempt that took effect was lost"
                 )));
             } else if is_one_of(&AUTH_ERROR_SUBSTRINGS) {
                 break;

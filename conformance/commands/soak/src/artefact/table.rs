@@ -44,7 +44,7 @@ pub(crate) async fn create_within(
     match answer {
         Some(answer) if answer.is_ok() => {}
         Some(answer) => return Err(format!("CreateTable {name}: {}", answer.outline())),
-        None => return Err(format!("CreateTable {name}: no answer")),
+        None => return Err(format!("CreateTable {name}: no response")),
     }
     let body = json!({ "TableName": name });
     let (target, mut wait) = (caller.unrecorded(), Wait::of_seconds(wait_s_max));

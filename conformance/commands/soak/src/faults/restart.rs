@@ -114,7 +114,7 @@ pub async fn restart_and_wait(caller: &Caller, restart: &Restart) -> Result<(), 
     });
     if recovered.await.is_err() {
         let note = format!(
-            "no answer within {} s of the restart",
+            "no response within {} s of the restart",
             STARTUP_TIMEOUT.as_secs()
         );
         caller.recorder.fault("unreachable", None, Some(note));

@@ -87,7 +87,7 @@ fn parse(body: &[u8]) -> Result<Move, String> {
     let mut members = object.iter();
     let (Some((name, value)), None) = (members.next(), members.next()) else {
         return Err(format!(
-            "the body has {} members instead of one: {USAGE}",
+            "the body has {} fields instead of one: {USAGE}",
             object.len()
         ));
     };
@@ -101,7 +101,7 @@ fn parse(body: &[u8]) -> Result<Move, String> {
             Some("millisecond") => Ok(Move::SeparatingMillisecond),
             _ => Err(r#"send {"mark": "second"} or {"mark": "millisecond"}"#.to_owned()),
         },
-        other => Err(format!("unknown member {}: {USAGE}", Value::from(other))),
+        other => Err(format!("unknown field {}: {USAGE}", Value::from(other))),
     }
 }
 

@@ -55,7 +55,7 @@ pub(super) async fn handle_operation(state: &State, parts: &Parts, body: Body) -
         Err(DecompressError::TooLarge) => return state.too_large_reply().await,
         Err(DecompressError::InvalidEncoding) => {
             let encoding = encoding.unwrap_or_default();
-            tracing::info!(%encoding, "a body is neither valid gzip nor valid deflate: the live service answers HTTP 500, too");
+            tracing::info!(%encoding, "a body is neither valid gzip nor valid deflate: DynamoDB returns HTTP 500, too");
             let error = ServiceError::new(ErrorCode::InternalServerError, "Internal server error");
             return state
                 .error_reply(StatusCode::INTERNAL_SERVER_ERROR, &error)
