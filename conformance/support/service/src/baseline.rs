@@ -12,10 +12,10 @@ use crate::values::{start_command, url};
 #[derive(Clone, Debug, Default, Args)]
 #[group(id = "baseline_build", multiple = false)]
 pub struct BaselineArgs {
-    /// Start the build of main by this command, and fail only if the service of --start-cmd is worse than it (docs/ci.md)
+    /// Start the baseline, such as the main branch's build, with this command, and fail only on regressions (docs/ci.md)
     #[arg(long, value_name = "COMMAND", value_parser = start_command, display_order = 0)]
     pub baseline_cmd: Option<String>,
-    /// The same with a build of main that is running, beside the service of --endpoint
+    /// The URL of a running baseline to compare --endpoint with
     #[arg(long, value_name = "URL", value_parser = url, display_order = 0)]
     pub baseline_endpoint: Option<String>,
 }

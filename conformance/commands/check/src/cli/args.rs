@@ -17,7 +17,7 @@ pub const CHECK_EXAMPLES: &str = "\
 Examples:
   lookback check --start-cmd 'moto_server -p {port}' --profile smoke
   lookback check --baseline-cmd 'main/emulator --port {port}' \\
-    --start-cmd './emulator --port {port}' --profile quick
+    --start-cmd './emulator --port {port}' --profile gate
   lookback check --endpoint http://127.0.0.1:8000 --profile quick
   lookback check --endpoint http://127.0.0.1:8000 --filter 'restore/*' \\
     --html report.html
@@ -31,7 +31,7 @@ pub const MORE_CHECK_EXAMPLES: &str = "\
 Examples:
   lookback check --start-cmd 'moto_server -p {port}' --profile smoke
   lookback check --baseline-cmd 'main/emulator --port {port}' \\
-    --start-cmd './emulator --port {port}' --profile quick
+    --start-cmd './emulator --port {port}' --profile gate
   lookback check --endpoint http://127.0.0.1:8000 --profile quick
   lookback check --endpoint http://127.0.0.1:8000 --filter 'restore/*' \\
     --json report.json
@@ -51,7 +51,7 @@ Exit status: 0 nothing unexpected, 1 unexpected verdicts, 2 the run could not be
 is missing, or nothing was judged.";
 
 // Headings of the options that `--help` shows and `-h` omits.
-const CASES: &str = "Choice of cases, and their time";
+const CASES: &str = "Case selection and time limits";
 const EXPECTED: &str = "Expectations";
 const REPORTS: &str = "Reports";
 const MODEL: &str = "Reference model, where no endpoint is given";
@@ -69,14 +69,14 @@ pub struct CheckArgs {
     /// Where the target listens
     #[command(flatten)]
     pub at: At,
-    /// Start the service on port {port} by this command, and move its clock
+    /// Start the service with this command; Lookback sets {port} and moves its clock
     #[arg(long, value_name = "COMMAND", value_parser = start_command, display_order = 0)]
     #[arg(conflicts_with_all = ["endpoint", "clock_url", "aws", "resume", "replay", "in_process", "choices", "seed"])]
     pub start_cmd: Option<String>,
     /// The build to compare with
     #[command(flatten)]
     pub against: BaselineArgs,
-    /// With a baseline: let a regression pass, by the name in its line `accept` or by its case; may be repeated
+    /// With a baseline: allow a regression, named by its id in the report or by its case; may be repeated
     #[arg(
         long,
         value_name = "NAME",
@@ -94,7 +94,7 @@ pub struct CheckArgs {
     /// Whether `--profile` is `smoke`. This comes before `profile`, whose parser removes the value.
     #[command(flatten)]
     pub smoke: Smoke,
-    /// smoke shows which recovery paths bring back the right data; gate adds all cheap cases, for pull requests; quick leaves out
+    /// smoke shows which recovery paths bring back the right data; gate is a cheap part of quick, for pull requests; quick leaves out
     /// the largest datasets, and on a real clock cases that wait more than a minute; full runs all [default: full]
     #[arg(
         long,
@@ -123,7 +123,7 @@ pub struct CheckArgs {
     pub explain: Option<String>,
     /// Shrink each failure to a test that needs only pytest and boto3
     ///
-    /// There is one test for each cause: of each case that is named, or else of the whole run. Each is shrunk for up to two
+    /// Failures with the same cause share a test, but each case that you name gets its own. Each is shrunk for up to two
     /// minutes. No file is replaced (docs/cases.md).
     #[arg(long, value_name = "DIR")]
     #[arg(conflicts_with_all = ["baseline_build", "aws", "resume", "replay", "persistent", "explain"])]
@@ -138,10 +138,10 @@ pub struct CheckArgs {
     /// a case with another ending such as .jsonc, and a broken link give status 2.
     #[arg(long = "case-file", value_name = "FILE", num_args = 1.., help_heading = CASES)]
     pub case_files: Vec<PathBuf>,
-    /// Run the cases that fail in this report of --json; of a failed gate, only those that got worse
+    /// Rerun the failures in this JSON report; if it has regressions from a baseline, only those
     #[arg(long, value_name = "FILE", help_heading = CASES)]
     pub failed: Option<PathBuf>,
-    /// The service of --start-cmd keeps its data through a crash: kill and start it again within the cases (docs/services.md)
+    /// Kill and restart the service of --start-cmd during cases, and check that its data survives (docs/services.md)
     #[arg(long, requires = "start_cmd", help_heading = CASES)]
     #[arg(conflicts_with_all = NO_SERVICE, conflicts_with_all = ["endpoint", "clock_url", "resume", "aws"])]
     pub persistent: bool,
@@ -151,7 +151,7 @@ pub struct CheckArgs {
     /// Let only the level decide the exit status: 0 it is reached, 1 a case that counts fails, 3 one was not attempted
     #[arg(long, requires = "level", help_heading = CASES)]
     pub gate_on_level: bool,
-    /// Check only this tier and the more important ones: data, behaviour or wording (docs/reports.md) [default: wording]
+    /// The lowest severity to check: data (the highest), behaviour or wording (docs/reports.md) [default: wording]
     #[arg(long = "tier", value_name = "NAME", value_delimiter = ',', help_heading = CASES)]
     pub tiers: Vec<Tier>,
     /// What the service does not offer, so that cases that use it are unsupported: a feature such as pitr, an operation, a
@@ -165,7 +165,7 @@ pub struct CheckArgs {
     /// Spread cases that wait longer than --max-wait over several runs: FILE keeps their state, and the same command, run
     /// again, finishes those that are due. For services whose clock cannot be moved (docs/aws.md)
     ///
-    /// A case may be late by 1 % of its wait, and at least by 30 s. After that a pass still counts, but a failing case is
+    /// A case may be resumed late by 30 s or 1 % of its wait, whichever is longer. After that a pass still counts, but a failing case is
     /// indeterminate and starts again. Once everything is judged, the command only repeats the report.
     ///
     /// FILE survives a crash, after which the case that was running starts again. Only one process can use it at a time. It is

@@ -90,7 +90,7 @@ const KNOWN: &str = "Known differences";
 pub struct ExploreArgs {
     #[command(flatten)]
     pub at: At,
-    /// Start the service on port {port} by this command, and move its clock
+    /// Start the service with this command; Lookback sets {port} and moves its clock
     #[arg(long, value_name = "COMMAND", value_parser = start_command, display_order = 0)]
     #[arg(conflicts_with_all = ["endpoint", "clock_url", "aws", "choices", "report"])]
     pub start_cmd: Option<String>,
@@ -108,19 +108,19 @@ pub struct ExploreArgs {
     /// Each is saved as a case and, once it is shrunk, as a pytest file.
     #[arg(long, value_name = "DIR", conflicts_with = "traces")]
     pub regressions: Option<PathBuf>,
-    /// What it is compared with: a URL, or model
+    /// The service that gives the expected responses: a URL, or model
     #[arg(long, value_name = "URL", default_value = "model", value_parser = url_or_model)]
     pub against: String,
     /// The seed of the programs [default: that of --expectations, else the time]
     #[arg(long, value_name = "N")]
     pub seed: Option<u64>,
-    /// Start programs until they have N steps, and finish each; with --focus all, recovery programs get N/10 more [default: 10000; 1000 for recovery on a real clock]
+    /// Run about N steps; with --focus all, recovery programs get N/10 more [default: 10000; 1000 for recovery on a real clock]
     #[arg(long, value_name = "N")]
     pub steps: Option<u64>,
-    /// Keep going for this time, shrinking included, or until --steps; slow services can exceed it
+    /// Run for about this time, including shrinking, or until --steps; without a baseline, continue after a failure
     ///
     /// The last fifth is for shrinking. With --focus all, recovery programs get three quarters of the rest. A run also exceeds
-    /// the time if it has not yet judged each path, or decided whether a difference from the baseline is chance.
+    /// the time if it has yet to check a kind of recovery, or to confirm a regression.
     #[arg(long, value_name = "N", value_parser = lookback_service::values::minutes, conflicts_with_all = ["expectations", "aws", "report"])]
     pub(crate) minutes: Option<f64>,
     /// Continue after a new difference, and group differences by cause
@@ -129,12 +129,12 @@ pub struct ExploreArgs {
     /// Concurrent programs [default: 8 item programs, 16 recovery programs; 1 on a shared movable clock; with --start-cmd, up to 4 processes for each core]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=256))]
     pub jobs: Option<u16>,
-    /// Classify differences by what is known of this target: corpus/exploration/NAME.json
+    /// Allow the known differences of this emulator, such as moto: corpus/exploration/NAME.json
     #[arg(long, value_name = "NAME")]
     pub target: Option<String>,
     /// Write the report as JSON: item programs at the top level, recovery programs under "recovery"
     ///
-    /// `outcome` is the verdict of the whole run, and `not_compared` lists the essential comparisons that it could not make.
+    /// `outcome` is the verdict of the whole run, and `not_compared` says why it was inconclusive.
     /// There are no totals: the counts at the top level are those of item programs, whose differences are under `differences`
     /// and `causes`. Those of recovery programs and saved cases are under `findings`. With a baseline, `against_baseline` has
     /// the comparison, which alone decides the outcome.
@@ -162,13 +162,13 @@ pub struct ExploreArgs {
     /// With a baseline: write the comparison as one page of HTML
     #[arg(long, value_name = "FILE", conflicts_with = "report", help_heading = KNOWN)]
     pub(crate) html: Option<PathBuf>,
-    /// Check only this tier and the more important ones: data, behaviour or wording
+    /// The lowest severity to check: data (the highest), behaviour or wording
     #[arg(long, value_name = "NAME", default_value = "wording", help_heading = KNOWN)]
     pub tier: Tier,
     /// A feature or operation that the service does not offer, such as system-backups (docs/reports.md); may be repeated
     #[arg(long, value_name = "NAME", value_delimiter = ',', help_heading = RECOVERY)]
     pub lacks: Vec<String>,
-    /// On a real clock: the seconds that a program may wait in all, and for each status [default: 75; 7200 with --aws]
+    /// On a real clock: the limit in seconds on a program's total sleep, and on each wait for a status [default: 75; 7200 with --aws]
     #[arg(long, value_name = "S", value_parser = clap::value_parser!(u64).range(1..=86_400), help_heading = RECOVERY)]
     pub max_wait: Option<u64>,
     /// Use only tables of a few items: faster, but misses defects that need much data
@@ -185,8 +185,8 @@ pub struct ExploreArgs {
     pub choices: Option<ChoiceMode>,
     /// Shrink at most N causes [default: 8 with --regressions; else 3 with --minutes or a baseline, 0 with --keep-going, or 1]
     ///
-    /// Without this option, only one cause is shrunk for each kind of backup, restore or export. --regressions also saves the
-    /// regressions that are not shrunk, and a later run goes on with them.
+    /// Without this option, only one cause is shrunk for each kind of backup, restore or export. --regressions saves the
+    /// other failures as they are, and later runs shrink them.
     #[arg(long, value_name = "N", help_heading = SHRINKING)]
     pub shrink: Option<usize>,
     /// Maximum number of attempts to shrink one program [default: 1500; 0 with --aws, because each is billed]

@@ -46,7 +46,7 @@ pub struct SoakArgs {
     /// Where the target listens
     #[command(flatten)]
     pub at: At,
-    /// Start the service on port {port} by this command, and move its clock
+    /// Start the service with this command; Lookback sets {port} and moves its clock
     #[arg(long, value_name = "COMMAND", value_parser = start_command, display_order = 0)]
     #[arg(conflicts_with_all = ["endpoint", "clock_url", "aws", "sql", "choices", "restart_cmd"])]
     pub start_cmd: Option<String>,

@@ -60,7 +60,7 @@ impl AwsArgs {
 #[derive(Clone, Copy, Debug, Default, Args)]
 #[non_exhaustive]
 pub struct BudgetArgs {
-    /// With --aws: refuse a plan whose estimate is above this many US dollars, such as 2 or 0.50
+    /// With --aws: do not start if the estimated cost exceeds this many US dollars, such as 2 or 0.50
     ///
     /// The estimate comes from running the same work on the reference model, at the prices of us-east-1; most regions cost
     /// more. It leaves out the free tier, tax, KMS, CloudWatch, AWS Config and repeated cases, and has never been compared with
