@@ -48,18 +48,19 @@ pub fn plans(has_small_data: bool) -> impl Strategy<Value = Plan> {
 type Choice = fn(&mut Draw, Name) -> Option<()>;
 
 /// Each with the number of its cards in the deck.
-const CHOICES: [(Choice, usize); 31] = [
+const CHOICES: [(Choice, usize); 32] = [
     (Draw::single_writes, 10),
     (Draw::batch, 3),
     (Draw::transaction, 3),
     (Draw::unusual_write, 2),
     (Draw::one_key, 3),
-    (Draw::rewrite, 2),
+    (Draw::rewrite, 1),
     (Draw::invalid_write, 2),
     (Draw::race, 1),
     (Draw::wipe, 1),
     (Draw::pause, 6),
     (Draw::edge, 1),
+    (Draw::uniform_period, 1),
     (Draw::hours, 1),
     (Draw::days, 2),
     (Draw::end_of_window, 1),

@@ -245,8 +245,18 @@ fn lookalikes(value: &Value) -> Vec<Value> {
         (kind, Value::String(text)) => {
             let pair = pairs(kind).iter().find(|it| it.contains(&text.as_str()));
             let others = pair.into_iter().flatten().filter(|it| *it != text);
+            let close = match kind {
+                "N" => text
+                    .parse::<i32>()
+                    .ok()
+                    .map(|it| format!("{it}.00000000000000000001")),
+                "S" if !text.contains("${") => Some(text.to_ascii_uppercase()),
+                _ => None,
+            };
             // Another spelling of a number is no change.
             let others = others
+                .copied()
+                .chain(close.as_deref())
                 .map(|it| json!({ kind: it }))
                 .filter(|it| canonical(it) != canonical(value));
             others
@@ -360,8 +370,7 @@ impl Draw {
 
     /// The item with one value replaced by a similar one, or with one attribute renamed or removed.
     pub(super) fn slightly_changed(&mut self, key: &Item, item: &Item) -> Item {
-        let is_free =
-            |name: &str| !key.contains_key(name) && !["g", "h", "n", EXPIRES].contains(&name);
+        let is_free = |name: &str| !key.contains_key(name) && !["g", "h", EXPIRES].contains(&name);
         let mut changes = vec![("n", Some(("n", plain("N", self.rng.between(1, 8)))))];
         for (name, value) in item.iter().filter(|it| is_free(it.0)) {
             let name = name.as_str();

@@ -39,6 +39,26 @@ impl Draw {
         Some(())
     }
 
+    /// A period with writes of only one kind, which no other write of the same items makes up for.
+    pub(super) fn uniform_period(&mut self, table: Name) -> Option<()> {
+        self.require(Feature::IncrementalExports)?;
+        let from = self.machine.state.instants.len();
+        self.apply_all(Operation::quiet_instant(BAND_S));
+        if self.chance(40) {
+            self.rewrite(table);
+        } else {
+            self.uniform_writes(table);
+        }
+        self.apply_all(Operation::quiet_instant(PERIOD_S_MIN));
+        let period = Scope::Period {
+            from,
+            to: from + 1,
+            has_old_images: true,
+        };
+        let export = self.machine.any_export(&mut self.rng, table, period);
+        self.apply(Operation::Export(export))
+    }
+
     /// Nearly the longest period, with writes at both ends. Midnight is likely to lie between them.
     pub(super) fn hours(&mut self, table: Name) -> Option<()> {
         self.apply_all(Operation::quiet_instant(BAND_S));
