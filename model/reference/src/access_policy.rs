@@ -125,7 +125,13 @@ impl AccessPolicy {
         if self.statements.iter().any(is_conditional) {
             return Some("conditions are not evaluated, and never stop a request");
         }
-        let reason = "callers are told apart only by their accounts";
-        self.statements.iter().any(denies_some).then_some(reason)
+        if self.statements.iter().any(denies_some) {
+            return Some(
+                "API calls are told apart only by their accounts; only a copy job of AWS Backup is checked by its role",
+            );
+        }
+        let lacks_resource = |it| element(it, "Resource").0.is_empty();
+        let reason = "a statement without Resource applies to everything here, but AWS may reject or ignore it";
+        self.statements.iter().any(lacks_resource).then_some(reason)
     }
 }

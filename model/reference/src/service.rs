@@ -253,6 +253,9 @@ impl Service {
             mut store,
             tags,
         } = table;
+        if let Some(encryption) = &definition.encryption {
+            self.note_key(call.caller, &encryption.key_arn);
+        }
         store.set_refresh_schedule(self.choices.statistics_refresh(serial));
         for index in definition.indexes() {
             let mut index_store = definition.index_store(index);

@@ -65,7 +65,7 @@ pub(super) fn fire(service: &mut Service, call: &Call<'_>, id: &str) {
     let is_due = |next_us: Option<i64>| next_us.is_some_and(|it| it <= now_us);
     for rule in rules.iter().filter(|it| is_due(it.next_us)) {
         if let Some(longer) = rules.iter().find(|it| it.displaces(rule, now_us)) {
-            service.aws_backup.remark(format!(
+            service.aws_backup.remark_in(call.caller, format!(
                 "the rule {} of the plan {name} took no backup, because its start window overlapped that of {}, which keeps its points longer",
                 rule.name, longer.name
             ));
@@ -75,15 +75,19 @@ pub(super) fn fire(service: &mut Service, call: &Call<'_>, id: &str) {
         let tables = selected(service, call.caller, has_opted_in, &plan).into_iter();
         let tables = Vec::from_iter(tables.map(|it| (it.role.to_owned(), it.table_arn.to_owned())));
         if !has_opted_in && selected(service, call.caller, true, &plan).len() > tables.len() {
-            service.aws_backup.remark(format!(
-                "the plan {name} left tables out, because {} has not opted in to DynamoDB",
-                call.caller.region
-            ));
+            service.aws_backup.remark_in(
+                call.caller,
+                format!(
+                    "the plan {name} left tables out, because {} has not opted in to DynamoDB",
+                    call.caller.region
+                ),
+            );
         }
         if tables.is_empty() {
-            service.aws_backup.remark(format!(
-                "the plan {name} fired, but its selections took no table"
-            ));
+            service.aws_backup.remark_in(
+                call.caller,
+                format!("the plan {name} fired, but its selections took no table"),
+            );
         }
         for (role, table_arn) in &tables {
             backup_job::accept(service, call, (role, table_arn), Arc::clone(&rule.terms));

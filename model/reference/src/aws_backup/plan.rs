@@ -69,7 +69,7 @@ impl Version {
                 )));
             }
             if rule.next_us.is_none() {
-                service.aws_backup.remark(format!(
+                service.aws_backup.remark_in(call.caller, format!(
                     "the rule {} of the plan {name} never fires: its schedule has no future date",
                     rule.name
                 ));

@@ -69,9 +69,10 @@ pub(super) fn put(service: &mut Service, call: &Call<'_>, input: &Input) -> Resu
     let reason = policy.unenforced().or(of_plans);
     vault.policy = Some(policy);
     if let Some(reason) = reason {
-        service.aws_backup.remark(format!(
-            "the policy of the vault {name} is not enforced in full: {reason}"
-        ));
+        service.aws_backup.remark_in(
+            call.caller,
+            format!("the policy of the vault {name} is not enforced in full: {reason}"),
+        );
     }
     Ok(json!({}))
 }

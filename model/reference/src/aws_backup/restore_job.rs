@@ -232,7 +232,7 @@ impl RestoreJob {
         if !content.dropped_settings.is_empty() {
             let (target, settings) = (&self.target, content.dropped_settings.join(", "));
             let remark = format!("the restore job of {target} did not bring back {settings}");
-            service.aws_backup.remark(remark);
+            service.aws_backup.remark_in(call.caller, remark);
         }
         Ok(active_us)
     }
@@ -332,7 +332,7 @@ pub(super) fn put_validation(
         let remark = format!(
             "the validation result FAILED of {target} is final. Its recovery point is of {created}, and lacks later writes"
         );
-        service.aws_backup.remark(remark);
+        service.aws_backup.remark_in(call.caller, remark);
     }
     Ok(json!({}))
 }

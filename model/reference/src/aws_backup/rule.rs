@@ -91,7 +91,7 @@ impl Rule {
         };
         if input.flag("EnableContinuousBackup")? {
             terms.lifecycle.check_continuous().map_err(Error::in_rule)?;
-            service.aws_backup.remark(format!(
+            service.aws_backup.remark_in(call.caller, format!(
                 "the rule {name} is continuous, but AWS Backup takes only snapshots of tables: enable their point-in-time recovery"
             ));
         }

@@ -58,7 +58,7 @@ pub(super) fn update(
     }
     *settings = updated;
     if !service.aws_backup.of(call.caller).settings.is_advanced() {
-        service.aws_backup.remark(format!(
+        service.aws_backup.remark_in(call.caller, format!(
             "advanced backup is off in {}, so new points cannot be copied; its effect on their ARNs, tags and cold storage is not enforced",
             call.caller.region
         ));

@@ -156,9 +156,10 @@ pub(super) fn create(
     let output = vault.identify(call.caller);
     vaults.insert(name.to_owned(), vault);
     if key_arn.is_some() {
-        service.aws_backup.remark(format!(
-            "the state and the policy of the key of the vault {name} are not enforced"
-        ));
+        service.aws_backup.remark_in(
+            call.caller,
+            format!("the state and the policy of the key of the vault {name} are not enforced"),
+        );
     }
     Ok(output)
 }

@@ -131,6 +131,9 @@ pub(crate) fn export_table_to_point_in_time(
     };
     let pending_failure =
         missing_kms_key_failure(input, call.caller).or_else(|| service.forced_failure());
+    if let (Some(key), None) = (&input.s3_sse_kms_key_id, &pending_failure) {
+        service.note_key(call.caller, key);
+    }
     let exports = &mut service.tenant(call.caller).exports;
     let export = Export {
         arn: export_arn(&table_arn, &id),

@@ -32,6 +32,7 @@ pub(crate) fn put_resource_policy(
         Some(latest) if latest.document.as_ref() == Some(&document) => latest.changed_ms,
         _ => store_revision(service, call, &input.resource_arn, Some(document))?,
     };
+    service.note_resource_policy(&input.resource_arn);
     Ok(PutResourcePolicyOutput {
         revision_id: Some(changed_ms.to_string()),
     })

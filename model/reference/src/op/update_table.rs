@@ -137,6 +137,10 @@ pub(crate) fn update_table(
             .change_encryption(before, call.now_us, encrypted_us);
         due_times_us.push(encrypted_us);
     }
+    let new_encryption = input
+        .sse_specification
+        .as_ref()
+        .and(definition.encryption.clone());
     table.set_definition(definition);
     table.warm = warm_throughput;
     if keeps_table_status(input) {
@@ -173,6 +177,9 @@ pub(crate) fn update_table(
     }
     for name in removed_indexes {
         store.remove_index(&name);
+    }
+    if let Some(encryption) = new_encryption {
+        service.note_key(call.caller, &encryption.key_arn);
     }
     Ok(UpdateTableOutput {
         table_description: Some(description(service, call, name)?),

@@ -3,6 +3,7 @@
 mod copies;
 mod jobs;
 mod locks;
+mod notes;
 mod plans;
 mod points;
 mod policies;
