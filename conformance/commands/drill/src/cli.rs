@@ -20,6 +20,7 @@ use lookback_service::aws::args::AwsArgs;
 use lookback_service::connection::At;
 use lookback_service::setup;
 
+use crate::layout::row;
 use crate::report::{Check, Status};
 use crate::{Drill, Options, Plan, Progress, Report};
 use args::DrillArgs;
@@ -136,9 +137,10 @@ async fn run_drill(
     bar.finish_and_clear();
     let (mut report, is_interrupted) = result?;
     if args.send_validation && (is_interrupted || !drill.send_validation(&mut report).await) {
-        print_diagnostic(
+        print(&row(
+            "not sent",
             "no result was sent to AWS Backup, because it would be final and the drill has none",
-        );
+        ));
     }
     print(&report.conclusion_text());
     if !report.left.is_empty() {

@@ -55,7 +55,7 @@ impl Status {
 #[non_exhaustive]
 pub struct Check {
     /// The check's name: `time`, `schema`, `data`, `index NAME`, `lookups`, `clean-up`, `validation`, `age` or `resume` for a
-    /// drill that was resumed too late, or `drill` if it was aborted.
+    /// drill that was resumed too late or cannot go on, or `drill` if it was aborted.
     pub name: String,
     /// Its result.
     pub status: Status,

@@ -147,7 +147,7 @@ async fn a_recovery_point_of_a_deleted_table_has_no_item_count() {
         },
     );
     let text = plan.await.unwrap().text();
-    assert!(text.contains("an unknown number of items"), "{text}");
+    assert!(text.contains("no item count"), "{text}");
 }
 
 #[tokio::test]

@@ -30,7 +30,7 @@ use serde_json::Value;
 
 use super::{expiry, export};
 use crate::json::seconds;
-use crate::options::Bucket;
+use crate::options::{Bucket, Origin};
 use crate::plan::export_periods::ExportPeriods;
 use crate::plan::{ComparedWith, Plan, Point};
 use crate::record::{Check, Data, Report, Status};
@@ -380,6 +380,9 @@ fn limitations(data: &Data, plan: &Plan) -> Vec<String> {
         }
         _ if plan.is_copy_successor && data.doubt.is_none() => {
             "That the earlier table was not written within a minute of the instant. If it was, a correct copy may differ from the export in those keys: give their number as --tolerate."
+        }
+        _ if data.doubt.is_none() && plan.options.origin != Origin::Latest => {
+            "Which keys were written within the band: one export does not show that, so such a write and a faulty restore look alike."
         }
         _ => {
             "That the given export is of the same instant: writes between the two and a faulty restore look alike."

@@ -22,15 +22,19 @@ impl Plan {
             return row("table", &self.table) + &row("resume", &resume);
         }
         let source = &self.source_description;
-        let table = format!(
-            "{}: {}, {:.3} GB, by statistics that may be six hours old",
-            self.table,
-            match source.at("/ItemCount").as_u64() {
-                Some(count) => counted(count, "item"),
-                None => "an unknown number of items".to_owned(),
-            },
-            prices::gigabytes(self.expected_copy().count("/TableSizeBytes"))
-        );
+        let bytes = self.expected_copy().count("/TableSizeBytes");
+        let (name, gigabytes) = (&self.table, prices::gigabytes(bytes));
+        let table = match source.at("/ItemCount").as_u64() {
+            Some(count) => format!(
+                "{name}: {}, {gigabytes:.3} GB, by statistics that may be six hours old",
+                counted(count, "item")
+            ),
+            None if bytes == 0 => format!("{name}: the service reports no size and no item count"),
+            None => format!(
+                "{name}: the service reports {}, but no item count",
+                indicatif::HumanBytes(bytes)
+            ),
+        };
         let origin = match (self.backup_arn(), &self.point) {
             (Some(arn), Some(point)) => {
                 let storage = if point.is_cold() {

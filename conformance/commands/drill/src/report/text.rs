@@ -107,7 +107,13 @@ impl Report {
                 )
             }
             Status::Passed => format!("{} restores", self.table),
-            Status::Unproved if names.clone().any(|it| matches!(it, "age" | "resume")) => format!(
+            Status::Unproved if self.check("resume").is_some() && self.check("age").is_none() => {
+                format!(
+                    "the resumed drill cannot go on, and has not proved that {} restores",
+                    self.table
+                )
+            }
+            Status::Unproved if self.check("age").is_some() => format!(
                 "the drill was resumed too late to prove that {} restores; run it again",
                 self.table
             ),

@@ -10,14 +10,14 @@ pub fn judge(seen_s: Option<(f64, f64)>, least_s: f64, limit_s: Option<f64>) -> 
     let is_measured = most_s - least_s <= POLLING_ERROR_S_MAX && !is_limit_in_gap;
     let timing = match seen_s {
         Some((active_s, _)) if is_measured => format!(
-            "ACTIVE after {}{}, with all indexes after {}",
+            "ACTIVE after {}{}, and nothing left to build after {}",
             // Only the last gap between two polls is known to be short.
             if active_s < most_s { "at most " } else { "" },
             duration(active_s),
             duration(most_s)
         ),
         Some(_) => format!(
-            "ready after {} to {}, while the drill could not watch",
+            "took at least {} and at most {} (the drill did not see the copy become ready)",
             duration(least_s),
             duration(most_s)
         ),
