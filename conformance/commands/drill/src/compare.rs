@@ -37,15 +37,19 @@ pub async fn content(
     let (plan, copy) = (&work.plan, &copy);
     let then = plan.settings_then();
     let names_then = plan.point.as_ref().and_then(Point::index_names);
+    let source = plan.expected_schema();
     if then == SettingsThen::Unknown {
-        report
-            .checks
-            .extend(schema::check_without_source(copy, names_then.as_ref()));
+        let key_then = plan.point.as_ref().and_then(Point::partition_key);
+        report.checks.extend(schema::check_without_source(
+            copy,
+            key_then,
+            names_then.as_ref(),
+        ));
         let limitation = "That the copy has the key, the indexes and the settings of the table of that time, which no longer exists.";
         report.not_proved.push(limitation.to_owned());
     } else {
         work.progress.set("comparing the settings");
-        let check = schema::check(&plan.expected_schema(), copy, then, names_then.as_ref());
+        let check = schema::check(&source, copy, then, names_then.as_ref());
         report.checks.push(check);
         report.settings = settings::compare(plan, copy).await;
         let limitations = settings::not_proved(plan, copy, &report.settings);
@@ -58,7 +62,9 @@ pub async fn content(
         .fetch_max(source_items, Ordering::Relaxed);
     // The Scan that compares the data also computes the expected index contents and samples keys to look up.
     let observers = Arc::new((
-        ExpectedIndexes::of(copy, &scan.key),
+        ExpectedIndexes::of(copy, &scan.key, |index| {
+            schema::basis(&source, index, then, names_then.as_ref())
+        }),
         ItemSample::new(&scan.key),
         plan.options.copy.is_some().then(Checksum::default),
     ));

@@ -13,11 +13,13 @@
 //! | `time` | the last poll that saw the copy unfinished, and the first that saw it ready | a range; unproved if the limit lies in it |
 //! | `time` of `--restore-job` | the job's dates, and the first poll that saw the global indexes ready | the same; `--copy` has no time |
 //! | times in JSON, HTML and JUnit | the same polls: `unready_s` is a lower bound, and the others are upper bounds | "at most" in HTML; none in JUnit |
-//! | `schema` | DescribeTable of the copy; the backup's record, or DescribeTable of the source just before the restore | today's table or a recovery point's index names, as the line says; a missing global index is then unproved |
+//! | `schema` | DescribeTable of the copy; the backup's record, or DescribeTable of the source just before the restore | today's table or a recovery point's partition key and index names, as the line says; a missing global index is then unproved |
 //! | `data`: equal | a Scan of the copy, and an export whose manifest has the instant and, if it is given, the table | unproved; later items pass only if no instant was named |
 //! | `data` of a SYSTEM backup | none shows that no write followed the export | unproved unless `--no-later-writes` states it |
 //! | `data`: wrong | incremental exports of the band, and the time to live of a given copy | undecided, or drift; for a table that got its name back, `not proved` has the assumptions |
 //! | `index NAME` | a Scan and a Query of the index, repeated for 75 s | unproved if a given copy has changed since its Scan |
+//! | `index NAME`: "that it should" | the same definition in the source's description | "the copy's own definition"; unproved if only the index is empty, unless it is known to be an added one |
+//! | that a given copy was restored | the restore job, or the source in the copy's RestoreSummary | a line `not proved` |
 //! | `lookups` | GetItem and Query of the stated sample; "in order" needs a page of two items | the same; no line for an empty copy |
 //! | `source`, `copy` | the ARNs in the descriptions, and the id of a given copy after each comparison | account "unknown"; a replaced copy never passes |
 //! | `age` | the clock at the drill's first start, and DescribeContinuousBackups | no newest instant; unproved after a pause of a day |
@@ -25,7 +27,7 @@
 //! | `same`, `not restored` | the setting of the copy, and that of the source today or else in its backup | `not compared` |
 //! | `shard K/N` | the shard's report; a joined time needs those of all shards | an error |
 //! | `clean-up`, `left` | DescribeTable no longer finds the copy, and S3 has acknowledged the deletions | an error; a caveat for old versions, or an unconfirmed account |
-//! | `validation` | DescribeRestoreJob after the result was sent | "accepted" if only the request has succeeded, else an error |
+//! | `validation` | DescribeRestoreJob after the result was sent | "accepted" if only the request has succeeded, else an error; `not sent` on the terminal if there is no result |
 //! | the verdict | the worst check, once every comparison is made | it names tolerated keys, a shard, a live comparison, and a schema that was not compared |
 //!
 //! AWS Backup gets a result only for a failure, or for a pass that is not limited to a shard. Its message is the verdict's line.

@@ -41,6 +41,10 @@ pub async fn run(work: &Work, report: &mut Report) -> Result<Restored, CommandEr
             None => "How long the restore took, and that nothing has written to the copy since.",
         };
         report.not_proved.push(limitation.to_owned());
+        if !plan.is_origin_observed() {
+            let limitation = "That the copy was restored from this source: its origin was not observed, and a table that was filled otherwise looks alike.";
+            report.not_proved.push(limitation.to_owned());
+        }
         let copy = wait_for_given_copy(work).await?;
         if let Some(job) = plan.job {
             // A job completes when its table is ACTIVE (rule 34 in `corpus/aws-backup.md`). Nothing records when an index

@@ -229,8 +229,10 @@ async fn a_saved_pass_does_not_hold_for_a_table_that_has_replaced_the_copy() {
         resume: resumable.resume,
         ..restore(&service, "theirs", &at, 0.0).await
     };
-    for (is_replaced, verdict, phrase) in [(false, Passed, "equals"), (true, Unproved, "replaced")]
-    {
+    for (is_replaced, verdict, phrase) in [
+        (false, Passed, "equals"),
+        (true, Unproved, "resumed drill cannot go on"),
+    ] {
         service
             .plan_drill(options.clone())
             .await
@@ -268,4 +270,85 @@ async fn the_live_table_does_not_show_that_a_shard_was_empty_at_the_instant() {
         std::fs::write(path, report.json()).unwrap();
     }
     assert_report(&join(&options, &paths).unwrap(), Unproved, "give --bucket");
+}
+
+#[tokio::test]
+async fn an_index_whose_definition_was_not_compared_proves_nothing_by_being_empty() {
+    let service = TestService::new(Choices::exact(), 3_600.0).await;
+    let location = export(&service, "then").await;
+    let started = service.start_backup_job().await;
+    let of_point = service.drill_of_point(&started, Caller::Own).await;
+    service.delete_table("orders").await;
+    let options = Options {
+        bucket: None,
+        export: Some(location),
+        ..service.restore_test(&of_point, Caller::Own, "theirs").await
+    };
+    let add_empty_index = async |name| {
+        let mut request = with_an_index(name, "absent", "S");
+        request["TableName"] = json!("theirs");
+        update(&service, request).await;
+    };
+    add_empty_index("added").await;
+    let report = service.drill(options.clone()).await;
+    assert_report(&report, Passed, "the copy's own definition");
+    assert!(!report.text().contains("that it should"));
+    update(&service, without_the_index("theirs")).await;
+    add_empty_index("by-state").await;
+    let (report, result) = validate(&service, options.clone()).await;
+    assert_report(&report, Unproved, "index by-state: is empty");
+    assert_eq!(result, Value::Null);
+    service.set_hook(|operation, _| match operation {
+        "GetRecoveryPointRestoreMetadata" => {
+            Edit(|it| it["RestoreMetadata"]["primaryPartitionKey"] = json!("other"))
+        }
+        _ => Forward,
+    });
+    assert_report(
+        &service.drill(options).await,
+        Failed,
+        "the partition key is id",
+    );
+}
+
+#[tokio::test]
+async fn an_empty_index_passes_if_the_source_defines_it_so() {
+    let service = TestService::new(Choices::exact(), 3_600.0).await;
+    update(&service, with_an_index("sparse", "absent", "S")).await;
+    let report = service.drill(service.options(Origin::Latest)).await;
+    assert_report(&report, Passed, "the 0 items that it should");
+}
+
+#[tokio::test]
+async fn a_report_says_if_the_origin_of_a_given_copy_was_not_observed() {
+    let (service, of_point) = scene(Caller::Own).await;
+    let of_job = service.restore_test(&of_point, Caller::Own, "tested").await;
+    let at = service.restore_point_now().await;
+    service.advance_s(600.0).await;
+    let given = restore(&service, "theirs", &at, 0.0).await;
+    let edits: [fn(&mut Value); 3] = [
+        |it| it["Table"]["RestoreSummary"] = Value::Null,
+        |it| it["Table"]["RestoreSummary"] = json!({ "SourceTableArn": "another" }),
+        |it| it["Table"]["RestoreSummary"] = json!({ "SourceTableArn": super::elsewhere::ORDERS }),
+    ];
+    for (options, edit, is_said) in [
+        (&of_job, edits[0], false),
+        (&given, edits[0], true),
+        (&given, edits[1], true),
+        (&given, edits[2], false),
+    ] {
+        service.set_hook(move |operation, _| match operation {
+            "DescribeTable" => Edit(edit),
+            _ => Forward,
+        });
+        let report = service.drill(options.clone()).await;
+        assert_report(&report, Passed, "orders restores");
+        assert_eq!(
+            report
+                .not_proved
+                .concat()
+                .contains("origin was not observed"),
+            is_said
+        );
+    }
 }

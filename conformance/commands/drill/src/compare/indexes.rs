@@ -3,6 +3,7 @@
 //! Each index has 75 s to respond to a Query and hold those entries. Of a vector index, only the definition is compared.
 
 use std::collections::BTreeSet;
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
@@ -56,9 +57,21 @@ impl Checksum {
     }
 }
 
+/// What the definition of an index of the copy was compared with. The expected content follows from that definition alone.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Basis {
+    /// The source has the same definition.
+    Source,
+    /// The source is known to have had no such index.
+    Added,
+    /// Nothing shows how the source has defined it.
+    Unknown,
+}
+
 /// An index's definition, and the content that it should have.
 struct ExpectedIndex {
     name: String,
+    basis: Basis,
     /// Each key attribute's name, type and maximum size in bytes. An item written before the index was created may violate
     /// these, and is then not indexed.
     keys: Vec<(String, Option<KeyType>, usize)>,
@@ -108,7 +121,7 @@ impl ExpectedIndex {
 pub struct ExpectedIndexes(Vec<ExpectedIndex>);
 
 impl ExpectedIndexes {
-    pub fn of(table: &Value, key: &KeyNames) -> Self {
+    pub fn of(table: &Value, key: &KeyNames, basis: impl Fn(&Value) -> Basis) -> Self {
         let index = |index: &Value| {
             let keys = index.list("/KeySchema").iter().map(|element| {
                 let name = element.text("/AttributeName");
@@ -129,6 +142,7 @@ impl ExpectedIndexes {
                 .then(|| names.map(str::to_owned).collect());
             ExpectedIndex {
                 name: index.text("/IndexName").to_owned(),
+                basis: basis(index),
                 keys,
                 projected,
                 expected: Checksum::default(),
@@ -191,7 +205,18 @@ impl ExpectedIndexes {
                 }
             }
             let items = counted(found.0, "item");
+            // An index on a wrong attribute agrees with its own definition by holding nothing.
+            let is_vacuous = found.0 == 0 && table.items_read.load(Ordering::Relaxed) > 0;
             let (status, detail) = match found {
+                _ if is_queryable && is_vacuous && index.basis == Basis::Unknown => (
+                    Status::Unproved,
+                    "is empty, because no item has its key, and nothing shows that the source defined it so. To prove it, drill an \
+                     on-demand backup of DynamoDB, which records its indexes".to_owned(),
+                ),
+                _ if is_queryable && index.basis != Basis::Source => (
+                    Status::Passed,
+                    format!("holds the {items} that the copy's own definition of it implies"),
+                ),
                 _ if is_queryable => (
                     Status::Passed,
                     format!("holds exactly the {items} that it should"),

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use lookback_client::definition::Definition;
 use serde_json::Value;
 
-use super::indexes::key_type;
+use super::indexes::{Basis, key_type};
 use crate::description::{FEATURES_UNKNOWN, indexes, is_index_building, vectors};
 use crate::json::JsonPointerExt;
 use crate::plan::SettingsThen;
@@ -55,8 +55,37 @@ fn doubts_about_indexes(
     lost.chain(unfinished).collect()
 }
 
-/// The check of a copy whose table is gone. Nothing can prove its schema, so there is only one in case of doubt.
-pub fn check_without_source(copy: &Value, names_then: Option<&BTreeSet<String>>) -> Option<Check> {
+/// What is known about the definition of an index of the copy.
+pub fn basis(
+    source: &Value,
+    index: &Value,
+    then: SettingsThen,
+    names_then: Option<&BTreeSet<String>>,
+) -> Basis {
+    let are_all_known = then == SettingsThen::Known && source.get(FEATURES_UNKNOWN).is_none();
+    if then != SettingsThen::Unknown && indexes(source).any(|it| is_same(it, index)) {
+        Basis::Source
+    } else if are_all_known || names_then.is_some_and(|it| !it.contains(name(index))) {
+        Basis::Added
+    } else {
+        Basis::Unknown
+    }
+}
+
+/// The check of a copy whose table is gone. Nothing can prove its schema, so there is only one for a fault or a doubt.
+pub fn check_without_source(
+    copy: &Value,
+    key_then: Option<&str>,
+    names_then: Option<&BTreeSet<String>>,
+) -> Option<Check> {
+    let mut keys = copy.list("/KeySchema").iter();
+    let key = keys.find(|it| it.text("/KeyType") == "HASH");
+    if let Some((key, then)) = key.map(|it| it.text("/AttributeName")).zip(key_then)
+        && key != then
+    {
+        let detail = format!("the partition key is {key}, but the recovery point records {then}");
+        return Some(Check::new("schema", Status::Failed, detail));
+    }
     let doubts = doubts_about_indexes(copy, names_then, &[]);
     (!doubts.is_empty()).then(|| Check::new("schema", Status::Unproved, doubts.join("; ")))
 }

@@ -115,6 +115,18 @@ impl Plan {
         Err(Obstacle::Lasting(problem))
     }
 
+    /// Whether the service says that the given copy was restored from the backup, or else from the table, that is drilled.
+    pub(crate) fn is_origin_observed(&self) -> bool {
+        let (member, arn) = match self.backup_arn() {
+            Some(arn) => ("/RestoreSummary/SourceBackupArn", arn),
+            None => (
+                "/RestoreSummary/SourceTableArn",
+                self.source_description.text("/TableArn"),
+            ),
+        };
+        self.job.is_some() || self.given_copy.iter().any(|it| it.at(member) == arn)
+    }
+
     /// Fails if the name of the given copy no longer leads to the table that the plan has identified.
     pub(crate) async fn confirm_given_copy(&self) -> Result<(), CommandError> {
         let (Some(planned), name) = (&self.given_copy, self.copy_name()) else {

@@ -184,6 +184,11 @@ impl Point {
         self.metadata.as_ref().err().map(String::as_str)
     }
 
+    /// The name of the partition key. No other value about the schema has its format on record (rule 32).
+    pub fn partition_key(&self) -> Option<&str> {
+        Some(self.metadata.as_ref().ok()?.text("/primaryPartitionKey")).filter(|it| !it.is_empty())
+    }
+
     /// The names of the indexes that the table had then. The format of this value is not on record, so only a list that names
     /// some is believed.
     pub fn index_names(&self) -> Option<BTreeSet<String>> {
