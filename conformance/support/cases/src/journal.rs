@@ -1,17 +1,21 @@
 //! What has happened in one attempt at a case, in order.
 //!
-//! The driver only appends to it. Everything else is a function of it: the [`mismatches`], the [`result`] with its verdict, and
-//! the [`trail`] by which two builds are compared.
+//! The driver only appends to it. Everything else is a function of it: the [`mismatches`], the [`result`] with its verdict, the
+//! [`trail`] by which two builds are compared, the [transcript](crate::transcript) that blame rests on, and a recording.
 
 pub mod mismatches;
 mod result;
 mod trail;
+pub mod wire;
 
 use std::collections::BTreeSet;
 
 use lookback_client::Unreachable;
+use lookback_client::s3::S3Error;
+use serde_json::Value;
 
 use crate::finding::{Findings, StepId};
+use crate::transcript::evidence::Evidence;
 use crate::verdict::Observed;
 use crate::verdict::trail::{Exchange, Subject};
 use mismatches::Mismatches;
@@ -22,10 +26,10 @@ pub struct Journal(Vec<(StepId, Fact)>);
 /// What a step has done or shown.
 #[derive(Debug)]
 pub enum Fact {
-    Sent {
-        operation: String,
-        is_ok: bool,
-    },
+    Call(Call),
+    /// The name and value of something that was read from a clock, or from the state that cases share.
+    Input(String, Value),
+    Evidence(Evidence),
     /// The request and the response by which the step is judged.
     Exchange(Exchange),
     /// A check was made, except of the items with these canonical keys. It is right unless a finding says otherwise.
@@ -59,6 +63,27 @@ pub enum Fact {
     /// What an earlier invocation has found, and by how many seconds this one is late.
     Resumed(Mismatches, Vec<Observed>, f64),
     Ended(Result<(), Stop>),
+    /// The deletion of the case's resources begins.
+    CleanUp,
+}
+
+/// One try of a request.
+#[derive(Debug)]
+pub struct Call {
+    pub sender: Sender,
+    pub operation: String,
+    pub is_ok: bool,
+    /// Only a recorded run keeps this, because it is as large as all the items of a case.
+    pub wire: Option<Box<(wire::Sent, Result<wire::Received, S3Error>)>>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Sender {
+    Step,
+    /// What gathers evidence, and is no part of the case.
+    Control,
+    /// S3, a look at the clock, or the clean-up.
+    Other,
 }
 
 /// What a finding counts for.
@@ -111,6 +136,12 @@ pub enum Suspension {
     Poll { polled_s: f64, within_s: f64 },
 }
 
+impl From<Evidence> for Fact {
+    fn from(evidence: Evidence) -> Self {
+        Self::Evidence(evidence)
+    }
+}
+
 impl From<Unreachable> for Stop {
     fn from(error: Unreachable) -> Self {
         Self::Indeterminate(error.to_string())
@@ -120,6 +151,14 @@ impl From<Unreachable> for Stop {
 impl Journal {
     pub fn note(&mut self, step: StepId, fact: Fact) {
         self.0.push((step, fact));
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub fn into_entries(self) -> Vec<(StepId, Fact)> {
+        self.0
     }
 
     fn facts(&self) -> impl Iterator<Item = &Fact> {
@@ -156,7 +195,7 @@ impl Journal {
     }
 
     pub fn late_s(&self) -> f64 {
-        match self.facts().next() {
+        match self.facts().find(|it| matches!(it, Fact::Resumed(..))) {
             Some(Fact::Resumed(.., late_s)) => *late_s,
             _ => 0.0,
         }

@@ -43,6 +43,7 @@ pub mod recording;
 pub mod released;
 pub mod resume;
 pub mod run;
+mod sync;
 pub mod target;
 mod transcript;
 #[doc(hidden)]

@@ -1,23 +1,25 @@
 //! Records the requests and responses of cases, and judges them again offline.
 //!
-//! Each case has a `tape`: an ordered log of its requests and responses, and of the clock readings that the runner used. A
-//! [`Recorder`] passes finished tapes through `redact` and appends them to a `file`. A [`Recording`] runs the current cases with
-//! the tapes in place of the service, and `analysis` compares the recorded responses with those of the reference model.
+//! A recording is a function of each case's journal: its `events` are the requests and responses, and the clock readings that the
+//! runner used. A [`Recorder`] passes them through `redact` and appends them to a `file`. A [`Recording`] runs the current cases with
+//! their `playback` in place of the service, and `analysis` compares the recorded responses with those of the reference model.
 
 #[cfg(feature = "embedded")]
 mod analysis;
 pub(crate) mod earlier_releases;
+mod events;
 pub(crate) mod file;
 mod header;
+mod journalled_target;
+mod playback;
 mod redact;
 #[cfg(feature = "embedded")]
 mod replay;
-pub(crate) mod tape;
-mod taped_target;
 #[cfg(test)]
 mod tests;
+mod writer;
 
 pub use file::{Recorder, Recording};
 #[cfg(feature = "embedded")]
 pub use replay::Replay;
-pub(crate) use tape::{Event, Tape};
+pub(crate) use writer::JournalWriter;

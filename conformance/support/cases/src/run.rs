@@ -15,7 +15,7 @@ mod steps;
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
 pub use crate::released::{CaseRun, Failure, RerunPolicy};
@@ -27,7 +27,7 @@ pub use observe::lacks::UnsupportedCapabilities;
 #[doc(hidden)]
 pub use observe::transient::relies_on_transient_status;
 #[cfg(feature = "embedded")]
-pub(crate) use schedule::attempt::run_on_tape;
+pub(crate) use schedule::attempt::run_alone;
 #[doc(hidden)]
 pub use schedule::case::judge_case;
 pub use schedule::case::run_case;
@@ -50,6 +50,7 @@ pub use steps::suspend::{format_timestamp, is_gone};
 
 use crate::recording::Recorder;
 use crate::resume::ResumeStore;
+use crate::sync::lock;
 use crate::target::retry::Backoff;
 use lookback_account::names;
 use observe::identity::Identity;
@@ -236,10 +237,6 @@ impl Shared {
     fn current_steps(&self) -> MutexGuard<'_, BTreeMap<String, (Instant, String)>> {
         lock(&self.current_steps)
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 const RECONNECT_PAUSE: Duration = Duration::from_millis(500);

@@ -1,5 +1,6 @@
 //! What a running case has done to its tables, and what they have shown. Nothing here does I/O.
 //!
+//! - [`evidence`]: the facts of the journal that it follows from;
 //! - this file: the states that the tables go through;
 //! - [`requests`]: which of them each backup, copy and export is of;
 //! - [`writes`]: what the writes have asked for each key;
@@ -11,6 +12,7 @@
 
 pub mod bystanders;
 pub mod control;
+pub mod evidence;
 pub mod filter;
 pub mod readings;
 pub mod requests;
@@ -18,6 +20,7 @@ pub mod twin;
 pub mod writes;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use lookback_client::Caller;
 use lookback_traffic::dataset::Dataset;
@@ -114,12 +117,8 @@ struct Span {
 pub struct Transcript {
     /// Whether each state is read before it is handed to a path. Otherwise a reading may show what the path has done to it.
     pub reads_first: bool,
-    /// False in the replay of a release that did not read [`bystanders`], and took the indexes of a backup from the present.
-    pub reads_bystanders: bool,
-    /// False in the replay of a release whose twins did not expire items.
-    pub expires_in_twins: bool,
-    /// False in the replay of a release that took any deleted namesake for the source of a SYSTEM backup.
-    pub tells_namesakes_apart: bool,
+    /// What the release of a replayed recording did not do yet.
+    pub omits: Omissions,
     tables: Vec<Table>,
     /// For each ARN, every state for which the service has returned it. A correct service returns it for one.
     backups: BTreeMap<String, Vec<State>>,
@@ -127,18 +126,27 @@ pub struct Transcript {
     backup_definitions: BTreeMap<String, Value>,
     exports: BTreeMap<String, Source>,
     /// What each twin has shown; `None` if it could not be made or read.
-    twins: BTreeMap<Twin, Option<Control>>,
+    twins: BTreeMap<Twin, Option<Arc<Control>>>,
     /// A part of the ARNs of the other region's tables.
     other_region: String,
+}
+
+/// A replay has to send the requests of its recording, so it cannot gather more evidence than that did.
+#[derive(Debug, Default)]
+pub struct Omissions {
+    /// It reads no [`bystanders`], and takes the indexes of a backup from the present.
+    pub bystanders: bool,
+    /// A twin starts from its table's own items instead.
+    pub expiry_in_twins: bool,
+    /// Any deleted namesake may count as the source of a SYSTEM backup.
+    pub namesakes: bool,
 }
 
 impl Transcript {
     pub fn new(other_region: &str, reads_first: bool) -> Self {
         Self {
             reads_first,
-            reads_bystanders: true,
-            expires_in_twins: true,
-            tells_namesakes_apart: true,
+
             other_region: format!(":{other_region}:"),
             ..Self::default()
         }
@@ -200,18 +208,6 @@ impl Transcript {
         table.spans.get_mut(state.number)
     }
 
-    /// Notes a step that writes no item.
-    pub fn hold(&mut self) {
-        self.tables.iter_mut().for_each(|it| it.is_held = true);
-    }
-
-    /// Notes that the present has become restorable.
-    pub fn note_lag_passed(&mut self) {
-        for table in &mut self.tables {
-            table.recoverable_from = table.recoverable_from.map(|_| table.spans.len() - 1);
-        }
-    }
-
     /// The states that a wait of days may end, by the deletion of expired items.
     pub fn states_ended_by_expiry(&self) -> Vec<State> {
         self.kept_states(|it| it.expiry_attribute.is_some())
@@ -234,7 +230,7 @@ impl Transcript {
     }
 
     /// Begins the next state of a table. It keeps the last reading until a write arrives, unless items may `expire` in it.
-    pub fn end(&mut self, state: State, ended_s: Option<f64>, expire: bool) {
+    fn end(&mut self, state: State, ended_s: Option<f64>, expire: bool) {
         let Some(last) = self.span_mut(state) else {
             return;
         };

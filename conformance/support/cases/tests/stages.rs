@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 const STAGES: [&[&str]; 11] = [
-    &["finding", "verdict", "words"],
+    &["finding", "sync", "verdict", "words"],
     &["bind", "case", "corpus", "pattern", "tier"],
     &["judge", "released"],
     &["transcript"],

@@ -2,6 +2,8 @@
 //!
 //! An item is written as its key, the value of `v`, and any further attributes: `a1x` is `{pk: a, v: 1, x: x}`.
 
+use std::sync::Arc;
+
 use lookback_client::{Answer, RawAnswer, Request};
 use serde_json::json;
 
@@ -12,6 +14,7 @@ use crate::finding::Blamed::{LiveTable, MisansweredWrite, Path, Step as Own, Unj
 use crate::judge::listed::{ListedItems, compare_records};
 use crate::transcript::Items;
 use crate::transcript::control::Control;
+use crate::transcript::evidence::Evidence;
 use crate::transcript::readings::Lack;
 
 fn items(text: &str) -> Vec<Value> {
@@ -34,12 +37,12 @@ pub(crate) fn compared(expected: &str, found: &str) -> Compared {
 }
 
 /// `SCANNED | FOUND BY KEY`, where `?` says that keys could not be looked up.
-fn control(text: &str) -> Option<Control> {
+fn control(text: &str) -> Option<Arc<Control>> {
     let (scanned, by_key) = text.split_once('|').unwrap_or((text, ""));
     let mut control = Control::of_scan(vec!["pk".to_owned()], Ok(items(scanned)));
     control.has_gaps = by_key.contains('?');
     control.add(items(&by_key.replace('?', "")), false);
-    Some(control)
+    Some(control.into())
 }
 
 struct Run(Transcript);
@@ -50,6 +53,11 @@ impl Run {
         Self(Transcript::new("far", true))
             .call("CreateTable", table("t"))
             .put("t", written)
+    }
+
+    fn note(mut self, evidence: Evidence) -> Self {
+        self.0.follow(&StepId::default(), &evidence);
+        self
     }
 
     fn call(self, operation: &str, input: Value) -> Self {
@@ -68,14 +76,14 @@ impl Run {
             ..RawAnswer::default()
         });
         let request = Request::of(operation, &input);
-        self.0.hold();
+        self = self.note(Evidence::Held);
         for state in self.0.states_ended_by(&request) {
-            self.0.end(state, Some(10.0), false);
+            self = self.note(Evidence::Ended(state, Some(10.0), false));
         }
-        self.0
-            .note_handover(&request, &StepId::of_any_call("steps/0", operation));
-        self.0.note(&request, &answer, None);
-        self
+        self.note(match operation {
+            "PutItem" => Evidence::Wrote(request.into(), true),
+            _ => Evidence::Answered((request, answer).into(), None),
+        })
     }
 
     fn put(self, name: &str, written: &str) -> Self {
@@ -85,16 +93,14 @@ impl Run {
         puts.fold(self, |run, it| run.call("PutItem", it))
     }
 
-    fn shows(mut self, name: &str, text: &str) -> Self {
-        self.0
-            .note_reading(self.0.state_of(name).unwrap(), control(text));
-        self
+    fn shows(self, name: &str, text: &str) -> Self {
+        let state = self.0.state_of(name).unwrap();
+        self.note(Evidence::Read(state, control(text)))
     }
 
-    fn twin_shows(mut self, name: &str, text: &str) -> Self {
+    fn twin_shows(self, name: &str, text: &str) -> Self {
         let twin = self.0.twin_of(self.0.state_of(name).unwrap());
-        self.0.note_twin(twin, control(text));
-        self
+        self.note(Evidence::ReadTwin(twin, control(text)))
     }
 
     /// Backs a table up between these readings, and restores it.
@@ -113,9 +119,9 @@ impl Run {
     fn expire(self, name: &str, before: &str) -> Self {
         let specification = json!({ "Enabled": true, "AttributeName": "x" });
         let input = json!({ "TableName": name, "TimeToLiveSpecification": specification });
-        let mut run = self.shows(name, before).call("UpdateTimeToLive", input);
-        run.0.end(run.0.state_of(name).unwrap(), None, true);
-        run
+        let run = self.shows(name, before).call("UpdateTimeToLive", input);
+        let state = run.0.state_of(name).unwrap();
+        run.note(Evidence::Ended(state, None, true))
     }
 
     /// Deletes `t` with recovery on, and gets this listing of its SYSTEM backups.
@@ -134,8 +140,9 @@ impl Run {
             "ImportTable",
             json!({ "TableCreationParameters": table("i") }),
         );
-        self.0.note_expected("i", || Items::Listed(items(expected)));
-        self
+        let state = self.0.fresh_import("i").unwrap();
+        let items = Items::Listed(items(expected));
+        self.note(Evidence::Imported(state, items.into()))
     }
 
     fn blames(&self, name: &str, expected: &str, found: &str) -> Result<Vec<Blamed>, Lack> {
@@ -323,10 +330,9 @@ fn a_twin_whose_writes_are_wrong_explains_no_lost_import() {
 
 #[test]
 fn a_rejected_write_explains_only_its_own_item() {
-    let mut run = Run::with("a1 b1 c1");
     let last = json!({ "TableName": "t", "Item": items("c1")[0] });
-    run.0.note_misanswered(&Request::of("PutItem", &last));
-    let blames = run
+    let blames = Run::with("a1 b1 c1")
+        .note(Evidence::Misanswered(Request::of("PutItem", &last).into()))
         .copy(["t", "c"], ["a1"; 2])
         .blames("c", "a1 b1 c1", "a1");
     assert_eq!(blames.unwrap(), [LiveTable, MisansweredWrite]);

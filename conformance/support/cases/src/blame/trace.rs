@@ -164,7 +164,7 @@ impl<'t> Tracer<'t> {
             return Ok(None);
         };
         // Which item a Scan repeats may depend on the others, so the twin needs a reading of those that are left.
-        if it.is_repeated && transcript.reads_bystanders && transcript.control(state)?.is_some() {
+        if it.is_repeated && !transcript.omits.bystanders && transcript.control(state)?.is_some() {
             let is_shown = self.shows(transcript.twin(state, false)?, Some(state), it)?;
             return Ok((is_shown == Some(true)).then_some(Blamed::LiveTable));
         }
@@ -265,7 +265,7 @@ impl<'t> Tracer<'t> {
         };
         // The control is the first reading of its state, and the table may have changed by itself since.
         if !is_shown
-            && self.transcript.reads_bystanders
+            && !self.transcript.omits.bystanders
             && let Some(blamed) = source::changer(self.transcript, end, &wrong.key)?
         {
             return Ok(blamed);

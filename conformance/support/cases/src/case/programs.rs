@@ -104,8 +104,8 @@ mod tests {
     fn errors_name_their_line() {
         for (members, message) in [
             (
-                r#""programs": {"path": "tape", "seed": 1}"#,
-                "unknown variant `tape`",
+                r#""programs": {"path": "journal", "seed": 1}"#,
+                "unknown variant `journal`",
             ),
             (
                 r#""programs": {"path": "backup", "seed": 1, "quick": ["x"]}"#,

@@ -101,7 +101,7 @@ mod tests {
     #[test]
     fn errors_name_their_line() {
         for (members, message) in [
-            (r#""story": "tape""#, "no story \"tape\""),
+            (r#""story": "journal""#, "no story \"journal\""),
             (r#""story": 1"#, "no story 1"),
             (r#""story": "backup-short", "steps": []"#, "no `steps`"),
         ] {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{Fact, Journal, Stop, Weight};
+use crate::journal::Sender;
 use crate::verdict::trail::{CheckId, Ending, Job, Trail};
 
 impl Journal {
@@ -11,7 +12,9 @@ impl Journal {
         for (step, fact) in &self.0 {
             let position = step.position.clone();
             match fact {
-                Fact::Sent { operation, is_ok } => trail.calls.note(operation, position, *is_ok),
+                Fact::Call(it) if it.sender == Sender::Step => {
+                    trail.calls.note(&it.operation, position, it.is_ok)
+                }
                 Fact::Exchange(exchange) => {
                     drop(trail.exchanges.insert(position, exchange.clone()))
                 }

@@ -14,9 +14,11 @@ use lookback_reference::{Choices, Settings};
 use regex::Regex;
 use serde_json::Value;
 
+use super::events::{CONTROL_STEP, Event, last_attempt_events};
 use crate::case::Case;
-use crate::recording::tape::{CONTROL_STEP, Event, Received, Sent, Tape, last_attempt_events};
-use crate::run::{CaseResult, Options, Verdict, run_on_tape};
+use crate::journal::wire::{Received, Sent};
+use crate::recording::JournalWriter;
+use crate::run::{CaseResult, Options, Verdict, run_alone};
 use crate::target::model::Model;
 
 const DISPLAYED_CHARS_MAX: usize = 240;
@@ -91,18 +93,16 @@ impl CaseAnalysis {
         {
             return analysis;
         }
-        let (model, tape) = (
+        let (model, journal) = (
             Model::new(Settings {
                 choices: Choices::typical(),
                 ..Settings::default()
             }),
-            Tape::recording(),
+            JournalWriter::new(true),
         );
         // Resource names are padded to their recorded length, because error messages mention lengths and columns.
-        let recorded_prefix = last_attempt_events(recorded).find_map(|event| match event {
-            Event::Input(name, value) if name == "prefix" => value.as_str(),
-            _ => None,
-        });
+        let recorded_prefix =
+            last_attempt_events(recorded).find_map(|it| it.input("prefix")?.as_str());
         let id_chars = recorded_prefix
             .unwrap_or_default()
             .len()
@@ -111,8 +111,8 @@ impl CaseAnalysis {
             prefix: format!("lb-{}", "z".repeat(id_chars)),
             ..Options::new()
         };
-        drop(run_on_tape(&tape.wrap_target(&model), case, 0, &options, &tape).await);
-        let model_events = tape.into_events();
+        drop(run_alone(&model, case, 0, &options, &journal).await);
+        let model_events = journal.into_events();
         let model_answers = last_answers(&model_events);
         for (key, (request, answer)) in last_answers(recorded) {
             if let Some((_, expected)) = model_answers.get(&key) {

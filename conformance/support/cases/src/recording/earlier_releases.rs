@@ -4,8 +4,10 @@ use std::collections::VecDeque;
 
 use serde_json::Value;
 
-use super::tape::{Event, Sent};
+use super::events::Event;
 use crate::finding::reads_items;
+use crate::journal::wire::Sent;
+use crate::transcript::Omissions;
 
 /// Something that the runner has not always done, by the flag that marks it in a recording.
 #[derive(Clone, Copy)]
@@ -15,30 +17,46 @@ impl Added {
     pub const UNIQUE_NAMES: Self = Self("unique_names");
     pub const TRANSCRIPT: Self = Self("has_controls");
     pub const CONTROLS: Self = Self("reads_controls");
-    pub const BYSTANDERS: Self = Self("reads_bystanders");
-    pub const EXPIRY_IN_TWINS: Self = Self("expires_in_twins");
-    pub const NAMESAKES: Self = Self("tells_namesakes_apart");
+    pub const MANIFEST_ELSEWHERE: Self = Self("follows_manifest");
+    pub const FILLED_PAGES: Self = Self("fills_page");
+    pub const LOOK_FOR_TABLE: Self = Self("looks_for_table");
+    pub const WAIT_FOR_WINDOW: Self = Self("awaits_window");
+    pub const NO_PAST_EXPIRIES: Self = Self("omits_past_expiries");
     pub const WAIT_FOR_BUSY_TABLE: Self = Self("waits_for_busy_table");
     pub const STATUS_OF_PASS: Self = Self("proves_status_of_pass");
     pub const SIGHTED_STATUS: Self = Self("sights_status");
     pub const OPPOSITE_CONDITION: Self = Self("tries_opposite_condition");
 }
 
-impl super::tape::Tape {
+impl super::JournalWriter {
     /// Whether to do it now. A replay does so only where its recording did.
     pub fn does(&self, added: Added, is_due: bool) -> bool {
         self.flag(added.0, is_due)
+    }
+
+    pub fn omissions(&self, is_due: bool) -> Omissions {
+        Omissions {
+            bystanders: !self.flag("reads_bystanders", is_due),
+            expiry_in_twins: !self.flag("expires_in_twins", is_due),
+            namesakes: !self.flag("tells_namesakes_apart", is_due),
+        }
+    }
+
+    /// Whether the next recorded request is a further read of items in this step. Without controls, a replay goes on where its
+    /// recording did.
+    pub fn reads_on_in(&self, step: &str) -> bool {
+        let playback = self.playback();
+        let events = playback.iter().flat_map(|it| &it.events);
+        let mut next = events.filter(|it| !matches!(it, Event::Input(..)));
+        matches!((next.next(), next.next()), (Some(Event::Step(name)), Some(Event::Exchange { request, .. }))
+            if name == step && reads_items(&request.operation))
     }
 }
 
 /// Releases up to 0.3.0 read other controls, and too late to acquit a path.
 pub(super) fn without_former_requests(events: Vec<Event>) -> VecDeque<Event> {
     let events = without_waits_for_neighbours(events);
-    let has_flag = |flag| {
-        events
-            .iter()
-            .any(|it| matches!(it, Event::Input(name, _) if name == flag))
-    };
+    let has_flag = |flag| events.iter().any(|it| it.input(flag).is_some());
     match has_flag("has_controls") && !has_flag("reads_controls") {
         true => without_late_controls(events),
         false => without_repetitions(events),

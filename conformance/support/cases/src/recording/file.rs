@@ -12,8 +12,9 @@ use flate2::write::GzEncoder;
 use lookback_command::CommandError;
 use serde::{Deserialize, Serialize};
 
+use super::JournalWriter;
+use super::events::Event;
 use super::redact::Redactor;
-use super::tape::{Event, Tape};
 use crate::case::{Case, Need};
 use crate::finding::Verdict;
 use crate::verdict::CaseResult;
@@ -118,13 +119,13 @@ impl Recorder {
         case: &Case,
         run: &CaseResult,
         is_target_broken: bool,
-        tape: Tape,
+        journal: JournalWriter,
     ) {
         let mut entry = Entry {
             case: case.id.clone(),
             verdict: run.verdict,
             invalid_reason: run.reason.clone().filter(|_| is_target_broken),
-            events: tape.into_events(),
+            events: journal.into_events(),
         };
         let (recorder, case_text) = (self.clone(), case.source.to_string());
         // All cases run in one async task, so redacting and writing a large log there would delay the other cases.

@@ -6,13 +6,15 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
+use super::events::Event;
+use crate::journal::wire::{Body, Received, Sent};
+
 use lookback_formats::Md5;
 use regex::{Captures, Regex};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use super::tape::{Body, Event, Received, Sent};
 use lookback_client::adapt_headers;
 
 /// The placeholder of the first account. Further ones count up from it.

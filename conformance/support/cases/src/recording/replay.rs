@@ -9,11 +9,11 @@ use lookback_command::CommandError;
 use super::analysis::{self, CaseAnalysis};
 use crate::aws::guard::unfinished_result;
 use crate::case::Case;
+use crate::recording::JournalWriter;
 use crate::recording::file::{Entry, Header, Recording};
-use crate::recording::tape::Tape;
-use crate::recording::taped_target::{Offline, TapedTarget};
+use crate::recording::journalled_target::{JournalledTarget, Offline};
 use crate::run::{
-    CaseResult, CaseRun, Options, Shared, UnsupportedCapabilities, Verdict, run_on_tape,
+    CaseResult, CaseRun, Options, Shared, UnsupportedCapabilities, Verdict, run_alone,
 };
 use crate::target::{Description, Identities};
 use crate::verdict::TargetReport;
@@ -165,15 +165,15 @@ impl Header {
             )),
             ..Options::new()
         };
-        // The tape returns the recorded responses in order, and notes the first request that it does not contain.
-        let tape = Tape::replaying(&entry.events);
-        let target = TapedTarget {
-            tape: &tape,
+        // The playback returns the recorded responses in order, and notes the first request that it does not contain.
+        let journal = JournalWriter::replaying(&entry.events);
+        let target = JournalledTarget {
+            journal: &journal,
             shared_bucket: self.shared_bucket,
             inner: &Offline(&description),
         };
-        let run = run_on_tape(&target, case, 0, &options, &tape).await;
-        match tape.divergence() {
+        let run = run_alone(&target, case, 0, &options, &journal).await;
+        match journal.playback().and_then(|it| it.divergence.clone()) {
             Some(missing_event) => Err(format!(
                 "the recording lacks {missing_event}: the case has changed or was interrupted; record it again"
             )),

@@ -2,9 +2,9 @@ use std::sync::Arc;
 
 use serde_json::json;
 
+use super::events::Event;
 use super::*;
 use crate::case::{Case, load};
-use crate::recording::Event;
 use crate::recording::redact::Redactor;
 use crate::run::{Options, Shared, Verdict, run_many};
 use crate::target::Target;

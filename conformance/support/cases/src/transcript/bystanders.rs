@@ -80,7 +80,7 @@ impl Transcript {
     }
 
     /// Notes that the event of a step has taken place since the last reading of its bystanders.
-    pub fn note_bystanders(&mut self, bystanders: &[Bystander], step: &StepId) {
+    pub(super) fn note_bystanders(&mut self, bystanders: &[Bystander], step: &StepId) {
         let tables = self
             .tables
             .iter_mut()
@@ -107,7 +107,7 @@ impl Transcript {
 
     fn steady(&self, bystanders: impl IntoIterator<Item = Bystander>) -> Vec<Bystander> {
         let is_steady = |it: &Bystander| self.readable(it.0).is_some_and(|it| !it.is_unsteady);
-        let is_watched = self.reads_first && self.reads_bystanders;
+        let is_watched = self.reads_first && !self.omits.bystanders;
         let bystanders = bystanders.into_iter();
         bystanders
             .filter(|it| is_watched && is_steady(it))

@@ -9,7 +9,7 @@ use crate::finding::Got;
 use crate::pattern::item::{Canonical, canonical_item, canonical_key, has};
 
 /// The items of a table: those that a Scan has returned, and those that it lacked and a lookup by key has found.
-#[derive(Debug, Default, PartialEq)]
+#[derive(Debug, Default, PartialEq, Eq)]
 pub struct Control {
     key_names: Vec<String>,
     /// The items of each key: several if the Scan has repeated it.

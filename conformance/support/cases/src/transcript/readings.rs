@@ -13,7 +13,6 @@ use lookback_client::Request;
 
 use super::control::Control;
 use super::twin::Twin;
-use super::writes::writes_items;
 use super::{State, Transcript};
 use crate::finding::{Blamed, StepId};
 
@@ -102,7 +101,7 @@ impl Transcript {
         self.readings(state).last()?.holder()
     }
 
-    pub fn note_reading(&mut self, state: State, control: Option<Control>) {
+    pub(super) fn note_reading(&mut self, state: State, control: Option<Arc<Control>>) {
         let Some(span) = self.span_mut(state) else {
             return;
         };
@@ -112,9 +111,9 @@ impl Transcript {
         let before = span.readings.last().filter(|it| it.is_handed());
         let scanned = control.as_ref().filter(|it| it.failure.is_none());
         let is_unconfirmed =
-            (before.zip(scanned)).is_some_and(|(it, now)| it.control.as_deref() != Some(now));
+            (before.zip(scanned)).is_some_and(|(it, now)| it.control.as_ref() != Some(now));
         span.readings.push(Reading {
-            control: control.map(Arc::new),
+            control,
             handed_to: None,
             is_shared: false,
             deletions: Vec::new(),
@@ -123,8 +122,8 @@ impl Transcript {
     }
 
     /// Notes who has got a table by an accepted request of this step.
-    pub fn note_handover(&mut self, request: &Request, step: &StepId) {
-        if !self.reads_first || writes_items(&request.operation) {
+    pub(super) fn note_handover(&mut self, request: &Request, step: &StepId) {
+        if !self.reads_first {
             return;
         }
         let handed = self.handed_by(request);

@@ -1,5 +1,7 @@
 //! What each request does to the tables of a transcript.
 
+use std::sync::Arc;
+
 use lookback_client::{Answer, Caller, Request};
 use serde_json::Value;
 
@@ -89,7 +91,7 @@ impl Transcript {
         self.state_for(caller, name)
     }
 
-    /// Whether [`Self::note`] needs the time of this request.
+    /// Whether the transcript needs the time of this request.
     pub fn needs_time_of(&self, request: &Request) -> bool {
         let operations = ["RestoreTableToPointInTime", "ExportTableToPointInTime"];
         let has_past = |it: &Table| {
@@ -99,25 +101,16 @@ impl Transcript {
         operations.contains(&request.operation.as_str()) && self.tables.iter().any(has_past)
     }
 
-    /// Notes a request and its response.
-    pub fn note(&mut self, request: &Request, answer: &Answer, now_s: Option<f64>) {
-        let operation = request.operation.as_str();
-        if answer.is_throttle() {
-            return;
-        }
-        if writes_items(operation) {
-            for table in &mut self.tables {
-                match (table.is_touched_by(request), table.caller == request.caller) {
-                    (true, true) => table.note_write(request, answer.is_ok()),
-                    (is_namesake, _) => table.is_unsteady |= is_namesake,
-                }
+    pub(super) fn note_write(&mut self, request: &Arc<Request>, is_accepted: bool) {
+        for table in &mut self.tables {
+            match (table.is_touched_by(request), table.caller == request.caller) {
+                (true, true) => table.note_write(request, is_accepted),
+                (is_namesake, _) => table.is_unsteady |= is_namesake,
             }
-        } else if answer.is_ok() && (!is_read(operation) || operation == "ListBackups") {
-            self.note_success(request, answer, now_s);
         }
     }
 
-    fn note_success(
+    pub(super) fn note_success(
         &mut self,
         request: &Request,
         answer: &Answer,
@@ -213,7 +206,7 @@ impl Transcript {
                 // Of several backups in one listing, the case may take one for another.
                 if let [arn] = new[..]
                     && let [deleted] = self.deleted_states(arn)[..]
-                    && self.tells_namesakes_apart
+                    && !self.omits.namesakes
                 {
                     self.tables.get_mut(deleted.table)?.system_backup = Some(arn.to_owned());
                 }
@@ -277,7 +270,7 @@ impl Transcript {
 
     /// Whether a copy is of a SYSTEM backup that any of several tables may have left.
     pub fn is_ambiguous(&self, source: &Source) -> bool {
-        self.tells_namesakes_apart
+        !self.omits.namesakes
             && source.path == RecoveryPath::SystemBackup
             && source.states.len() > 1
     }
@@ -287,7 +280,7 @@ impl Transcript {
         let original = original.and_then(|it| self.table(*it)?.definition.as_ref());
         let backup = input.get("BackupArn").and_then(Value::as_str);
         let of_backup = backup.and_then(|it| self.backup_definitions.get(it));
-        let original = of_backup.filter(|_| self.reads_bystanders).or(original);
+        let original = of_backup.filter(|_| !self.omits.bystanders).or(original);
         let definition = original.and_then(|it| definition_of(it, Some(input)));
         let name = input.get("TargetTableName")?.as_str()?;
         self.add(caller, name, definition, Some(source)).map(drop)

@@ -114,11 +114,7 @@ impl Transcript {
             ..self.twin_of(state)
         };
         let shown = self.twins.get(&twin).ok_or(Lack::Twin(twin))?;
-        Ok(shown.as_ref())
-    }
-
-    pub fn note_twin(&mut self, twin: Twin, control: Option<Control>) {
-        self.twins.insert(twin, control);
+        Ok(shown.as_deref())
     }
 
     /// How to make the table `name` this twin. `None` if the items that its table began with are not known.
@@ -167,9 +163,9 @@ impl Transcript {
         Some(recipe)
     }
 
-    /// Whether the twin starts from its table's own items, as in recordings up to release 0.5.0. It then inherits their defects.
+    /// Whether the twin starts from its table's own items. It then inherits their defects.
     pub fn copies_into_twin(&self, state: State) -> bool {
-        !self.expires_in_twins
+        self.omits.expiry_in_twins
             && self
                 .table(state)
                 .is_some_and(|it| it.expiry_attribute.is_some())
@@ -178,7 +174,7 @@ impl Transcript {
     /// Whether items may have expired by a state, so that its twin needs a reading of it.
     pub fn may_have_expired(&self, state: State) -> bool {
         let from = self.table(state).and_then(|it| it.expiring_from);
-        self.expires_in_twins && from.is_some_and(|it| it <= state.number)
+        !self.omits.expiry_in_twins && from.is_some_and(|it| it <= state.number)
     }
 
     fn expiry_in(&self, state: State) -> Option<Expiry> {

@@ -1,7 +1,7 @@
 //! What the writes of a case have asked for each key, as far as their requests say.
 
 use std::collections::BTreeMap;
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
 use lookback_client::Request;
 use lookback_traffic::story::without_statements;
@@ -26,7 +26,7 @@ pub enum Effect {
 
 #[derive(Debug)]
 pub(super) struct Write {
-    pub request: Request,
+    pub request: Arc<Request>,
     pub is_accepted: bool,
     is_misanswered: bool,
 }
@@ -35,7 +35,7 @@ pub(super) struct Write {
 #[derive(Debug, Default)]
 pub(super) struct Writes {
     /// For an imported table, what the case expects it to hold before its first write.
-    pub imported: Option<Items>,
+    pub imported: Option<Arc<Items>>,
     pub list: Vec<Write>,
     /// Parsed when it is first needed, and kept up to date from then on.
     by_key: OnceLock<ByKey>,
@@ -49,7 +49,7 @@ struct ByKey {
 }
 
 impl Table {
-    pub(super) fn note_write(&mut self, request: &Request, is_accepted: bool) {
+    pub(super) fn note_write(&mut self, request: &Arc<Request>, is_accepted: bool) {
         let write = Write {
             request: request.clone(),
             is_accepted,
@@ -79,7 +79,7 @@ impl Table {
     fn by_key(&self) -> &ByKey {
         self.writes.by_key.get_or_init(|| {
             let (names, mut all) = (self.key_names(), ByKey::default());
-            for item in self.writes.imported.iter().flat_map(Items::to_vec) {
+            for item in self.writes.imported.iter().flat_map(|it| it.to_vec()) {
                 all.add(key_of(&names, &item), 0, Effect::Item(item));
             }
             for (number, write) in (1..).zip(&self.writes.list) {
@@ -127,20 +127,14 @@ impl ByKey {
 }
 
 impl Transcript {
-    /// Notes what an imported table has to hold, unless it has been written to.
-    pub fn note_expected(&mut self, name: &str, items: impl FnOnce() -> Items) {
-        let state = self.state_of(name);
-        if let Some(table) = state.and_then(|it| self.tables.get_mut(it.table))
-            && table.writes.list.is_empty()
-            && (table.source.as_ref()).is_some_and(|it| it.path == RecoveryPath::Import)
-        {
-            table.revise();
-            table.writes.imported = Some(items());
-        }
+    /// The state of a table that was imported, and has not been written to.
+    pub fn fresh_import(&self, name: &str) -> Option<State> {
+        let state = self.state_of(name)?;
+        let is_imported = self.source_of(state)?.path == RecoveryPath::Import;
+        (is_imported && self.write_count(state) == 0).then_some(state)
     }
 
-    /// Notes that the response to the latest write, which was this request, is not the one that the case expects.
-    pub fn note_misanswered(&mut self, request: &Request) {
+    pub(super) fn note_misanswered(&mut self, request: &Request) {
         for table in &mut self.tables {
             let last = table.writes.list.last_mut();
             if let Some(write) = last.filter(|it| it.request.body == request.body) {

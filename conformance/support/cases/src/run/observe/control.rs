@@ -1,10 +1,10 @@
-//! Keeps the [transcript](crate::transcript) of a case, and reads its tables when that says so.
+//! Reads the tables of a case when its [transcript](crate::transcript) says so, and notes the evidence in its journal.
 //!
 //! These requests are no part of the case, and nothing that happens to them changes its verdict. A case with bulk data reads its
 //! tables only after wrong items, and is [run once more](crate::run::schedule::attempt) if that was too late.
 //!
-//! There is no control if the service rejects the lookups, if the case was continued by `--resume`, or in a recording of
-//! release 0.3.0 or earlier.
+//! There is no control if the service rejects the lookups, if the case was continued by `--resume`, or if its recording has
+//! none.
 
 use futures::future::BoxFuture;
 use serde_json::{Value, json};
@@ -26,6 +26,7 @@ use crate::run::schedule::attempt::AttemptPlan;
 use crate::target::{Caller, Request};
 use crate::transcript::bystanders::Bystander;
 use crate::transcript::control::Control;
+use crate::transcript::evidence::Evidence;
 use crate::transcript::readings::Lack;
 use crate::transcript::requests::{is_read, may_start_expiry, starts_job};
 use crate::transcript::writes::writes_items;
@@ -47,53 +48,43 @@ const IDLE_S_MIN: f64 = 3600.0;
 
 #[derive(Default)]
 pub struct Controls {
-    /// `None` if the case takes no recovery path.
-    pub transcript: Option<Transcript>,
     /// While requests are sent that are no part of the case, in whose name.
     pub aside: Option<Caller>,
-    /// False in the replay of a release whose controls were others.
+    /// False if the case needs no controls, or its recording has none.
     pub can_read: bool,
     /// Whether the current step follows the start of a job at once.
     pub is_beside_job: bool,
-    /// The tables that the current request has to leave alone: if it succeeds, and if it is rejected.
-    bystanders: [Vec<Bystander>; 2],
+
     pub twins: super::twins::Twins,
 }
 
+/// What is known of a request before it is sent.
+pub(super) struct Before {
+    now_s: Option<f64>,
+    /// The tables that it has to leave alone: if it succeeds, and if it is rejected.
+    bystanders: [Vec<Bystander>; 2],
+}
+
 impl Controls {
-    pub fn of(env: Env<'_>, plan: &AttemptPlan) -> Self {
+    /// Also returns the transcript, unless the case takes no recovery path.
+    pub fn of(env: Env<'_>, plan: &AttemptPlan) -> (Self, Option<Transcript>) {
         let (case, other_region) = (env.case, &env.target.describe().identities.other_region);
-        let has_bystanders =
-            BYSTANDER_EVENTS.iter().any(|it| calls(case, it)) && Tier::of_case(case) == Tier::Data;
+        let compares_items = Tier::of_case(case) == Tier::Data;
+        let has_bystanders = compares_items && BYSTANDER_EVENTS.iter().any(|it| calls(case, it));
         let takes_a_path = has_bystanders || !RecoveryPath::all_of(case).is_empty();
-        let has_transcript = env.tape.does(Added::TRANSCRIPT, takes_a_path);
-        let can_read = env.tape.does(Added::CONTROLS, takes_a_path);
+        let has_transcript = env.journal.does(Added::TRANSCRIPT, takes_a_path);
+        let can_read = env.journal.does(Added::CONTROLS, takes_a_path);
         let reads_first = can_read
             && case.unspecified.is_none()
-            && Tier::of_case(case) == Tier::Data
+            && compares_items
             && (plan.reads_bulk_controls || !case.has_bulk_data());
         let mut transcript = Transcript::new(other_region, reads_first);
-        transcript.reads_bystanders = env.tape.does(Added::BYSTANDERS, takes_a_path);
-        transcript.expires_in_twins = env.tape.does(Added::EXPIRY_IN_TWINS, takes_a_path);
-        transcript.tells_namesakes_apart = env.tape.does(Added::NAMESAKES, takes_a_path);
-        Self {
-            transcript: has_transcript.then_some(transcript),
+        transcript.omits = env.journal.omissions(takes_a_path);
+        let controls = Self {
             can_read,
             ..Self::default()
-        }
-    }
-
-    /// The transcript, unless the current request is no part of the case.
-    pub fn of_case(&mut self) -> Option<&mut Transcript> {
-        self.transcript.as_mut().filter(|_| self.aside.is_none())
-    }
-
-    pub fn state_of(&self, table: &str) -> Option<State> {
-        self.transcript.as_ref()?.state_of(table)
-    }
-
-    fn say(&self, question: impl FnOnce(&Transcript) -> bool) -> bool {
-        self.transcript.as_ref().is_some_and(question)
+        };
+        (controls, has_transcript.then_some(transcript))
     }
 
     pub fn after_step(&mut self, step: &Step) {
@@ -103,12 +94,6 @@ impl Controls {
             Step::Call(it) => *is_beside_job && is_read(&it.call) && it.until.is_none(),
             step => *is_beside_job && matches!(step, Step::Let(_)),
         };
-    }
-
-    /// The transcript, if it follows this request.
-    fn following(&mut self, request: &Request) -> Option<&mut Transcript> {
-        let follows = request.caller == Caller::Own || self.can_read;
-        self.of_case().filter(|_| follows)
     }
 }
 
@@ -142,7 +127,7 @@ pub async fn before_step(session: &mut Session<'_>, steps: &[Step]) {
         };
         let input = session.bindings.value(&call.input).unwrap_or_default();
         let request = Request::of(operation, &input);
-        if let Some(transcript) = session.controls.of_case() {
+        if let Some(transcript) = session.transcript() {
             states.extend(transcript.states_ended_by(&request));
             states.extend(transcript.states_to_read_before(&request));
         }
@@ -155,57 +140,56 @@ pub async fn before_step(session: &mut Session<'_>, steps: &[Step]) {
     }
 }
 
-/// Reads and ends the states that a request is about to change or hand to a path. Returns the time, if the transcript needs
-/// it for this request.
+/// Reads and ends the states that a request is about to change or hand to a path. `None` if it is no evidence.
 pub(super) async fn before_request(
     session: &mut Session<'_>,
     request: &Request,
-) -> Result<Option<f64>, Stop> {
-    let Some(transcript) = session.controls.following(request) else {
+) -> Result<Option<Before>, Stop> {
+    let is_evidence = session.controls.aside.is_none()
+        && (request.caller == Caller::Own || session.controls.can_read)
+        && (!is_read(&request.operation) || request.operation == "ListBackups");
+    let Some(transcript) = session.transcript().filter(|_| is_evidence) else {
         return Ok(None);
     };
-    let (ended, needs_time) = (
-        transcript.states_ended_by(request),
-        transcript.needs_time_of(request),
-    );
+    let ended = transcript.states_ended_by(request);
+    let needs_time = transcript.needs_time_of(request);
     let mut others = transcript.states_to_read_before(request);
     others.retain(|it| !ended.contains(it));
     end_states(session, ended, may_start_expiry(request)).await?;
     for state in others {
         read_in_time(session, state).await;
     }
-    session.controls.bystanders = [
+    let bystanders = [
         read_bystanders(session, |it| it.bystanders_of_removal(request)).await,
         read_bystanders(session, |it| it.bystanders_of_refusal(request)).await,
     ];
-    match needs_time {
-        true => session.env.service_clock_s().await.map(Some),
-        false => Ok(None),
+    let now_s = match needs_time {
+        true => Some(session.env.service_clock_s().await?),
+        false => None,
+    };
+    Ok(Some(Before { now_s, bystanders }))
+}
+
+impl Before {
+    pub(super) fn note(self, session: &mut Session<'_>, request: &Request, answer: &Answer) {
+        if !writes_items(&request.operation) {
+            let [of_success, of_rejection] = self.bystanders;
+            session.note(Evidence::Passed(match answer.raw.status {
+                400 => of_rejection,
+                _ => of_success,
+            }));
+            let call = Box::new((request.clone(), answer.clone()));
+            session.note(Evidence::Answered(call, self.now_s));
+        } else if !answer.is_throttle() {
+            session.note(Evidence::Wrote(request.clone().into(), answer.is_ok()));
+        }
     }
 }
 
-pub(super) fn after_request(
-    session: &mut Session<'_>,
-    request: &Request,
-    answer: &Answer,
-    now_s: Option<f64>,
-) {
-    let step = session.at.id();
-    let [of_success, of_rejection] = match session.controls.aside {
-        None => std::mem::take(&mut session.controls.bystanders),
-        Some(_) => Default::default(),
-    };
-    if let Some(transcript) = session.controls.following(request) {
-        let bystanders = if answer.raw.status == 400 {
-            of_rejection
-        } else {
-            of_success
-        };
-        transcript.note_bystanders(&bystanders, &step);
-        if answer.is_ok() || answer.is_server_error() {
-            transcript.note_handover(request, &step);
-        }
-        transcript.note(request, answer, now_s);
+/// Notes what a table has to hold, where only the case can say that.
+pub fn note_expected(session: &mut Session<'_>, table: &str, items: &Items) {
+    if let Some(state) = session.transcript().and_then(|it| it.fresh_import(table)) {
+        session.note(Evidence::Imported(state, items.clone().into()));
     }
 }
 
@@ -213,10 +197,7 @@ pub(super) fn after_request(
 pub async fn before_wait(session: &mut Session<'_>, seconds: f64) {
     if seconds >= IDLE_S_MIN {
         let bystanders = read_bystanders(session, Transcript::bystanders_of_time).await;
-        let step = session.at.id();
-        if let Some(transcript) = session.controls.of_case() {
-            transcript.note_bystanders(&bystanders, &step);
-        }
+        session.note(Evidence::Passed(bystanders));
     }
 }
 
@@ -226,16 +207,11 @@ async fn read_bystanders(
     of_event: impl FnOnce(&Transcript) -> Vec<Bystander>,
 ) -> Vec<Bystander> {
     let transcript = session
-        .controls
-        .transcript
-        .as_ref()
+        .transcript()
         .filter(|_| !session.controls.is_beside_job);
     let bystanders = transcript.map(of_event).unwrap_or_default();
     for (state, suspect) in &bystanders {
-        if session
-            .controls
-            .say(|it| it.holder(*state) != Some(*suspect))
-        {
+        if session.knows(|it| it.holder(*state) != Some(*suspect)) {
             read_in_time(session, *state).await;
         }
     }
@@ -249,14 +225,12 @@ pub async fn end_states(
     expire: bool,
 ) -> Result<(), Stop> {
     for state in states {
-        let ended_s = match session.controls.say(|it| it.is_timed(state)) {
+        let ended_s = match session.knows(|it| it.is_timed(state)) {
             true => Some(session.env.service_clock_s().await?),
             false => None,
         };
         read_in_time(session, state).await;
-        if let Some(transcript) = &mut session.controls.transcript {
-            transcript.end(state, ended_s, expire);
-        }
+        session.note(Evidence::Ended(state, ended_s, expire));
     }
     Ok(())
 }
@@ -264,18 +238,13 @@ pub async fn end_states(
 /// Reads every table that a path has had since its last reading, and records what the paths have changed.
 pub async fn check_sources(session: &mut Session<'_>) {
     let tables = session
-        .controls
-        .transcript
-        .iter()
+        .transcript()
+        .into_iter()
         .flat_map(Transcript::tables);
     for state in Vec::from_iter(tables.map(|(state, _)| state)) {
         settle(session, state).await;
     }
-    let changes = session
-        .controls
-        .transcript
-        .as_ref()
-        .map(blame::source::changes);
+    let changes = session.transcript().map(blame::source::changes);
     for findings in changes.unwrap_or_default() {
         session.record_mismatch(findings);
     }
@@ -288,7 +257,7 @@ pub async fn blames(
     compared: &Compared,
     expected: Option<&Items>,
 ) -> Vec<Blamed> {
-    while let Some(transcript) = session.controls.of_case() {
+    while let Some(transcript) = session.transcript() {
         match blame::trace::blames(transcript, subject, compared, expected) {
             Ok(blames) => return blames,
             Err(Lack::Reading(state)) => read_table(session, state).await,
@@ -302,32 +271,32 @@ async fn read_in_time(session: &mut Session<'_>, state: State) {
     let is_put_off =
         |it: &Transcript| session.controls.is_beside_job && !it.readings(state).is_empty();
     let is_due = |it: &Transcript| it.reads_first && !it.is_read(state) && !is_put_off(it);
-    if session.controls.say(is_due) && !session.meanwhile.may_be_ahead(&session.at) {
+    if session.knows(is_due) && !session.meanwhile.may_be_ahead(&session.at) {
         read_table(session, state).await;
         settle(session, state).await;
     }
 }
 
 async fn settle(session: &mut Session<'_>, state: State) {
-    while session.controls.say(|it| it.is_unsettled(state)) {
+    while session.knows(|it| it.is_unsettled(state)) {
         read_table(session, state).await;
     }
 }
 
 fn read_table<'s>(session: &'s mut Session<'_>, state: State) -> BoxFuture<'s, ()> {
     Box::pin(async move {
-        let table = session
-            .controls
-            .transcript
-            .as_ref()
-            .and_then(|it| it.readable(state));
+        let table = session.transcript().and_then(|it| it.readable(state));
         let control = match table.map(|it| (it.caller, it.name.clone())) {
             Some((caller, name)) => read_control(session, caller, &name, state, true).await,
             None => None,
         };
-        if let Some(transcript) = &mut session.controls.transcript {
-            transcript.note_reading(state, control);
-        }
+        // Most readings repeat the one before, and then share its memory.
+        let last = session
+            .transcript()
+            .and_then(|it| it.readings(state).last()?.control.clone());
+        let control =
+            control.map(|new| last.filter(|it| **it == new).unwrap_or_else(|| new.into()));
+        session.note(Evidence::Read(state, control));
     })
 }
 
@@ -339,7 +308,7 @@ pub(super) async fn read_control(
     state: State,
     looks_up: bool,
 ) -> Option<Control> {
-    let transcript = session.controls.transcript.as_ref();
+    let transcript = session.transcript();
     let transcript = transcript.filter(|_| session.controls.can_read)?;
     let key_names = transcript.table(state)?.key_names();
     let keys = looks_up.then(|| transcript.keys(state, &|| listed_items(session)));

@@ -19,6 +19,7 @@ use crate::pattern::item::has;
 use crate::recording::earlier_releases::Added;
 use crate::run::Answer;
 use crate::target::{RawAnswer, Request};
+use crate::transcript::evidence::Evidence;
 use crate::transcript::key_of;
 use crate::transcript::writes::{actions, writes_items};
 
@@ -57,7 +58,7 @@ pub async fn past_write(session: &mut Session<'_>, step: &Step, stop: Stop) -> R
     if !(writes_items(&call.call) && is_plain && is_judged) {
         return Err(stop);
     }
-    if session.controls.of_case().is_none() {
+    if session.transcript().is_none() {
         return past_rejected_write(session, call, stop).await;
     }
     let sent = session
@@ -123,7 +124,7 @@ async fn past_rejected_write(
 
 /// The name and the definition of a table that the case has created.
 fn definition_of(session: &Session<'_>, table: &str) -> Option<(String, Value)> {
-    if let Some(transcript) = &session.controls.transcript {
+    if let Some(transcript) = session.transcript() {
         let table = transcript.table(transcript.state_of(table)?)?;
         return Some((table.name.clone(), table.definition.clone()?));
     }
@@ -134,12 +135,8 @@ fn definition_of(session: &Session<'_>, table: &str) -> Option<(String, Value)> 
 
 /// Notes that the last request was a write that got the wrong response.
 pub fn note_misanswered(session: &mut Session<'_>) {
-    if let Some((transcript, (request, _))) = session
-        .controls
-        .of_case()
-        .zip(session.last_exchange.as_ref())
-    {
-        transcript.note_misanswered(request);
+    if let Some((request, _)) = &session.last_exchange {
+        session.note(Evidence::Misanswered(request.clone().into()));
     }
 }
 
@@ -216,7 +213,7 @@ pub async fn waits_for_busy_table(
         && session.env.case.unspecified.is_none();
     if !is_busy
         || session.detours.stays_busy
-        || !session.env.tape.does(Added::WAIT_FOR_BUSY_TABLE, true)
+        || !session.env.journal.does(Added::WAIT_FOR_BUSY_TABLE, true)
     {
         return Ok(false);
     }
@@ -280,8 +277,7 @@ pub async fn send_read(
         true => plain.clone(),
         false => Request::of(operation, input),
     };
-    let may_omit =
-        is_consistent && session.controls.transcript.is_some() && request.body != plain.body;
+    let may_omit = is_consistent && session.transcript().is_some() && request.body != plain.body;
     let answer = match session.send(request.clone()).await {
         Err(Stop::Unsupported(_)) if may_omit => return session.send(plain).await,
         answer => answer?,

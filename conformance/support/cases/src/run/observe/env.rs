@@ -5,16 +5,15 @@ use std::time::{Duration, Instant};
 use lookback_client::wait::Wait;
 use lookback_launch::started::Instance;
 
-use super::cursor::Cursor;
 use super::service_clock::clock_ahead_s;
 use crate::case::Case;
 use crate::journal::Stop;
-use crate::recording::tape::Tape;
+use crate::recording::JournalWriter;
 use crate::run::schedule::slots::Slot;
 use crate::run::{Options, Shared};
 use crate::target::buckets::Buckets;
 use crate::target::{RawAnswer, Request, Target, Unreachable};
-use crate::verdict::reason::{FAULTY_CASE, Prerequisite};
+use crate::verdict::reason::Prerequisite;
 
 /// A case releases its concurrency slot to another case during waits of at least this many seconds.
 const RELEASE_SLOT_WAIT_S_MIN: f64 = 2.5;
@@ -22,18 +21,19 @@ const RELEASE_SLOT_WAIT_S_MIN: f64 = 2.5;
 const RELEASE_SLOT_AFTER: Duration = Duration::from_millis(300);
 /// The interval at which a waiting case checks for an interruption, in seconds.
 const INTERRUPT_CHECK_S: f64 = 0.5;
-/// What to do about a request that the guard has stopped.
-const OWN_RESOURCES_ONLY: &str = "A case may change only what it creates: use a table of `tables`, or a name that starts with the variable `case`";
 
 #[derive(Clone, Copy)]
 pub struct Env<'a> {
+    /// In a recorded run, this notes its calls in the journal.
     pub target: &'a dyn Target,
+    /// The same target without that, for a session, which notes its own.
+    pub service: &'a dyn Target,
     pub case: &'a Case,
     pub options: &'a Options,
     /// The case's permission to run, which limits the number of concurrent cases.
     pub slot: &'a Slot,
-    /// Records or replays every input that the verdict depends on, apart from the case and the target.
-    pub tape: &'a Tape,
+
+    pub journal: &'a JournalWriter,
     /// The service, if Lookback has started it.
     pub instance: Option<&'a Instance>,
 }
@@ -65,7 +65,7 @@ impl<'a> Env<'a> {
         }
         let cached = &self.options.shared.clock_ahead_s;
         let ahead_s = self
-            .tape
+            .journal
             .shared_input("clock_ahead_s", cached, clock_ahead_s(self.target))
             .await;
         ahead_s.map_err(|error| Stop::Indeterminate(error.to_string()))
@@ -118,7 +118,7 @@ impl<'a> Env<'a> {
         // Use a single sleep on a movable clock, when a recorded run is replayed, or when there is no wait limit: a run that estimates
         // costs simulates waits of months, which must not take millions of sleeps.
         let interval_s = if self.options.wait_s_max.is_finite()
-            && !self.tape.is_replay()
+            && !self.journal.is_replay()
             && !self.has_movable_clock()
         {
             INTERRUPT_CHECK_S
@@ -142,24 +142,12 @@ impl<'a> Env<'a> {
     }
 
     /// Sends a request once, as soon as the target takes connections.
-    pub async fn call(&self, at: &Cursor, request: &Request) -> Result<RawAnswer, Stop> {
+    pub async fn call(&self, request: &Request) -> Result<RawAnswer, Unreachable> {
         let mut backoff = self.options.backoff();
         loop {
-            match self.target.call(request).await {
-                Ok(raw) => return Ok(raw),
-                Err(Unreachable::Refused(why)) => {
-                    if !backoff.reconnects().await {
-                        return Err(Stop::TargetLost(format!("{at}: cannot connect ({why})")));
-                    }
-                }
-                Err(error) => {
-                    return Err(Stop::Indeterminate(match error.as_refusal() {
-                        Some(why) => {
-                            format!("{FAULTY_CASE}{at}: {why}. {OWN_RESOURCES_ONLY}")
-                        }
-                        None => format!("{at}: {error}"),
-                    }));
-                }
+            match self.service.call(request).await {
+                Err(Unreachable::Refused(_)) if backoff.reconnects().await => {}
+                answer => return answer,
             }
         }
     }

@@ -45,13 +45,14 @@ pub async fn bind_identity(
             .any(|name| mentions(case_source, name)) =>
         {
             let shared = session.env.options.shared.clone();
-            let tape = session.env.tape;
-            tape.shared_input(
-                "identity",
-                &shared.identity,
-                identity_from_probe_table(session),
-            )
-            .await?
+            let journal = session.env.journal;
+            journal
+                .shared_input(
+                    "identity",
+                    &shared.identity,
+                    identity_from_probe_table(session),
+                )
+                .await?
         }
         None => return Ok(()),
     };

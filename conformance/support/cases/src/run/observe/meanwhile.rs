@@ -13,8 +13,6 @@ use super::cursor::Cursor;
 use super::env::Env;
 use crate::bind::Bindings;
 use crate::case::Step;
-use crate::journal::Stop;
-use crate::recording::Event;
 use crate::target::{RawAnswer, Request, Unreachable};
 
 /// The pause before the first write. Each further one is twice as long, so a few writes meet a window of any length.
@@ -26,8 +24,8 @@ pub struct Meanwhile {
     planned: Vec<Request>,
     /// Whether each has a client of its own.
     at_once: bool,
-    /// Those that were sent ahead, each with its response and its part of the recording.
-    sent: VecDeque<(Request, Result<RawAnswer, Unreachable>, Option<Event>)>,
+    /// Those that were sent ahead, each with its response.
+    sent: VecDeque<(Request, Result<RawAnswer, Unreachable>)>,
     /// The positions of the steps whose writes may have been sent ahead.
     positions: std::ops::Range<usize>,
 }
@@ -59,7 +57,7 @@ impl Meanwhile {
         // A restart before the call would break the connection of a write.
         let is_restarted = env.instance.is_some_and(|it| it.is_persistent());
         let is_lacking = |it| env.options.shared.lacks.reason_not_to_send(it).is_some();
-        if is_restarted || env.tape.is_replay() || writes.iter().any(is_lacking) {
+        if is_restarted || env.journal.is_replay() || writes.iter().any(is_lacking) {
             writes.clear();
         }
         self.planned = writes;
@@ -81,31 +79,26 @@ impl Meanwhile {
     pub(super) async fn call(
         &mut self,
         env: Env<'_>,
-        at: &Cursor,
         request: &Request,
-    ) -> Result<RawAnswer, Stop> {
-        let was_sent = |it: &mut (Request, _, _)| it.0.body == request.body;
-        if let Some((_, answer, event)) = self.sent.pop_front_if(was_sent) {
-            event
-                .into_iter()
-                .for_each(|it| env.tape.record_event(|| it));
-            return answer.map_err(|error| Stop::Indeterminate(format!("{at}: {error}")));
+    ) -> Result<RawAnswer, Unreachable> {
+        if let Some((_, answer)) = self.sent.pop_front_if(|it| it.0.body == request.body) {
+            return answer;
         }
         let writes = std::mem::take(&mut self.planned);
         if writes.is_empty() {
-            return env.call(at, request).await;
+            return env.call(request).await;
         }
         let (answered, mut has_answer) = tokio::sync::watch::channel(false);
         let first = async {
-            let answer = env.call(at, request).await;
+            let answer = env.call(request).await;
             answered.send_replace(true);
             answer
         };
         let send = |write: Request| async {
-            let answer = env.target.call(&write).await;
-            let event = env.tape.take_last_exchange(&write.operation);
+            let answer = env.service.call(&write).await;
+
             // The turn of a write that has not reached the service sends it again.
-            (!matches!(answer, Err(Unreachable::Refused(_)))).then_some((write, answer, event))
+            (!matches!(answer, Err(Unreachable::Refused(_)))).then_some((write, answer))
         };
         let others = async {
             if self.at_once {

@@ -217,7 +217,7 @@ impl Poll {
             } else if self.can_fail
                 && session
                     .env
-                    .tape
+                    .journal
                     .input("stuck_polls", stuck.load(Ordering::Relaxed))
                     < STUCK_POLLS_MAX
             {
@@ -257,12 +257,12 @@ impl Poll {
     }
 
     async fn pause_in_overtime(&mut self, session: &Session<'_>) -> bool {
-        let (tape, last) = (session.env.tape, session.last_exchange.as_ref());
+        let (journal, last) = (session.env.journal, session.last_exchange.as_ref());
         let work = last.and_then(|it| work_in_progress(&it.0.operation, it.1.as_ref()?));
         // On a real clock, the run's own limit may have ended the poll.
         let has_time = self.has_movable_clock || !self.is_limited_by_run();
         let is_due = work.is_some() && self.can_fail && !self.is_strict && has_time;
-        if !tape.flag("has_overtime", is_due) {
+        if !journal.flag("has_overtime", is_due) {
             return false;
         }
         let real_s = match &self.real_time {
@@ -282,11 +282,12 @@ impl Poll {
         let overtime = self
             .overtime
             .get_or_insert_with(|| Wait::of_seconds(left_s));
-        let paused = match tape.is_replay() {
+        let paused = match journal.is_replay() {
             true => Ok(()),
             false => overtime.pause(session.env.target).await,
         };
-        let Some(timed_out) = tape.input("timed_out", paused.err().map(|it| it.to_string())) else {
+        let Some(timed_out) = journal.input("timed_out", paused.err().map(|it| it.to_string()))
+        else {
             return true;
         };
         // A step says that the work ends at all, and hours have passed on a movable clock.
@@ -303,17 +304,17 @@ impl Poll {
 
     async fn pause_within_limit(&mut self, session: &Session<'_>) -> Result<bool, Stop> {
         if self.has_movable_clock && self.elapsed_at_request_s >= self.allowed_s {
-            let tape = session.env.tape;
+            let journal = session.env.journal;
             let (mut goes_on, mut is_cut_short) = (false, false);
-            if session.env.may_need_real_time() && !tape.is_replay() {
+            if session.env.may_need_real_time() && !journal.is_replay() {
                 let real_time = self
                     .real_time
                     .get_or_insert_with(|| RealTime::new(session, self.within_s, self.can_fail));
                 goes_on = real_time.pause(session).await;
                 is_cut_short = !goes_on && real_time.is_cut_short(session);
             }
-            self.is_answer_final = !tape.flag("is_cut_short", is_cut_short);
-            return Ok(tape.flag("polls_in_real_time", goes_on));
+            self.is_answer_final = !journal.flag("is_cut_short", is_cut_short);
+            return Ok(journal.flag("polls_in_real_time", goes_on));
         }
         let is_bounded_by_the_run = !self.has_movable_clock
             && self.within_s - self.earlier_invocations_s > session.env.options.poll_s_max();
@@ -335,7 +336,10 @@ impl Poll {
             .max(0.001);
         session.env.sleep(pause_s).await?;
         self.elapsed_at_request_s += pause_s;
-        self.elapsed_at_request_s = session.env.tape.input_seconds("polled_s", self.elapsed_s());
+        self.elapsed_at_request_s = session
+            .env
+            .journal
+            .input_seconds("polled_s", self.elapsed_s());
         if self.elapsed_at_request_s > LEND_SLOT_AFTER.as_secs_f64() {
             session.env.slot.lend();
         }

@@ -81,7 +81,12 @@ impl RealTime {
         });
         // Once a case has found wrong items, more of them are no sign of a delay, and could not change its verdict.
         let is_settled = is_item_operation(operation)
-            && session.journal.failures().any(|it| it.has_wrong_items());
+            && session
+                .env
+                .journal
+                .current()
+                .failures()
+                .any(|it| it.has_wrong_items());
         let grace = if self.can_fail && may_help && !is_pending && !is_settled {
             GRACE
         } else {

@@ -4,23 +4,26 @@ use lookback_account::shared_bucket::needs_own_bucket;
 use lookback_client::ledger::Resource;
 use serde_json::Value;
 
-use super::control::{after_request, before_request};
+use super::control::before_request;
 use super::detour::waits_for_busy_table;
 use super::propagation;
 use super::session::Session;
 use crate::finding::{Finding, Place, StepId, Wanted};
-use crate::journal::{Fact, Stop, Weight};
-use crate::recording::Event;
-use crate::recording::tape::CONTROL_STEP;
+use crate::journal::wire::{Received, Sent};
+use crate::journal::{Call, Fact, Sender, Stop, Weight};
 use crate::run::Answer;
+use crate::run::observe::cursor::Cursor;
 use crate::run::schedule::attempt::AmbiguousWrite;
 use crate::run::steps::suspend::save_before_sending;
-use crate::target::Request;
+use crate::target::{Request, Unreachable};
 use crate::transcript::requests::is_read;
-use crate::verdict::reason::Prerequisite;
+use crate::verdict::reason::{FAULTY_CASE, Prerequisite};
 
 /// The pause between two tries of a request that exceeds a concurrency quota, in seconds.
 const QUOTA_PAUSE_S: f64 = 10.0;
+
+/// What to do about a request that the guard has stopped.
+const OWN_RESOURCES_ONLY: &str = "A case may change only what it creates: use a table of `tables`, or a name that starts with the variable `case`";
 
 /// Whether too many restores, exports, imports or table operations are running in the account.
 fn is_concurrency_quota_error(answer: &Answer) -> bool {
@@ -28,6 +31,16 @@ fn is_concurrency_quota_error(answer: &Answer) -> bool {
     answer.error() == Some("LimitExceededException")
         && (message.contains("simultaneous") || message.contains("concurrent"))
         && !message.contains("per table")
+}
+
+fn stop_at(at: &Cursor, error: &Unreachable) -> Stop {
+    Stop::Indeterminate(match (error, error.as_refusal()) {
+        (Unreachable::Refused(why), _) => {
+            return Stop::TargetLost(format!("{at}: cannot connect ({why})"));
+        }
+        (_, Some(why)) => format!("{FAULTY_CASE}{at}: {why}. {OWN_RESOURCES_ONLY}"),
+        (_, None) => format!("{at}: {error}"),
+    })
 }
 
 impl Session<'_> {
@@ -69,12 +82,9 @@ impl Session<'_> {
         {
             return Err(Stop::Unsupported(Prerequisite::DedicatedBucket.reason()));
         }
-        let now_s = before_request(self, request).await?;
+        let before = before_request(self, request).await?;
         save_before_sending(self, request)?;
-        self.env.tape.record_event(|| match self.controls.aside {
-            Some(_) => Event::Step(CONTROL_STEP.to_owned()),
-            None => Event::Step(self.at.to_string()),
-        });
+
         let (mut quota_waited_s, mut busy_poll) = (0.0, None);
         let mut backoff = self.env.options.backoff();
         // The failure and HTTP status of the last 5xx response to a non-idempotent write, which may have taken effect.
@@ -140,7 +150,9 @@ impl Session<'_> {
                 server_error = Some((failure, answer.raw.status));
             }
         };
-        after_request(self, request, &answer, now_s);
+        if let Some(before) = before {
+            before.note(self, request, &answer);
+        }
         // An HTTP 500 that a retry gets past fails no case. But a change may have it where its baseline never does.
         if let Some(error) = retried_error.filter(|_| answer.raw.status < 500) {
             let step = StepId::of_any_call("steps/any", &request.operation);
@@ -166,20 +178,28 @@ impl Session<'_> {
     async fn send_once(&mut self, request: &Request) -> Result<Answer, Stop> {
         self.last_exchange = Some((request.clone(), None));
         let raw = match self.controls.aside {
-            Some(_) => self.env.call(&self.at, request).await,
-            None => self.meanwhile.call(self.env, &self.at, request).await,
+            Some(_) => self.env.call(request).await,
+            None => self.meanwhile.call(self.env, request).await,
         };
-        if self.controls.aside.is_none() {
-            let is_ok = raw.as_ref().is_ok_and(|it| it.status == 200);
-            let operation = request.operation.clone();
-            self.note(Fact::Sent { operation, is_ok });
-        }
+        let wire = || {
+            let answer = raw.clone().map(Received::of).map_err(Into::into);
+            Box::new((Sent::of(request), answer))
+        };
+        self.note(Fact::Call(Call {
+            sender: self
+                .controls
+                .aside
+                .map_or(Sender::Step, |_| Sender::Control),
+            operation: request.operation.clone(),
+            is_ok: raw.as_ref().is_ok_and(|it| it.status == 200),
+            wire: self.env.journal.is_recorded().then(wire),
+        }));
         let answer = match raw {
             Ok(raw) => Answer::new(raw),
-            Err(stop) => {
+            Err(error) => {
                 // The request may have taken effect anyway.
                 self.created.note(request, None);
-                return Err(stop);
+                return Err(stop_at(&self.at, &error));
             }
         };
         self.created.note(request, Some(&answer));

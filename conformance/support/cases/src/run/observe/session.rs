@@ -11,7 +11,7 @@ use super::omitted_indexes::OmittedIndexes;
 use super::relations::CitedRelations;
 use crate::bind::Bindings;
 use crate::finding::{Finding, Findings, Got, Wanted};
-use crate::journal::{Fact, Journal, Stop, Weight};
+use crate::journal::{Fact, Stop, Weight};
 use crate::judge::insight;
 use crate::pattern::difference::shortened;
 use crate::run::Answer;
@@ -19,6 +19,7 @@ use crate::run::schedule::attempt::{AmbiguousWrite, Attempt, AttemptPlan};
 use crate::run::steps::catch_up::Timed;
 use crate::run::steps::suspend::ResumePoint;
 use crate::target::{Caller, Request};
+use crate::transcript::{State, Transcript};
 use crate::verdict::trail::Subject;
 
 /// The longest request that a report shows, in characters.
@@ -28,7 +29,8 @@ const DISPLAYED_CHARS_MAX: usize = 1500;
 pub struct Session<'a> {
     pub env: Env<'a>,
     pub attempt: Attempt,
-    pub journal: Journal,
+    /// What follows from the evidence in the journal so far. Each request depends on it, so it is kept up to date.
+    transcript: Option<Transcript>,
     pub at: Cursor,
     /// Set in a resumed case until the suspended step is reached.
     pub resume_point: Option<ResumePoint>,
@@ -59,14 +61,15 @@ impl<'a> Session<'a> {
     /// `number` makes the names of its resources unique within the run.
     pub fn new(env: Env<'a>, number: usize, plan: AttemptPlan) -> Self {
         let identities = &env.target.describe().identities;
-        let prefix = env.tape.input("prefix", env.options.case_prefix(number));
+        let prefix = env.journal.input("prefix", env.options.case_prefix(number));
         let mut bindings = Bindings::new();
         bindings.set("case", prefix.as_str());
         bindings.set("other_account", identities.other_account.as_str());
         bindings.set("other_region", identities.other_region.as_str());
+        let (controls, transcript) = Controls::of(env, &plan);
         Self {
             env,
-            controls: Controls::of(env, &plan),
+            controls,
             attempt: Attempt {
                 plan,
                 ..Attempt::default()
@@ -80,7 +83,7 @@ impl<'a> Session<'a> {
             resume_point: None,
             last_exchange: None,
             is_reading_bulk: false,
-            journal: Default::default(),
+            transcript,
             at: Default::default(),
             datasets: Default::default(),
             detours: Default::default(),
@@ -92,8 +95,25 @@ impl<'a> Session<'a> {
         }
     }
 
-    pub fn note(&mut self, fact: Fact) {
-        self.journal.note(self.at.id(), fact);
+    pub fn note(&mut self, fact: impl Into<Fact>) {
+        let (step, fact) = (self.at.id(), fact.into());
+        if let (Fact::Evidence(evidence), Some(transcript)) = (&fact, &mut self.transcript) {
+            transcript.follow(&step, evidence);
+        }
+        self.env.journal.current().note(step, fact);
+    }
+
+    /// `None` if the case takes no recovery path.
+    pub fn transcript(&self) -> Option<&Transcript> {
+        self.transcript.as_ref()
+    }
+
+    pub fn knows(&self, question: impl FnOnce(&Transcript) -> bool) -> bool {
+        self.transcript().is_some_and(question)
+    }
+
+    pub fn state_of(&self, table: &str) -> Option<State> {
+        self.transcript()?.state_of(table)
     }
 
     /// Notes that the current step has made its check.

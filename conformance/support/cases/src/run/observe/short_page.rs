@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use super::assembled::Assembled;
 use super::session::Session;
 use crate::journal::Stop;
+use crate::recording::earlier_releases::Added;
 use crate::run::Answer;
 use crate::target::Request;
 
@@ -56,8 +57,8 @@ pub async fn fill_page(
         .any(|it| it == FULL_PAGES_CLAUSE);
     if !session
         .env
-        .tape
-        .flag("fills_page", is_short && !is_under_test)
+        .journal
+        .does(Added::FILLED_PAGES, is_short && !is_under_test)
     {
         return Ok(first);
     }

@@ -20,6 +20,7 @@ use crate::case::Case;
 use crate::finding::{Finding, Got, Place, Wanted};
 use crate::journal::Stop;
 use crate::run::{Answer, Shared};
+use crate::sync::lock;
 use crate::target::{Description, Request};
 
 /// The operations with a documented rate, and the clauses that state it.
@@ -62,9 +63,7 @@ impl Shared {
     }
 
     pub(crate) fn is_throttled(&self, id: &str) -> bool {
-        crate::run::lock(&self.throttled_cases)
-            .suspects
-            .contains(id)
+        lock(&self.throttled_cases).suspects.contains(id)
     }
 }
 
@@ -95,9 +94,9 @@ fn is_exclusive(target: &Description) -> bool {
 impl Pacer {
     /// Starts to pace calls if this is the second run of a throttled case.
     pub(crate) fn begin(&mut self, env: Env<'_>) {
-        let cases = crate::run::lock(&env.options.shared.throttled_cases);
+        let cases = lock(&env.options.shared.throttled_cases);
         let is_paced = cases.paced.contains(&env.case.id);
-        self.0 = env.tape.flag("is_paced", is_paced).then_some(None);
+        self.0 = env.journal.flag("is_paced", is_paced).then_some(None);
     }
 
     /// The documented calls per second of a request's operation, if the case is about them.
@@ -116,7 +115,7 @@ impl Pacer {
             Some(last) => (INTERVAL_FACTOR / f64::from(rate), last),
             None => (QUIET_S, (Instant::now(), env.clock_s().await?)),
         };
-        if !env.tape.is_replay() {
+        if !env.journal.is_replay() {
             tokio::time::sleep_until(answered + Duration::from_secs_f64(interval_s)).await;
         }
         let left_s = answered_s + interval_s - env.clock_s().await?;
@@ -144,7 +143,7 @@ impl Pacer {
         match (self.0, is_throttled) {
             (None, false) => {}
             (None, true) => {
-                let mut cases = crate::run::lock(&shared.throttled_cases);
+                let mut cases = lock(&shared.throttled_cases);
                 cases.suspects.insert(env.case.id.clone());
             }
             (Some(_), false) => self.0 = Some(Some((Instant::now(), env.clock_s().await?))),

@@ -19,6 +19,7 @@ use crate::run::steps::table::wait_for_table_status;
 use crate::run::{Answer, TABLE_WITHIN_S};
 use crate::target::{Caller, Request};
 use crate::transcript::control::Control;
+use crate::transcript::evidence::Evidence;
 use crate::transcript::twin::{BATCH_ITEMS_MAX, Event, Recipe, Twin, names_table, renamed};
 use crate::transcript::{State, Table};
 
@@ -42,12 +43,9 @@ pub(super) async fn read_twin(session: &mut Session<'_>, twin: Twin) {
             .for_each(|it| it.has_gaps |= is_incomplete);
     }
     session.step_back(was);
-    if let Some(transcript) = &mut session.controls.transcript {
-        transcript.note_twin(
-            twin,
-            control.filter(|_| !transcript.copies_into_twin(twin.state)),
-        );
-    }
+    let is_independent = session.knows(|it| !it.copies_into_twin(twin.state));
+    let control = control.filter(|_| is_independent).map(Into::into);
+    session.note(Evidence::ReadTwin(twin, control));
 }
 
 /// The name of a twin, which is made if it does not exist.
@@ -56,7 +54,7 @@ async fn name_of_twin(session: &mut Session<'_>, twin: Twin) -> Option<String> {
         return Some(name.clone());
     }
     let name = next_twin_name(session);
-    let recipe = session.controls.transcript.as_ref()?.recipe(twin, &name)?;
+    let recipe = session.transcript()?.recipe(twin, &name)?;
     fill(session, &name, twin.state, recipe).await?;
     session.controls.twins.names.insert(twin, name.clone());
     Some(name)
@@ -69,7 +67,7 @@ fn next_twin_name(session: &mut Session<'_>) -> String {
 
 /// Creates and fills a table like that of `state`.
 async fn fill(session: &mut Session<'_>, name: &str, state: State, recipe: Recipe) -> Option<()> {
-    let transcript = session.controls.transcript.as_ref();
+    let transcript = session.transcript();
     let table = transcript
         .filter(|_| session.controls.can_read)?
         .table(state)?;
@@ -141,7 +139,7 @@ pub async fn next_stand_in(
 ) -> Option<(StandIn, String)> {
     let state = repeated.state.filter(|_| session.controls.can_read)?;
     while let Some(stand_in) = repeated.next_stand_in() {
-        let transcript = session.controls.transcript.as_ref()?;
+        let transcript = session.transcript()?;
         let (copy, source) = (transcript.table(state)?, transcript.source_of(state)?);
         let name = match (stand_in, source.states.as_slice()) {
             (StandIn::Source, [original]) if transcript.write_count(state) == 0 => {
@@ -180,7 +178,7 @@ pub async fn repeat_read(session: &mut Session<'_>, step: &Step, findings: &mut 
         return;
     };
     let is_read = |it: &Table| it.caller == request.caller && names_table(request, &it.name);
-    let transcript = session.controls.transcript.as_ref();
+    let transcript = session.transcript();
     let table = transcript.and_then(|it| it.tables().rfind(|(_, it)| is_read(it)));
     let (state, name) = table.map(|(state, it)| (state, it.name.clone())).unzip();
     let found = Vec::from_iter(findings.0.iter().map(Compared::of_response));
@@ -196,7 +194,7 @@ pub async fn repeat_read(session: &mut Session<'_>, step: &Step, findings: &mut 
         }
     }
     session.step_back(was);
-    let blames = repeated.blames(session.controls.transcript.as_ref());
+    let blames = repeated.blames(session.transcript());
     for (finding, blamed) in findings.0.iter_mut().zip(blames.concat()) {
         finding.blamed = blamed;
     }

@@ -18,7 +18,7 @@ use super::slots::Slot;
 use crate::case::Case;
 use crate::finding::{Finding, Findings, Insight, Kind};
 use crate::journal::mismatches::failure_up_to_step;
-use crate::recording::{Event, Tape};
+use crate::recording::JournalWriter;
 use crate::run::observe::env::Env;
 use crate::run::observe::transient::{DurationCheck, TransientStatus};
 use crate::run::{CaseResult, Options, TargetLost, Verdict};
@@ -87,20 +87,21 @@ pub struct Attempt {
     pub has_mixed_exports: bool,
 }
 
-/// Runs a single case by itself. `target` may write its requests and responses to `tape`, or read them from it.
-pub(crate) async fn run_on_tape(
+/// Runs a single case by itself.
+pub(crate) async fn run_alone(
     target: &dyn Target,
     case: &Case,
     number: usize,
     options: &Options,
-    tape: &Tape,
+    journal: &JournalWriter,
 ) -> Result<CaseResult, TargetLost> {
     let env = Env {
         target,
+        service: target,
         case,
         options,
         slot: &Slot::default(),
-        tape,
+        journal,
         instance: None,
     };
     run(env, number, AttemptPlan::default()).await
@@ -112,12 +113,19 @@ pub async fn run(
     number: usize,
     mut plan: AttemptPlan,
 ) -> Result<CaseResult, TargetLost> {
-    let (case, tape, mut leftovers) = (env.case, env.tape, Vec::new());
+    let journalled = env.journal.wrap_target(env.service);
+    let target = if env.journal.is_recorded() {
+        &journalled
+    } else {
+        env.service
+    };
+    let env = Env { target, ..env };
+    let (case, journal, mut leftovers) = (env.case, env.journal, Vec::new());
     let (mut attempts, mut took_s) = (0, 0.0);
     loop {
-        tape.record_event(|| Event::Attempt);
         let number = number + attempts * CASE_NUMBER_STRIDE;
-        let run = run_attempt(env, number, tape.input("plan", plan)).await;
+        let run = run_attempt(env, number, journal.input("plan", plan)).await;
+        journal.end_attempt();
         let (mut run, next_plan) =
             run.map_err(|TargetLost(step)| TargetLost(format!("{}, {step}", case.id)))?;
         attempts += 1;
@@ -128,7 +136,7 @@ pub async fn run(
         let store = env.options.keeper.as_ref();
         let was_resumed = store.is_some_and(|store| store.was_continued(&case.id));
         match next_plan {
-            Some(next) if attempts < ATTEMPTS_MAX && !was_resumed && !tape.is_replay() => {
+            Some(next) if attempts < ATTEMPTS_MAX && !was_resumed && !journal.is_replay() => {
                 plan = next
             }
             _ => {
@@ -168,7 +176,7 @@ struct Unrepeated {
 
 impl Attempt {
     /// Adds the wrong items of an earlier attempt that this one has not found again.
-    pub fn with_unrepeated(&self, tape: &Tape, run: CaseResult) -> CaseResult {
+    pub fn with_unrepeated(&self, journal: &JournalWriter, run: CaseResult) -> CaseResult {
         let mut all = run.failure.clone().unwrap_or_default();
         let mut findings = self.plan.wrong_items.clone();
         findings.retain(|earlier| {
@@ -180,10 +188,12 @@ impl Attempt {
                 BTreeSet::from_iter(alike.clone().flat_map(|it| &it.items).map(|it| it.checksum));
             alike.count() == 0 || earlier.items.iter().any(|it| !items.contains(&it.checksum))
         });
-        if !tape.flag("has_unrepeated", !findings.is_empty()) {
+        if !journal.flag("has_unrepeated", !findings.is_empty()) {
             return run;
         }
-        let findings = tape.input("unrepeated", Unrepeated { findings }).findings;
+        let findings = journal
+            .input("unrepeated", Unrepeated { findings })
+            .findings;
         // An attempt that has ended before the comparison says nothing about it.
         let was_compared = findings
             .iter()

@@ -6,7 +6,7 @@ use std::time::Instant;
 use super::attempt::{self, AttemptPlan};
 use crate::case::{Case, Need, Step};
 use crate::journal::{Fact, Stop};
-use crate::recording::{Event, Tape};
+use crate::recording::JournalWriter;
 use crate::released::CaseRun;
 use crate::run::observe::control::check_sources;
 use crate::run::observe::env::Env;
@@ -41,7 +41,7 @@ pub async fn judge_case(
     number: usize,
     options: &Options,
 ) -> Result<CaseResult, TargetLost> {
-    attempt::run_on_tape(target, case, number, options, &Tape::default()).await
+    attempt::run_alone(target, case, number, options, &JournalWriter::default()).await
 }
 
 /// Returns the result, and the plan of a further attempt if that could give a more reliable one.
@@ -95,14 +95,17 @@ pub async fn run_attempt(
     };
     session.note(Fact::Omitted(session.omitted_indexes.features()));
     session.note(Fact::Ended(outcome));
-    let (run, attempt) = (timed(session.journal.result(case)), &mut session.attempt);
+    let (run, attempt) = (
+        timed(env.journal.current().result(case)),
+        &mut session.attempt,
+    );
     let run = attempt.conclude(env, session.controls.can_read, run);
     let (run, next_plan) = (
-        attempt.with_unrepeated(env.tape, run),
+        attempt.with_unrepeated(env.journal, run),
         attempt.next_plan.take(),
     );
-    env.tape.record_event(|| Event::CleanUp);
-    if env.tape.is_replay() {
+    env.journal.note(Fact::CleanUp);
+    if env.journal.is_replay() {
         return Ok((run, None));
     }
     let cleaned_up = save_verdict_and_clean_up(session, run);
@@ -167,7 +170,7 @@ async fn run_remaining_steps(session: &mut Session<'_>) -> Result<(), Stop> {
         Some(why)
             if !case.has_generated_data()
                 && !case.takes_detours()
-                && session.journal.failures().next().is_none() =>
+                && session.env.journal.current().failures().next().is_none() =>
         {
             Err(Stop::Unsupported(why))
         }

@@ -11,7 +11,7 @@ use super::moved_clock::run_in_slot;
 use super::slots::{Slot, Slots};
 use super::{omission, rerun};
 use crate::case::Case;
-use crate::recording::Tape;
+use crate::recording::JournalWriter;
 use crate::released::{CaseRun, converted};
 use crate::run::observe::env::Env;
 use crate::run::observe::poll::estimated_idle_s;
@@ -115,15 +115,14 @@ pub async fn run_once(
         return Ok(skipped);
     }
     let recorder = options.shared.recorder.as_ref();
-    let tape = recorder.map_or_else(Tape::default, |_| Tape::recording());
-    let taped = tape.wrap_target(target);
-    let case_target: &dyn Target = if recorder.is_some() { &taped } else { target };
+    let journal = JournalWriter::new(recorder.is_some());
     let env = Env {
-        target: case_target,
+        target,
+        service: target,
         case,
         options,
         slot,
-        tape: &tape,
+        journal: &journal,
         instance: health.instance.as_deref(),
     };
     let run = health.watch(case, omission::run(env, number)).await;
@@ -133,7 +132,12 @@ pub async fn run_once(
     let run = health.check_after_case(target, options, case, run).await;
     if let Some(recorder) = recorder {
         recorder
-            .append(case, &run, run.verdict != verdict_before_health_check, tape)
+            .append(
+                case,
+                &run,
+                run.verdict != verdict_before_health_check,
+                journal,
+            )
             .await;
     }
     Ok(run)

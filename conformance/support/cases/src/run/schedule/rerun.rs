@@ -17,6 +17,7 @@ use super::many::run_concurrently;
 use crate::case::Case;
 use crate::finding::Findings;
 use crate::run::{CaseResult, Options, TargetLost, Verdict};
+use crate::sync::lock;
 use crate::target::Target;
 use crate::words;
 
@@ -123,7 +124,7 @@ pub(crate) async fn rerun_suspects(
         }
         let throttled_cases = &options.shared.throttled_cases;
         let paced = paced.map(|(_, case, _)| case.id.clone());
-        crate::run::lock(throttled_cases).paced.extend(paced);
+        lock(throttled_cases).paced.extend(paced);
         let indices: BTreeMap<&str, usize> = group
             .iter()
             .map(|(index, case, _)| (case.id.as_str(), *index))
@@ -134,12 +135,12 @@ pub(crate) async fn rerun_suspects(
             Some((cases.len() + number, *case))
         });
         let second_run = &options.shared.second_run;
-        *crate::run::lock(second_run) = group.first().map(|(_, case, _)| case.id.clone());
+        *lock(second_run) = group.first().map(|(_, case, _)| case.id.clone());
         let second_runs =
             run_concurrently(target, numbered.collect(), 1, options, health, |_| {}).await?;
-        *crate::run::lock(second_run) = None;
+        *lock(second_run) = None;
         for second in second_runs {
-            crate::run::lock(throttled_cases).paced.remove(&second.id);
+            lock(throttled_cases).paced.remove(&second.id);
             let first = indices.get(second.id.as_str());
             if let Some(first) = first.and_then(|index| runs.get_mut(*index)) {
                 *first = merge(first, second);

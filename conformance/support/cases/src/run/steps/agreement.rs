@@ -28,7 +28,7 @@ pub(super) async fn check_agreement(
     table: &str,
     index: Option<&str>,
 ) -> Result<(), Stop> {
-    let transcript = session.controls.transcript.as_ref();
+    let transcript = session.transcript();
     let Some(state) = transcript.and_then(|it| it.state_of(table)) else {
         return Err(keys_are_unknown());
     };
@@ -49,9 +49,7 @@ pub(super) async fn check_agreement(
         }
     }
     session.step_back(was);
-    let mut blames = repeated
-        .blames(session.controls.transcript.as_ref())
-        .concat();
+    let mut blames = repeated.blames(session.transcript()).concat();
     // It may lack the very items that would have shown the same defect.
     for blamed in blames
         .iter_mut()
@@ -89,7 +87,7 @@ async fn compare_with_scan(
         }
         scanned => scanned?,
     };
-    let transcript = session.controls.transcript.as_ref();
+    let transcript = session.transcript();
     let known = transcript.and_then(|it| Some((it, it.table(state)?)));
     let (transcript, known) = known.ok_or_else(keys_are_unknown)?;
     let exactly = |items: Vec<Value>| ListedItems {

@@ -38,7 +38,7 @@ pub async fn run_call(session: &mut Session<'_>, step: &CallStep) -> Result<(), 
         .take()
         .map(|it| it.before_step(step));
     let is_sighting = transient.is_none() && TransientStatus::is_sighted_by(step);
-    let is_sighting = session.env.tape.does(Added::SIGHTED_STATUS, is_sighting);
+    let is_sighting = session.env.journal.does(Added::SIGHTED_STATUS, is_sighting);
     let sent_at_s = match TransientStatus::may_be_triggered_by(&request) || is_sighting {
         true => session.env.clock_s().await?,
         false => 0.0,
@@ -154,7 +154,7 @@ async fn call_once(
         if differences.is_empty() {
             if let Some(transient) =
                 unverified_status.filter(|it| it.may_have_ended_before(&answer))
-                && session.env.tape.does(Added::STATUS_OF_PASS, true)
+                && session.env.journal.does(Added::STATUS_OF_PASS, true)
             {
                 verify_status_held(session, transient, step, request, &answer).await?;
             }

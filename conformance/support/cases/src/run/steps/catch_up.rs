@@ -17,6 +17,7 @@ use serde_json::{Value, json};
 
 use crate::case::{EXPIRY_WAIT_S_MIN, NO_LAG_WAIT_S};
 use crate::journal::Stop;
+use crate::recording::earlier_releases::Added;
 use crate::run::observe::control::end_states;
 use crate::run::observe::env::Env;
 use crate::run::observe::session::Session;
@@ -63,7 +64,7 @@ impl Timed {
     /// The time that the recovery windows have to reach during a wait that starts now, if it is one for their lag.
     pub async fn window_goal_s(&self, env: Env<'_>, seconds: f64) -> Result<Option<f64>, Stop> {
         let is_for_lag = WINDOW_WAITS_S.contains(&seconds) && !self.recovering.is_empty();
-        match env.tape.flag("awaits_window", is_for_lag) {
+        match env.journal.does(Added::WAIT_FOR_WINDOW, is_for_lag) {
             true => Ok(Some(env.service_clock_s().await? + WINDOW_MARGIN_S)),
             false => Ok(None),
         }
@@ -170,21 +171,20 @@ pub struct ExpirySeen {
 
 /// Lets the part of a long wait pass after which items should have expired, and waits for that. Returns the seconds left.
 pub async fn pass_expiry(session: &mut Session<'_>, seconds: f64) -> Result<f64, Stop> {
-    let tape = session.env.tape;
+    let journal = session.env.journal;
     let transcript = session
-        .controls
-        .of_case()
+        .transcript()
         .filter(|_| seconds >= EXPIRY_WAIT_S_MIN);
     let ended = transcript.map(|it| it.states_ended_by_expiry());
     end_states(session, ended.unwrap_or_default(), true).await?;
-    if !tape.flag(
+    if !journal.flag(
         "awaits_expiry",
         seconds >= EXPIRY_WAIT_S_MIN && session.timed.may_see_expiry(session.env),
     ) {
         return Ok(seconds);
     }
     session.env.sleep(seconds - AFTER_EXPIRY_S).await?;
-    let is_smoke = tape.flag("awaits_no_timer", session.env.shared().is_smoke);
+    let is_smoke = journal.flag("awaits_no_timer", session.env.shared().is_smoke);
     let limit_s = if is_smoke {
         SMOKE_EXPIRY_WAIT_S
     } else {
@@ -194,16 +194,16 @@ pub async fn pass_expiry(session: &mut Session<'_>, seconds: f64) -> Result<f64,
     while has_overdue_item(session).await? {
         session.env.check_interrupted()?;
         session.env.release_slot_after(&wait);
-        let goes_on = !tape.is_replay()
+        let goes_on = !journal.is_replay()
             && session.timed.may_see_expiry(session.env)
             && wait.pause(session.env.target).await.is_ok();
-        if !tape.flag("awaits_expiry", goes_on) {
+        if !journal.flag("awaits_expiry", goes_on) {
             if is_smoke {
                 return Err(Stop::StatusMissed(format!(
                     "{TIMER_NOT_AWAITED}expired items are still there; --profile quick waits a minute for their deletion"
                 )));
             }
-            if tape.flag(
+            if journal.flag(
                 "lacks_time_for_expiry",
                 session.timed.lacks_time_for_expiry(session.env),
             ) {

@@ -98,11 +98,7 @@ async fn check_export(session: &mut Session<'_>, step: &ExportStep, arn: &str) -
     for (compared, items) in comparisons.iter().filter(|(it, _)| !it.wrongs.is_empty()) {
         let mut blames = blames(session, Subject::Export(arn), compared, items.as_ref()).await;
         let expects_read = step.lists().any(|(_, list)| list.is_string());
-        let transcript = session
-            .controls
-            .transcript
-            .as_ref()
-            .filter(|_| expects_read);
+        let transcript = session.transcript().filter(|_| expects_read);
         let of_earlier_read = transcript.and_then(|it| {
             let index = session.at.index().unwrap_or(0);
             let reads = indirect::earlier_reads(it, session.env.case, index, &session.bindings);
@@ -142,7 +138,7 @@ async fn check_export(session: &mut Session<'_>, step: &ExportStep, arn: &str) -
     let unread = unread.map(|difference| (difference, into_answer(document.clone())));
     let mut checked = check_s3_data(session, document, step.expect.as_ref(), &step.bind).await;
     if let (Err(Stop::Fail(findings)), true) = (&mut checked, is_readable) {
-        indirect::of_pattern(session.controls.transcript.as_ref(), arn, findings);
+        indirect::of_pattern(session.transcript(), arn, findings);
     }
     checked?;
     // An empty list or `lack` would otherwise hold for an export that could not be read.

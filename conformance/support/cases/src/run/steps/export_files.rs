@@ -9,6 +9,7 @@ use super::shared_prefix::{
 use crate::journal::Stop;
 use crate::judge::export_content::ExportContent;
 use crate::judge::export_files::Inconsistencies;
+use crate::recording::earlier_releases::Added;
 use crate::run::observe::session::Session;
 use crate::target::buckets::{FetchedObject, ListedObject, S3Error};
 
@@ -24,7 +25,11 @@ fn folder_of_manifests<'f>(
         .and_then(|it| it.strip_suffix("manifest-summary.json"))
         .unwrap_or(folder);
     let is_elsewhere = !has_file_manifest(listed, folder) && has_file_manifest(listed, named);
-    match session.env.tape.flag("follows_manifest", is_elsewhere) {
+    match session
+        .env
+        .journal
+        .does(Added::MANIFEST_ELSEWHERE, is_elsewhere)
+    {
         true => named,
         false => folder,
     }

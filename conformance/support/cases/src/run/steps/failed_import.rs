@@ -37,7 +37,7 @@ pub async fn explain_by_import(session: &mut Session<'_>, step: &Step, findings:
 /// The code and the message.
 async fn failure_of_import(session: &mut Session<'_>, table: &str) -> Option<[String; 2]> {
     let table = session.text(table).await.ok()?;
-    let transcript = session.controls.transcript.as_ref()?;
+    let transcript = session.transcript()?;
     let arn = &transcript.table(transcript.state_of(&table)?)?.import_arn;
     let input = json!({ "ImportArn": arn.as_ref()? });
     let request = Request::of("DescribeImport", &input);

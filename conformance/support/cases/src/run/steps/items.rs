@@ -13,7 +13,7 @@ use crate::journal::Stop;
 use crate::judge::insight;
 use crate::judge::listed::{self, ListedItems};
 use crate::judge::wrong::Compared;
-use crate::run::observe::control::blames;
+use crate::run::observe::control::{blames, note_expected};
 use crate::run::observe::poll::Poll;
 use crate::run::observe::session::Session;
 use crate::run::observe::twins::next_stand_in;
@@ -58,8 +58,8 @@ pub async fn run_items(session: &mut Session<'_>, step: &ItemsStep) -> Result<()
     let default_s = if index.is_some() { INDEX_WITHIN_S } else { 0.0 };
     let within_s = session.quantity(step.within_s.as_ref(), default_s).await?;
     let items = Items::Listed(expected.expected().cloned().unwrap_or_default());
-    if let Some(transcript) = session.controls.of_case().filter(|_| index.is_none()) {
-        transcript.note_expected(&table, || items.clone());
+    if index.is_none() {
+        note_expected(session, &table, &items);
     }
     let index = index.as_deref();
     let compared = compare_listed(session, &table, index, &expected, within_s).await?;
@@ -69,7 +69,7 @@ pub async fn run_items(session: &mut Session<'_>, step: &ItemsStep) -> Result<()
     let blames = if index.is_none() {
         blames(session, Subject::Table(&table), &compared, Some(&items)).await
     } else {
-        let state = session.controls.state_of(&table);
+        let state = session.state_of(&table);
         // With the expected entries beside its items, a copy passes on nothing but further ones.
         let found = std::slice::from_ref(&compared);
         let mut repeated = Repeated::new(state, found, |it| it.mismatch != Mismatch::Extra);
@@ -80,9 +80,7 @@ pub async fn run_items(session: &mut Session<'_>, step: &ItemsStep) -> Result<()
             }
         }
         session.step_back(was);
-        repeated
-            .blames(session.controls.transcript.as_ref())
-            .concat()
+        repeated.blames(session.transcript()).concat()
     };
     let insight = insight::of_story(
         step.note.as_deref(),

@@ -43,7 +43,10 @@ pub async fn handle_step_failure(
     explain_by_import(session, step, &mut failure).await;
     // A step that lacks a value from an earlier, failed step is skipped instead of failing too.
     let missing = session.missing_variable.take();
-    if missing.iter().any(|it| session.journal.is_unbound(it)) {
+    if missing
+        .iter()
+        .any(|it| session.env.journal.current().is_unbound(it))
+    {
         return skip_dependent_step(session, step);
     }
     let answer = session.last_answer().cloned();

@@ -29,7 +29,7 @@ pub async fn prepare(session: &mut Session<'_>) -> Result<(), Stop> {
         return Err(Stop::Unsupported(why));
     }
     super::early_skip::skip_if_unsupported(session)?;
-    if session.env.tape.does(Added::UNIQUE_NAMES, true) {
+    if session.env.journal.does(Added::UNIQUE_NAMES, true) {
         session.bindings.make_names_unique(&session.prefix);
     }
     prepare_buckets(session).await?;
@@ -68,8 +68,7 @@ pub async fn prepare(session: &mut Session<'_>) -> Result<(), Stop> {
             match send_for_preparation(session, request).await {
                 // The control will show that the live table lacks this item.
                 Err(Stop::Fail(rejection))
-                    if session.controls.transcript.is_some()
-                        && session.env.case.unspecified.is_none() =>
+                    if session.transcript().is_some() && session.env.case.unspecified.is_none() =>
                 {
                     note_misanswered(session);
                     session.record_mismatch(rejection)
@@ -126,7 +125,7 @@ fn check_preparation_succeeded(
 /// Creates a table of `tables`. If the service rejects it, a case that can do without indexes reports that and tries so.
 async fn prepare_table(session: &mut Session<'_>, definition: &Value) -> Result<(), Stop> {
     let rejection = match create_table(session, definition).await {
-        Err(Stop::Fail(rejection)) if session.controls.transcript.is_some() => rejection,
+        Err(Stop::Fail(rejection)) if session.transcript().is_some() => rejection,
         outcome => return outcome,
     };
     for omitted in OmittedIndexes::to_try(session.env.case, definition) {
@@ -164,7 +163,7 @@ async fn wait_for_backups(session: &mut Session<'_>, name: &str) -> Result<(), S
             .shared()
             .skips_backup_wait
             .load(Ordering::Relaxed);
-        if session.env.tape.input("skips_backup_wait", skips) {
+        if session.env.journal.input("skips_backup_wait", skips) {
             return Ok(());
         }
         let answer = session.send(request.clone()).await?;

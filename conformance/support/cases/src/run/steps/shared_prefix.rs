@@ -140,7 +140,7 @@ pub(super) fn unlisted_data_files(
     });
     let files = session.exports.new_files(destination, listed);
     let separates = !writes_manifests && !files.is_empty();
-    if session.env.tape.flag("separates_exports", separates) {
+    if session.env.journal.flag("separates_exports", separates) {
         session.attempt.plan.separates_exports = true;
         if session.exports.unseparated(destination).len() > 1 {
             session.attempt.has_mixed_exports = true;

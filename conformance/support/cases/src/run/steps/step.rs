@@ -25,6 +25,7 @@ use crate::judge::response;
 use crate::run::observe::control::before_step;
 use crate::run::observe::detour::past_write;
 use crate::run::observe::session::Session;
+use crate::transcript::evidence::Evidence;
 use crate::transcript::writes::writes_items;
 
 /// Runs the steps. If one ends the case, the cursor still points to it.
@@ -47,10 +48,8 @@ pub fn run_steps<'s>(
                 continue;
             }
             session.at.begin(step);
-            if !writes(step)
-                && let Some(transcript) = session.controls.of_case()
-            {
-                transcript.hold();
+            if !writes(step) {
+                session.note(Evidence::Held);
             }
             let description = match step {
                 Step::Wait(WaitStep { why: Some(why), .. }) => {

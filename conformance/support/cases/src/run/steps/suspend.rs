@@ -105,7 +105,8 @@ pub async fn suspend(
         }
         Suspension::Poll { polled_s, within_s } => (now_s, now_s + (within_s - polled_s), polled_s),
     };
-    let mismatches = Mismatches::of(&session.journal, session.env.case);
+    let journal = session.env.journal.current();
+    let mismatches = Mismatches::of(&journal, session.env.case);
     if !mismatches.failures.is_empty() {
         session.bindings.set(SAVED_MISMATCHES, json!(mismatches));
     }
@@ -115,10 +116,10 @@ pub async fn suspend(
         since_s: now_s,
         due_s,
         until_s,
-        late_s: session.journal.late_s(),
+        late_s: journal.late_s(),
         polled_s,
         bindings: session.bindings.clone(),
-        observed: session.journal.observed(),
+        observed: journal.observed(),
         // The tables that must still exist when the case is resumed.
         stands: tables,
     };

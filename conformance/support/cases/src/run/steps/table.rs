@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use crate::case::TableStep;
 use crate::finding::{Finding, Got, Wanted};
 use crate::journal::Stop;
+use crate::recording::earlier_releases::Added;
 use crate::run::Answer;
 use crate::run::observe::poll::Poll;
 use crate::run::observe::session::Session;
@@ -28,8 +29,8 @@ pub async fn run_table(session: &mut Session<'_>, step: &TableStep) -> Result<()
     // Nothing is going to create that table any more.
     if session
         .env
-        .tape
-        .flag("looks_for_table", failed_import.is_some())
+        .journal
+        .does(Added::LOOK_FOR_TABLE, failed_import.is_some())
     {
         let request = Request::of("DescribeTable", &json!({ "TableName": name }));
         if session.send(request).await?.error() == Some("ResourceNotFoundException") {

@@ -7,13 +7,12 @@ use crate::case::{LAG_WAIT_S, NO_LAG_WAIT_S, WaitStep};
 use crate::journal::{Stop, Suspension};
 use crate::run::observe::control::before_wait;
 use crate::run::observe::session::Session;
+use crate::transcript::evidence::Evidence;
 use crate::verdict::reason::Prerequisite;
 
 pub async fn run_wait(session: &mut Session<'_>, step: &WaitStep) -> Result<(), Stop> {
-    if step.is_for_lag()
-        && let Some(transcript) = session.controls.of_case()
-    {
-        transcript.note_lag_passed();
+    if step.is_for_lag() {
+        session.note(Evidence::LagPassed);
     }
     // After a wait, later steps no longer rely on a temporary status such as CREATING.
     session.attempt.transient_status = None;
@@ -29,7 +28,7 @@ pub async fn run_wait(session: &mut Session<'_>, step: &WaitStep) -> Result<(), 
     if Duration::try_from_secs_f64(seconds).is_err() {
         return Err(session.fail_with("a time", &seconds.to_string()));
     }
-    session.env.tape.require_same_seconds("wait_s", seconds);
+    session.env.journal.require_same_seconds("wait_s", seconds);
     if seconds > session.env.options.wait_s_max && !session.env.has_movable_clock() {
         return Err(match session.env.options.keeper {
             Some(_) => Stop::Suspend(Suspension::Wait { left_s: seconds }),

@@ -24,7 +24,7 @@ use crate::judge::generated::Comparison;
 use crate::judge::insight;
 use crate::judge::parts::key_text;
 use crate::judge::wrong::{Compared, Found, Wrong};
-use crate::run::observe::control::blames;
+use crate::run::observe::control::{blames, note_expected};
 use crate::run::observe::session::Session;
 use crate::run::observe::twins::next_stand_in;
 use crate::run::steps::table::wait_for_table_status;
@@ -59,9 +59,7 @@ pub async fn check_table(
         allowed_versions.accept_legal_absences(&mut contents);
     }
     let items = Items::Generated(dataset.clone());
-    if let Some(transcript) = session.controls.of_case() {
-        transcript.note_expected(table, || items.clone());
-    }
+    note_expected(session, table, &items);
     let mut blamed = Vec::new();
     for compared in wrong_ones(View::of(table, schema, &contents).scan(session).await?) {
         let blames = blames(session, Subject::Table(table), &compared, Some(&items)).await;
@@ -69,9 +67,9 @@ pub async fn check_table(
     }
     // Where the Scan is wrong, the other reads would only repeat its differences. If those are the live table's, or beside a
     // baseline, they have to agree with the Scan.
-    // A replay without controls goes on where its recording did.
+
     let went_on =
-        !session.controls.can_read && session.env.tape.reads_on_in(&session.at.to_string());
+        !session.controls.can_read && session.env.journal.reads_on_in(&session.at.to_string());
     let are_inherited = blamed.iter().all(|(compared, blames)| {
         let reads_on = session.env.shared().is_beside_baseline && !compared.shows_nothing();
         (went_on || reads_on || blames.iter().all(|it| it.is_live_table()))
@@ -94,7 +92,7 @@ pub async fn check_table(
             {
                 Ok(found) => blamed.extend(found),
                 // A way of reading that the service does not offer says nothing about a path.
-                Err(Stop::Unsupported(_)) if session.controls.transcript.is_some() => {}
+                Err(Stop::Unsupported(_)) if session.transcript().is_some() => {}
                 Err(Stop::Indeterminate(_)) if !blamed.is_empty() => break,
                 Err(stop) => return Err(stop),
             }
@@ -138,7 +136,7 @@ async fn read_again(
         }
     }
     let found = wrong_ones(found);
-    let state = session.controls.state_of(table);
+    let state = session.state_of(table);
     let mut repeated = Repeated::new(state, &found, |_| true);
     let was = session.step_aside(Caller::Own);
     while let Some((stand_in, live)) = next_stand_in(session, &mut repeated, &[]).await {
@@ -148,7 +146,7 @@ async fn read_again(
         }
     }
     session.step_back(was);
-    let blames = repeated.blames(session.controls.transcript.as_ref());
+    let blames = repeated.blames(session.transcript());
     Ok(found.into_iter().zip(blames).collect())
 }
 

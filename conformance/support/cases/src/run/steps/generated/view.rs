@@ -235,12 +235,12 @@ impl<'a> View<'a> {
         let mut is_ready = false;
         loop {
             // Recordings of earlier releases have no transcript, and hold the whole poll.
-            let was_ready = is_ready && session.controls.transcript.is_some();
+            let was_ready = is_ready && session.transcript().is_some();
             let mut comparisons = view.scan(session).await?;
             is_ready |= are_right(&comparisons);
             // An index that cannot be scanned may still be queried.
             let is_rejected = |it: &Compared| it.wrongs.iter().any(|it| it.got.is_error());
-            let takes_detours = session.controls.transcript.is_some();
+            let takes_detours = session.transcript().is_some();
             let reads_on = session.env.shared().is_beside_baseline;
             if reads_on
                 || are_right(&comparisons)

@@ -17,6 +17,7 @@ use crate::journal::{Fact, Stop};
 use crate::judge::generated::key_json;
 use crate::judge::parts::key_text;
 use crate::recording::earlier_releases::Added;
+use crate::run::observe::control::note_expected;
 use crate::run::observe::session::Session;
 use crate::run::steps::files::into_answer;
 use crate::target::Request;
@@ -30,9 +31,7 @@ pub async fn run_write(session: &mut Session<'_>, step: &CallStep) -> Result<(),
         Some(Some(at_s)) => Activity::PutExpiring(at_s as u64),
         Some(None) => return Err(invalid_case(session, "`expiring_at` is not a number")),
     };
-    if let Some(transcript) = session.controls.of_case() {
-        transcript.note_expected(&input.table, || Items::Generated(dataset.clone()));
-    }
+    note_expected(session, &input.table, &Items::Generated(dataset.clone()));
     let table = match activity {
         Activity::ByArn => arn_of_table(session, &input.table).await?,
         _ => input.table,
@@ -66,10 +65,10 @@ pub async fn run_write(session: &mut Session<'_>, step: &CallStep) -> Result<(),
             // it is not sent.
             round.record(&write, true);
         } else if let Activity::PutExpiring(at_s) = activity
-            && session
-                .env
-                .tape
-                .flag("omits_past_expiries", !session.env.case.waits_for_expiry())
+            && session.env.journal.does(
+                Added::NO_PAST_EXPIRIES,
+                !session.env.case.waits_for_expiry(),
+            )
         {
             // A service that wrongly deletes such items does it when its timer happens to fire. Only a case that waits for
             // the timer shows that in every run.
@@ -86,7 +85,7 @@ pub async fn run_write(session: &mut Session<'_>, step: &CallStep) -> Result<(),
     // After a wrong response, a case about the live table continues only if at most a quarter of the item writes had an
     // unexpected result. A recovery path is judged by whatever the table holds.
     let unexpected_count = round.unexpected_effects.len() - round.omitted_count;
-    let goes_on = match session.controls.transcript {
+    let goes_on = match session.transcript() {
         Some(_) => unexpected_count < round.effect_count.max(1),
         None => unexpected_count * 4 <= round.effect_count,
     };
@@ -134,7 +133,7 @@ async fn rejects_opposite_condition(
 ) -> Result<bool, Stop> {
     let condition = body.get_mut("ConditionExpression");
     let Some(Value::String(condition)) =
-        condition.filter(|_| session.env.tape.does(Added::OPPOSITE_CONDITION, true))
+        condition.filter(|_| session.env.journal.does(Added::OPPOSITE_CONDITION, true))
     else {
         return Ok(false);
     };
@@ -179,7 +178,7 @@ struct Round {
 impl Round {
     async fn send(&mut self, session: &mut Session<'_>, write: &Write) -> Result<(), Stop> {
         let is_valid = write.expected.is_accepted();
-        let takes_detours = session.controls.transcript.is_some();
+        let takes_detours = session.transcript().is_some();
         let sent = self.send_and_check(session, write).await;
         let is_plain = |write: &Write| {
             let single = write.effects.first().cloned().map(Write::single);
@@ -266,7 +265,7 @@ impl Round {
         });
         let failure = session.fail(vec![Finding::new(Place::Error, wanted, (&answer).into())]);
         // Other operations may mean the item by this error, which must not keep a path from being judged.
-        let table_is_gone = write.operation == "PutItem" || session.controls.transcript.is_none();
+        let table_is_gone = write.operation == "PutItem" || session.transcript().is_none();
         if table_is_gone && answer.error() == Some("ResourceNotFoundException") {
             return Err(failure);
         }

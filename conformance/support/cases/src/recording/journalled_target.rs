@@ -1,4 +1,4 @@
-//! A target whose exchanges go through a [`Tape`], which records or replays them.
+//! A target whose exchanges go through a [`JournalWriter`], which records or replays them.
 
 use std::time::Duration;
 
@@ -7,26 +7,49 @@ use lookback_client::wrapper::{S3Action, S3Reply, S3Request};
 use serde::de::DeserializeOwned;
 use serde_json::json;
 
-use super::tape::{Received, Sent, Tape};
+use crate::journal::wire::{Received, Sent};
+use crate::journal::{Call, Fact, Sender};
+use crate::recording::JournalWriter;
 use crate::target::buckets::{Buckets, FetchedObject, ListedObject, S3Error};
 use crate::target::{Caller, Description, RawAnswer, Request, Target, Unreachable};
 
 /// A target whose requests and responses are recorded, or replayed from a recording.
-pub(crate) struct TapedTarget<'a> {
-    pub(crate) tape: &'a Tape,
+pub(crate) struct JournalledTarget<'a> {
+    pub(crate) journal: &'a JournalWriter,
     /// Whether buckets are folders of one real bucket ([`Buckets::are_prefixes`]); `None` if the target has no S3.
     pub(crate) shared_bucket: Option<bool>,
     pub(crate) inner: &'a dyn Target,
 }
 
-impl Tape {
+impl JournalWriter {
     /// Wraps `live` so that its requests and responses are recorded here.
-    pub fn wrap_target<'a>(&'a self, live: &'a dyn Target) -> TapedTarget<'a> {
-        TapedTarget {
-            tape: self,
+    pub fn wrap_target<'a>(&'a self, live: &'a dyn Target) -> JournalledTarget<'a> {
+        JournalledTarget {
+            journal: self,
             shared_bucket: live.buckets().map(Buckets::are_prefixes),
             inner: live,
         }
+    }
+}
+
+impl JournalledTarget<'_> {
+    /// Awaits `live`, which sends `request`, and notes both. A replay instead returns the recorded response.
+    async fn exchange(
+        &self,
+        request: Sent,
+        live: impl Future<Output = Result<Received, S3Error>>,
+    ) -> Result<Received, S3Error> {
+        if let Some(mut playback) = self.journal.playback() {
+            return playback.answer(&request);
+        }
+        let answer = live.await;
+        self.journal.note(Fact::Call(Call {
+            sender: Sender::Other,
+            operation: request.operation.clone(),
+            is_ok: answer.as_ref().is_ok_and(|it| it.status == 200),
+            wire: Some(Box::new((request, answer.clone()))),
+        }));
+        answer
     }
 }
 
@@ -60,7 +83,7 @@ fn parse<T: DeserializeOwned>(answer: &Received) -> Result<T, S3Error> {
         .map_err(|error| S3Error::Refused(format!("a recorded listing is damaged: {error}")))
 }
 
-/// What stands behind the tape in a replay, which therefore cannot send anything.
+/// What stands behind the journal in a replay, which therefore cannot send anything.
 pub(crate) struct Offline<'a>(pub &'a Description);
 
 impl Target for Offline<'_> {
@@ -81,54 +104,16 @@ impl Target for Offline<'_> {
     }
 }
 
-impl lookback_client::wrapper::Wrapper for TapedTarget<'_> {
+impl lookback_client::wrapper::Wrapper for JournalledTarget<'_> {
     fn inner(&self) -> &dyn Target {
         self.inner
     }
 
     fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
-        let Request {
-            operation,
-            target,
-            body,
-            headers,
-            method,
-            path,
-            caller,
-        } = request;
-        let has_no_http_overrides = *target == Some(format!("DynamoDB_20120810.{operation}"))
-            && headers.is_empty()
-            && method.is_none()
-            && path.is_none();
-        let address = if has_no_http_overrides {
-            String::new()
-        } else {
-            json!({ "method": method, "path": path, "target": target, "headers": headers })
-                .to_string()
-        };
-        let sent = Sent {
-            operation: operation.clone(),
-            caller: *caller,
-            address,
-            body: body.clone().into(),
-        };
-        let live = async move {
-            let raw = self.inner.call(request).await?;
-            Ok(Received {
-                status: raw.status,
-                headers: raw.headers,
-                body: raw.body.into(),
-                latency_ms: raw.latency.as_millis() as u64,
-            })
-        };
+        let live = async move { Ok(Received::of(self.inner.call(request).await?)) };
         Box::pin(async move {
-            match self.tape.exchange(sent, live).await {
-                Ok(it) => Ok(RawAnswer {
-                    status: it.status,
-                    headers: it.headers,
-                    body: it.body.bytes().to_vec(),
-                    latency: Duration::from_millis(it.latency_ms),
-                }),
+            match self.exchange(Sent::of(request), live).await {
+                Ok(it) => Ok(it.into_raw()),
                 Err(S3Error::Unreachable(error)) => Err(error),
                 Err(other) => Err(Unreachable::Broken(other.to_string())),
             }
@@ -138,7 +123,7 @@ impl lookback_client::wrapper::Wrapper for TapedTarget<'_> {
     fn now(&self) -> BoxFuture<'_, Result<f64, Unreachable>> {
         Box::pin(async move {
             let now_s = self.inner.now().await?;
-            Ok(self.tape.input_seconds("now_s", now_s))
+            Ok(self.journal.input_seconds("now_s", now_s))
         })
     }
 
@@ -184,8 +169,8 @@ impl lookback_client::wrapper::Wrapper for TapedTarget<'_> {
             },
         };
         let live = async move { request.send(self.inner).await.map(recorded) };
-        Box::pin(async move { replay(self.tape.exchange(sent, live).await?) })
+        Box::pin(async move { replay(self.exchange(sent, live).await?) })
     }
 }
 
-lookback_client::target_from_wrapper!(TapedTarget<'_>);
+lookback_client::target_from_wrapper!(JournalledTarget<'_>);

@@ -1,0 +1,68 @@
+//! A journal as the file of a recording has it: only what came from outside, since a replay finds the rest again.
+
+use lookback_client::s3::S3Error;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use crate::journal::wire::{Received, Sent};
+use crate::journal::{Fact, Journal, Sender};
+
+/// The name of the step whose requests are no part of the case.
+pub(crate) const CONTROL_STEP: &str = "control";
+
+/// One entry in the log of a case.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case", deny_unknown_fields)]
+pub(crate) enum Event {
+    /// The case starts, or starts again. The last attempt decides its verdict.
+    Attempt,
+    /// The following exchanges belong to this step.
+    Step(String),
+    /// The name and value of something that the runner read from a clock, or from the state that cases share.
+    Input(String, Value),
+    Exchange {
+        request: Sent,
+        answer: Result<Received, S3Error>,
+    },
+    /// The deletion of the case's resources begins. The following exchanges do not affect the verdict.
+    CleanUp,
+}
+
+impl Event {
+    /// Its value, if it is the input with this name.
+    pub fn input(&self, name: &str) -> Option<&Value> {
+        match self {
+            Self::Input(own, value) if own == name => Some(value),
+            _ => None,
+        }
+    }
+}
+
+pub(super) fn events(journal: Journal) -> Vec<Event> {
+    let mut events = vec![Event::Attempt];
+    for (step, fact) in journal.into_entries() {
+        match fact {
+            Fact::Call(call) => {
+                match call.sender {
+                    Sender::Step => events.push(Event::Step(step.name())),
+                    Sender::Control => events.push(Event::Step(CONTROL_STEP.to_owned())),
+                    Sender::Other => {}
+                }
+                let wire = call.wire.map(|it| *it);
+                events.extend(wire.map(|(request, answer)| Event::Exchange { request, answer }));
+            }
+            Fact::Input(name, value) => events.push(Event::Input(name, value)),
+            Fact::CleanUp => events.push(Event::CleanUp),
+            _ => {}
+        }
+    }
+    events
+}
+
+/// The events that decide the verdict: those of the last attempt, without its clean-up.
+pub(crate) fn last_attempt_events(events: &[Event]) -> impl Iterator<Item = &Event> {
+    let last = events.rsplit(|it| matches!(it, Event::Attempt)).next();
+    last.into_iter()
+        .flatten()
+        .take_while(|it| !matches!(it, Event::CleanUp))
+}
