@@ -32,6 +32,7 @@ pub mod expectations;
 #[doc(hidden)]
 pub mod finding;
 mod journal;
+mod json;
 mod judge;
 pub mod pattern;
 #[cfg_attr(

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 const STAGES: [&[&str]; 11] = [
-    &["finding", "sync", "verdict", "words"],
+    &["finding", "json", "sync", "verdict", "words"],
     &["bind", "case", "corpus", "pattern", "tier"],
     &["judge", "released"],
     &["transcript"],

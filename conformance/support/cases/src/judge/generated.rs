@@ -1,5 +1,6 @@
 //! Compares a stream of items with the expected ones, key by key.
 
+use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
 use lookback_client::Request;
@@ -11,6 +12,7 @@ use serde_json::{Value, json};
 
 use super::wrong::{Compared, Found, Wrong};
 use crate::finding::{Got, Mismatch, Place, Read, Wanted};
+use crate::json::Json;
 use crate::pattern::difference::shortened;
 
 /// The longest key, name or value that a difference shows, in characters.
@@ -80,6 +82,15 @@ pub fn item_json(item: &Item) -> Value {
     json!(AnswerItem::from(item.clone()))
 }
 
+/// A response to a Scan or a Query.
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+pub struct Page {
+    /// `None` for a malformed one.
+    pub items: Vec<Option<AnswerItem>>,
+    pub last_evaluated_key: Option<Value>,
+}
+
 /// Compares one read of a table or an index with the expected items.
 pub struct Comparison<'a> {
     schema: &'a Schema,
@@ -117,16 +128,41 @@ impl<'a> Comparison<'a> {
         self.expected.len()
     }
 
+    /// Compares the items of a page, which are parsed straight from its bytes. Only a wrong item is needed as JSON too.
+    pub fn add_page(&mut self, body: &[u8]) -> Page {
+        let json = LazyCell::new(|| serde_json::from_slice::<Value>(body).unwrap_or_default());
+        let found = |position: usize| json.list("Items").get(position).unwrap_or(&Value::Null);
+        let Ok(mut page) = serde_json::from_slice::<Page>(body) else {
+            return Page {
+                items: json.list("Items").iter().map(|it| self.add(it)).collect(),
+                last_evaluated_key: json.get("LastEvaluatedKey").cloned(),
+            };
+        };
+        for (position, item) in page.items.iter_mut().enumerate() {
+            let parsed = item.take().ok_or_else(|| "no item".to_owned());
+            *item = self.compare(parsed, || found(position));
+        }
+        page
+    }
+
     /// Compares one returned item, and returns it parsed if it is well-formed.
     pub fn add(&mut self, found: &Value) -> Option<AnswerItem> {
         let parsed = AnswerItem::deserialize(found).map_err(|error| error.to_string());
+        self.compare(parsed, || found)
+    }
+
+    fn compare<'j>(
+        &mut self,
+        parsed: Result<AnswerItem, String>,
+        found: impl Fn() -> &'j Value,
+    ) -> Option<AnswerItem> {
         let keyed = parsed.and_then(|item| Ok((self.schema.key(&item).ok_or("no key")?, item)));
         let (key, item) = match keyed {
             Ok(keyed) => keyed,
             Err(why) => {
-                let got = Got::Words(format!("{}: {why}", format_brief(found)));
+                let got = Got::Words(format!("{}: {why}", format_brief(found())));
                 self.tally.add_keyless(Wrong {
-                    found: Found::Items(vec![found.clone()]),
+                    found: Found::Items(vec![found().clone()]),
                     ..Wrong::of_read(Mismatch::Unreadable, Wanted::words("a valid item"), got)
                 });
                 return None;
@@ -148,7 +184,7 @@ impl<'a> Comparison<'a> {
             .into_iter()
             .chain(was_returned.then(|| repetition(&item_label())))
         {
-            let sides = [expected.map(item_json), Some(found.clone())];
+            let sides = [expected.map(item_json), Some(found().clone())];
             let sides = sides.map(|it| Found::Items(Vec::from_iter(it)));
             self.tally.add(self.schema, &key, mismatch, sides, words);
         }
@@ -298,9 +334,7 @@ mod tests {
             .collect();
         let mut comparison =
             Comparison::new(&schema, items.iter().map(|(key, item)| (key, &**item)));
-        for item in found {
-            comparison.add(item);
-        }
+        comparison.add_page(json!({ "Items": found }).to_string().as_bytes());
         let findings = comparison.finish(Read::default()).findings(&[]);
         findings.iter().map(crate::words::difference).collect()
     }

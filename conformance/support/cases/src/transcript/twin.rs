@@ -217,8 +217,8 @@ pub fn names_table(request: &Request, name: &str) -> bool {
 }
 
 fn text_names(json: &str, name: &str) -> bool {
-    let mut rests = json.split(name).skip(1);
-    rests.any(|rest| rest.starts_with('"') || rest.starts_with("\\\""))
+    let ends = ["\"", "\\\""].map(|quote| format!("{name}{quote}"));
+    ends.iter().any(|it| json.contains(it))
 }
 
 /// JSON with another table name. A statement has the name in escaped quotes.

@@ -166,7 +166,7 @@ pub enum Ending {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Trail {
     pub checks: BTreeMap<CheckId, Check>,
-    /// The last exchange of each step, by its position.
+    /// Beside a baseline, the last exchange of each step, by its position.
     pub exchanges: BTreeMap<String, Exchange>,
     /// What the verdict leaves out: an operation that is not offered, the cause of a detour or a retry, and the like.
     pub further_findings: Vec<Finding>,

@@ -1,13 +1,14 @@
 //! Requests that are repeated until their work is done: the pages of a Scan, and what a batch has left unprocessed.
 
 use lookback_client::pagination::Cursors;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use super::detour::send_read;
 use super::poll::Poll;
 use super::session::Session;
 use crate::finding::{Finding, Wanted};
 use crate::journal::Stop;
+use crate::json::set_field;
 use crate::run::Answer;
 use crate::target::Request;
 
@@ -17,35 +18,24 @@ const UNPROCESSED_S_MAX: f64 = 60.0;
 impl Session<'_> {
     /// Reads every item of an index, or of the table with ConsistentRead.
     pub async fn scan(&mut self, table: &str, index: Option<&str>) -> Result<Vec<Value>, Stop> {
-        let mut body = Map::new();
-        body.insert("TableName".to_owned(), json!(table));
-        match index {
-            Some(index) => body.insert("IndexName".to_owned(), json!(index)),
-            None => body.insert("ConsistentRead".to_owned(), json!(true)),
+        let mut input = match index {
+            Some(index) => json!({ "TableName": table, "IndexName": index }),
+            None => json!({ "TableName": table, "ConsistentRead": true }),
         };
-        let mut items = Vec::new();
-        let mut cursors = Cursors::default();
+        let (mut items, mut cursors) = (Vec::new(), Cursors::default());
         loop {
-            let mut answer = send_read(self, "Scan", &Value::Object(body.clone())).await?;
-            let is_ok = answer.is_ok();
-            let page = answer
-                .json
-                .as_mut()
-                .filter(|_| is_ok)
-                .and_then(|it| it.get_mut("Items")?.as_array_mut());
-            let Some(page) = page else {
-                return Err(self.fail(vec![Finding::at(
-                    "",
-                    Wanted::ScannedItems,
-                    (&answer).into(),
-                )]));
+            let mut answer = Answer::new(send_read(self, "Scan", &input).await?.raw);
+            let body = answer.json.as_mut().filter(|_| answer.raw.status == 200);
+            let Some(Value::Array(page)) = body.and_then(|it| it.get_mut("Items")) else {
+                let finding = Finding::at("", Wanted::ScannedItems, (&answer).into());
+                return Err(self.fail(vec![finding]));
             };
             items.append(page);
             let next = cursors.follow(answer.at("/LastEvaluatedKey"), items.len());
             match next.map_err(|got| self.fail_with("a Scan that ends", &got.to_string()))? {
-                Some(key) => body.insert("ExclusiveStartKey".to_owned(), key),
+                Some(key) => set_field(&mut input, "ExclusiveStartKey", key),
                 None => return Ok(items),
-            };
+            }
         }
     }
 

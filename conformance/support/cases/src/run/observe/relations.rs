@@ -44,11 +44,15 @@ impl<'a> CitedRelations<'a> {
         }
     }
 
+    pub fn concern(&self, operation: &str) -> bool {
+        !self.clauses.is_empty() && relations::concerns(operation)
+    }
+
     /// A finding for each relation that a response breaks.
     pub fn judge(&mut self, request: &Request, answer: &Answer) -> Vec<Finding> {
         let operation = &*request.operation;
         let is_rejected = !answer.is_ok() && answer.raw.status < 500;
-        if self.clauses.is_empty() || is_rejected || !relations::concerns(operation) {
+        if is_rejected || !self.concern(operation) {
             return Vec::new();
         }
         let input: Value = serde_json::from_slice(&request.body).unwrap_or_default();

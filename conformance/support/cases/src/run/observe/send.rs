@@ -8,7 +8,7 @@ use super::control::before_request;
 use super::detour::waits_for_busy_table;
 use super::propagation;
 use super::session::Session;
-use crate::finding::{Finding, Place, StepId, Wanted};
+use crate::finding::{Finding, Place, StepId, Wanted, reads_items};
 use crate::journal::wire::{Received, Sent};
 use crate::journal::{Call, Fact, Sender, Stop, Weight};
 use crate::run::Answer;
@@ -21,6 +21,8 @@ use crate::verdict::reason::{FAULTY_CASE, Prerequisite};
 
 /// The pause between two tries of a request that exceeds a concurrency quota, in seconds.
 const QUOTA_PAUSE_S: f64 = 10.0;
+/// A longer body with HTTP 200 is no error in disguise.
+const ERROR_BYTES_MAX: usize = 1024;
 
 /// What to do about a request that the guard has stopped.
 const OWN_RESOURCES_ONLY: &str = "A case may change only what it creates: use a table of `tables`, or a name that starts with the variable `case`";
@@ -45,30 +47,22 @@ fn stop_at(at: &Cursor, error: &Unreachable) -> Stop {
 
 impl Session<'_> {
     /// Sends a request, retrying throttles and server errors. If it writes items, it has to be idempotent.
-    pub async fn send(&mut self, request: Request) -> Result<Answer, Stop> {
-        self.send_expecting(request, |_| false).await
-    }
-
-    /// Like [`Self::send`], without a retry of the error types that are `expected`.
-    pub async fn send_expecting(
-        &mut self,
-        mut request: Request,
-        expected: impl Fn(&str) -> bool,
-    ) -> Result<Answer, Stop> {
+    ///
+    /// A long page of a Scan or a Query is left for its reader to parse.
+    pub async fn send(&mut self, mut request: Request) -> Result<Answer, Stop> {
         request.caller = self.controls.aside.unwrap_or(request.caller);
-        let is_idempotent = request.operation.contains("Item");
-        let expected = move |answer: &Answer| answer.error().is_some_and(&expected);
-        self.exchange(&request, is_idempotent, expected).await
+        self.exchange(&request, None).await
     }
 
-    /// Like [`Self::send`], with a predicate on the whole response. `is_idempotent` says that a retry after HTTP 5xx cannot
-    /// change the result.
+    /// Like [`Self::send`]. A request that the case has `written` need not be idempotent, and comes with a test for the responses
+    /// that it expects, which are not retried.
     pub async fn exchange(
         &mut self,
         request: &Request,
-        is_idempotent: bool,
-        expected: impl Fn(&Answer) -> bool,
+        written: Option<&(dyn Fn(&Answer) -> bool + Sync)>,
     ) -> Result<Answer, Stop> {
+        let is_idempotent = written.is_none() && request.operation.contains("Item");
+        let expected = |answer: &Answer| written.is_some_and(|it| it(answer));
         self.env.check_interrupted()?;
         if let Some(why) = self.env.shared().lacks.reason_not_to_send(request) {
             return Err(Stop::Unsupported(why));
@@ -94,7 +88,7 @@ impl Session<'_> {
         let mut may_wait_a_minute = request.operation == "DescribeLimits";
         let answer = loop {
             self.pacer.pace(self.env, request).await?;
-            let answer = self.send_once(request).await?;
+            let answer = self.send_once(request, written.is_none()).await?;
             if !(answer.is_throttle() && expected(&answer))
                 && let Some(throttle) = self.pacer.note(self.env, request, &answer).await?
             {
@@ -175,7 +169,7 @@ impl Session<'_> {
         Ok(answer)
     }
 
-    async fn send_once(&mut self, request: &Request) -> Result<Answer, Stop> {
+    async fn send_once(&mut self, request: &Request, is_own: bool) -> Result<Answer, Stop> {
         self.last_exchange = Some((request.clone(), None));
         let raw = match self.controls.aside {
             Some(_) => self.env.call(request).await,
@@ -194,7 +188,13 @@ impl Session<'_> {
             is_ok: raw.as_ref().is_ok_and(|it| it.status == 200),
             wire: self.env.journal.is_recorded().then(wire),
         }));
+        let is_page = is_own
+            && matches!(&*request.operation, "Scan" | "Query")
+            && !self.relations.concern(&request.operation);
         let answer = match raw {
+            Ok(raw) if is_page && raw.status == 200 && raw.body.len() > ERROR_BYTES_MAX => {
+                Answer { raw, json: None }
+            }
             Ok(raw) => Answer::new(raw),
             Err(error) => {
                 // The request may have taken effect anyway.
@@ -203,13 +203,11 @@ impl Session<'_> {
             }
         };
         self.created.note(request, Some(&answer));
-        let json = answer
-            .json
-            .as_ref()
-            .filter(|_| !(self.is_reading_bulk && answer.is_ok()));
+        // No step looks at these items again, and cloning them is slow.
+        let is_read = is_own && answer.is_ok() && reads_items(&request.operation);
         let last_answer = Answer {
             raw: answer.raw.clone(),
-            json: json.cloned(),
+            json: answer.json.as_ref().filter(|_| !is_read).cloned(),
         };
         self.last_exchange = Some((request.clone(), Some(last_answer)));
         if self.controls.aside.is_none() {

@@ -43,8 +43,7 @@ pub struct Session<'a> {
     pub missing_variable: Option<String>,
     /// The last request and its response.
     pub last_exchange: Option<(Request, Option<Answer>)>,
-    /// Whether generated items are being read. `last_exchange` then keeps only a page's bytes, because cloning JSON is slow.
-    pub is_reading_bulk: bool,
+
     pub controls: Controls,
     pub datasets: ContentsCache,
     pub detours: super::detour::Detours,
@@ -82,7 +81,6 @@ impl<'a> Session<'a> {
             missing_variable: None,
             resume_point: None,
             last_exchange: None,
-            is_reading_bulk: false,
             transcript,
             at: Default::default(),
             datasets: Default::default(),
@@ -144,7 +142,6 @@ impl<'a> Session<'a> {
             ambiguous_write: self.attempt.ambiguous_write.take(),
             transient_status: self.attempt.transient_status.take(),
             aside: self.controls.aside.replace(caller),
-            was_reading_bulk: std::mem::replace(&mut self.is_reading_bulk, true),
         }
     }
 
@@ -153,7 +150,6 @@ impl<'a> Session<'a> {
         self.attempt.ambiguous_write = was.ambiguous_write;
         self.attempt.transient_status = was.transient_status;
         self.controls.aside = was.aside;
-        self.is_reading_bulk = was.was_reading_bulk;
     }
 
     /// These findings at the current step, with the last request and its response.
@@ -203,5 +199,4 @@ pub struct Aside {
     ambiguous_write: Option<AmbiguousWrite>,
     transient_status: Option<super::transient::TransientStatus>,
     aside: Option<Caller>,
-    was_reading_bulk: bool,
 }

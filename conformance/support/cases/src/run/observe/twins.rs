@@ -206,7 +206,6 @@ async fn findings_on(
     step: &Step,
     [copy, live]: [&str; 2],
 ) -> Option<Findings> {
-    session.is_reading_bulk = false;
     let bind = BTreeMap::new();
     let outcome = match step.clone() {
         Step::Call(step) if step.raw.is_none() => {

@@ -96,8 +96,8 @@ async fn send_step_request(
             .is_some_and(|error| expectation.allows_error(error)),
         false => answer.is_server_error() && response::findings(expectation, answer).is_empty(),
     };
-    // `false`: the request is not known to be idempotent.
-    let answer = session.exchange(request, false, is_expected).await?;
+
+    let answer = session.exchange(request, Some(&is_expected)).await?;
     let answer = past_rejected_lookup(session, request, answer).await?;
     fill_page(session, request, answer).await
 }

@@ -29,10 +29,7 @@ pub async fn run_items(session: &mut Session<'_>, step: &ItemsStep) -> Result<()
         let within_s = session
             .quantity(step.within_s.as_ref(), INDEX_WITHIN_S)
             .await?;
-        session.is_reading_bulk = true;
-        let outcome = check_table(session, &table, reference, within_s).await;
-        session.is_reading_bulk = false;
-        return outcome;
+        return check_table(session, &table, reference, within_s).await;
     }
     let index = match &step.index {
         Some(index) => Some(session.text(index).await?),

@@ -40,9 +40,8 @@ async fn read_all_pages(
     let mut cursors = Cursors::default();
     loop {
         let request = Request::of(&step.pages, &body);
-        let answer = session
-            .send_expecting(request.clone(), |error| expectation.allows_error(error))
-            .await?;
+        let is_expected = |it: &Answer| it.error().is_some_and(|it| expectation.allows_error(it));
+        let answer = session.exchange(&request, Some(&is_expected)).await?;
         if !answer.is_ok() {
             // An error has no pages, and is checked directly.
             return check_error_answer(session, expectation, &request, &answer);

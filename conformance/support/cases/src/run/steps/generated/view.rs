@@ -315,15 +315,9 @@ impl<'a> View<'a> {
             if !succeeded_or_abort(&answer, operation, comparison) {
                 return Ok(());
             }
-            for item in answer
-                .at("/Items")
-                .and_then(Value::as_array)
-                .into_iter()
-                .flatten()
-            {
-                let current = comparison
-                    .add(item)
-                    .and_then(|item| Scalar::of(&item, ordered_by?));
+            let page = comparison.add_page(&answer.raw.body);
+            for item in page.items {
+                let current = item.and_then(|item| Scalar::of(&item, ordered_by?));
                 if let Some((first, second)) = previous.as_ref().zip(current.as_ref())
                     && first != second
                     && (first < second) != is_forward
@@ -337,7 +331,7 @@ impl<'a> View<'a> {
                 }
                 previous = current;
             }
-            let cursor = answer.at("/LastEvaluatedKey");
+            let cursor = page.last_evaluated_key.as_ref();
             match cursors.follow(cursor, 0) {
                 Ok(Some(key)) => drop(input.insert("ExclusiveStartKey".to_owned(), key)),
                 Ok(None) => return Ok(()),
