@@ -13,10 +13,12 @@ pub mod text;
 
 use std::collections::BTreeMap;
 
+use crate::json::{Json, anywhere};
+
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value};
+use serde_json::Value;
 
 use text::{Piece, pieces};
 
@@ -130,27 +132,13 @@ impl Bindings {
     /// # Errors
     /// A name is not bound.
     pub fn value(&self, value: &Value) -> Result<Value, BindError> {
-        Ok(match value {
-            Value::String(text) => self.text(text)?,
-            Value::Array(values) => Value::Array(
-                values
-                    .iter()
-                    .map(|value| self.value(value))
-                    .collect::<Result<_, _>>()?,
-            ),
-            Value::Object(members) => Value::Object(self.substitute_members(members)?),
-            other => other.clone(),
-        })
-    }
-
-    fn substitute_members(
-        &self,
-        members: &Map<String, Value>,
-    ) -> Result<Map<String, Value>, BindError> {
-        members
-            .iter()
-            .map(|(name, value)| Ok((self.string(name)?, self.value(value)?)))
-            .collect()
+        let field = |(name, value): (&String, _)| Ok((self.string(name)?, self.value(value)?));
+        match value {
+            Value::String(text) => self.text(text),
+            Value::Array(values) => values.iter().map(|it| self.value(it)).collect(),
+            Value::Object(members) => members.iter().map(field).collect(),
+            other => Ok(other.clone()),
+        }
     }
 }
 
@@ -166,15 +154,11 @@ pub(crate) fn without_unique_names(text: &str) -> String {
 
 /// Whether a value mentions `${name}`.
 pub fn mentions(value: &Value, name: &str) -> bool {
-    let in_text = |text: &str| pieces(text).contains(&Piece::Name(name));
-    match value {
-        Value::String(text) => in_text(text),
-        Value::Array(values) => values.iter().any(|value| mentions(value, name)),
-        Value::Object(members) => members
-            .iter()
-            .any(|(key, value)| in_text(key) || mentions(value, name)),
-        _ => false,
-    }
+    let in_text = |text: &str| text.contains('$') && pieces(text).contains(&Piece::Name(name));
+    anywhere(value, &|it| match it {
+        Value::Object(members) => members.keys().any(|key| in_text(key)),
+        other => other.as_str().is_some_and(in_text),
+    })
 }
 
 #[cfg(test)]

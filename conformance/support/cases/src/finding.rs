@@ -4,6 +4,7 @@
 
 mod checksum;
 mod path;
+pub(crate) mod phrases;
 mod sides;
 mod step;
 mod tier;
@@ -181,6 +182,24 @@ pub enum Kind {
     EarlyEnd(Verdict),
 }
 
+impl Kind {
+    /// How generated items are wrong.
+    pub(crate) fn mismatch(&self) -> Option<Mismatch> {
+        match self {
+            Self::Generated { mismatch, .. } => Some(*mismatch),
+            _ => None,
+        }
+    }
+
+    /// The number of wrong items that a difference in the data stands for.
+    pub(crate) fn count(&self) -> u64 {
+        match self {
+            Self::Generated { count, .. } => *count,
+            _ => 1,
+        }
+    }
+}
+
 /// How a returned item differs from the expected ones.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
@@ -240,6 +259,16 @@ pub enum Insight {
     },
     /// What the wrong ones among generated items have in common, and the right ones lack.
     Generated(String),
+}
+
+impl Insight {
+    pub(crate) fn cause(sentence: String) -> Self {
+        Self::Story {
+            sentence,
+            names_cause: true,
+            writes: Vec::new(),
+        }
+    }
 }
 
 /// Whose fault a finding is.
@@ -308,6 +337,11 @@ impl Finding {
     /// A difference at a JSON pointer.
     pub fn at(pointer: &str, wanted: Wanted, got: Got) -> Self {
         Self::new(Place::Member(pointer.to_owned()), wanted, got)
+    }
+
+    /// A valid request was rejected.
+    pub(crate) fn rejection(operation: &str, got: impl Into<Got>) -> Self {
+        Self::new(Place::Error, Wanted::Success(operation.into()), got.into())
     }
 
     /// A check that was not made, or items that did not come back, and why.

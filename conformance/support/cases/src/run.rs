@@ -15,7 +15,7 @@ mod steps;
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 pub use crate::released::{CaseRun, Failure, RerunPolicy};
@@ -124,16 +124,19 @@ pub struct Shared {
     recorder: Option<Arc<Recorder>>,
     /// See [`Self::beside_baseline`].
     is_beside_baseline: bool,
-    /// See [`Self::in_smoke`].
-    is_smoke: bool,
+    /// Whether the run is of the smoke profile, which waits for no real timer to delete expired items.
+    #[doc(hidden)]
+    pub is_smoke: bool,
     /// See [`Self::for_first_look`].
     is_first_look: bool,
     /// How many processes of a started service have ended by themselves.
     crashes: AtomicUsize,
-    /// The cases that may be left out, each with those that replace it together.
-    replacements: BTreeMap<String, Vec<String>>,
-    /// Whether Lookback has started the service, and will stop it.
-    service_ends_with_run: bool,
+    /// The cases that a run on instances with movable clocks may leave out, each with those that replace it together.
+    #[doc(hidden)]
+    pub replacements: BTreeMap<String, Vec<String>>,
+    /// Whether Lookback has started the service. Nothing is then left over, and clean-up does not wait in real time.
+    #[doc(hidden)]
+    pub service_ends_with_run: bool,
     /// If set, a prefix that overrides [`Options::prefix`], and the counter that numbers the cases.
     prefix_override: Option<(String, AtomicUsize)>,
 }
@@ -153,26 +156,6 @@ impl Shared {
         Self { recorder, ..self }
     }
 
-    /// Says whether Lookback has started the service. Nothing is then left over, and clean-up does not wait in real time.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn with_started_service(self, service_ends_with_run: bool) -> Self {
-        Self {
-            service_ends_with_run,
-            ..self
-        }
-    }
-
-    /// Lets a run on instances with movable clocks leave out these cases, once their replacements have found every item right.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn with_replacements(self, replacements: BTreeMap<String, Vec<String>>) -> Self {
-        Self {
-            replacements,
-            ..self
-        }
-    }
-
     /// Says whether the run is compared with that of another build. No request then depends on an earlier verdict, so that both
     /// get the same work. Any other run leaves out what could only repeat a finding, and files of expectations rely on that.
     #[doc(hidden)]
@@ -182,13 +165,6 @@ impl Shared {
             is_beside_baseline,
             ..self
         }
-    }
-
-    /// Says whether the run is of the smoke profile, which waits for no real timer to delete expired items.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn in_smoke(self, is_smoke: bool) -> Self {
-        Self { is_smoke, ..self }
     }
 
     /// Says whether no file and no other build is compared with the results. Wrong items without a reason then get a second attempt.
@@ -224,7 +200,7 @@ impl Shared {
     /// The running step that has lasted longest: for how long, and its case and description.
     #[doc(hidden)]
     pub fn longest_step(&self) -> Option<(Duration, String)> {
-        let steps = self.current_steps();
+        let steps = lock(&self.current_steps);
         let (id, (since, step)) = steps.iter().min_by_key(|(_, (since, _))| *since)?;
         Some((since.elapsed(), format!("{id}, {step}")))
     }
@@ -232,10 +208,6 @@ impl Shared {
     #[doc(hidden)]
     pub fn second_run(&self) -> Option<String> {
         lock(&self.second_run).clone()
-    }
-
-    fn current_steps(&self) -> MutexGuard<'_, BTreeMap<String, (Instant, String)>> {
-        lock(&self.current_steps)
     }
 }
 
@@ -268,6 +240,11 @@ impl Options {
     /// The retry policy of a case.
     fn backoff(&self) -> Backoff {
         Backoff::new(self.reconnect_pause / 50)
+    }
+
+    /// Whether a case was resumed from the file of `--resume`.
+    fn has_resumed(&self, id: &str) -> bool {
+        self.keeper.as_ref().is_some_and(|it| it.was_continued(id))
     }
 
     fn is_interrupted(&self) -> bool {

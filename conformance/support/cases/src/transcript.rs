@@ -27,6 +27,7 @@ use lookback_traffic::dataset::Dataset;
 use serde_json::Value;
 
 use crate::finding::{RecoveryPath, StepId};
+use crate::judge::agreement::key_names;
 pub use crate::judge::agreement::key_of;
 use control::Control;
 use filter::Filter;
@@ -189,6 +190,11 @@ impl Transcript {
         self.exports.get(arn)
     }
 
+    /// Whether the items of a table change only by writes to it.
+    pub fn is_stable(&self, state: State) -> bool {
+        self.table(state).is_some_and(|it| !it.is_unsteady)
+    }
+
     pub fn write_count(&self, state: State) -> usize {
         self.span(state).map_or(0, |it| it.write_count)
     }
@@ -250,18 +256,11 @@ impl Transcript {
 
 impl Table {
     pub fn key_names(&self) -> Vec<String> {
-        let schema = self.definition.as_ref().and_then(|it| it.get("KeySchema"));
-        let elements = schema.map_or(&[][..], elements).iter();
-        let names = elements.filter_map(|it| it.get("AttributeName")?.as_str());
-        names.map(str::to_owned).collect()
+        self.definition.as_ref().map(key_names).unwrap_or_default()
     }
 }
 
 /// The name of a table, also from its ARN.
 fn plain_name(table: &str) -> &str {
     table.split_once(":table/").map_or(table, |(_, it)| it)
-}
-
-fn elements(list: &Value) -> &[Value] {
-    list.as_array().map_or(&[], Vec::as_slice)
 }

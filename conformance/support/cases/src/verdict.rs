@@ -96,6 +96,15 @@ impl CaseResult {
         }
     }
 
+    pub(crate) fn failed(self, failure: Findings, reason: Option<String>) -> Self {
+        Self {
+            verdict: Verdict::Fail,
+            reason,
+            failure: Some(failure),
+            ..self
+        }
+    }
+
     /// Withdraws the verdict.
     pub(crate) fn not_judged(self, why: String) -> Self {
         Self {

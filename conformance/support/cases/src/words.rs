@@ -1,4 +1,6 @@
 //! Findings in words, for people. Nothing reads these texts back, so any of them may change.
+//!
+//! Where the frozen [`phrases`] of the released API read well, they are used. To say something else, add an arm here.
 
 use std::sync::LazyLock;
 
@@ -7,6 +9,7 @@ use lookback_command::counted;
 use regex::Regex;
 use serde_json::Value;
 
+use crate::finding::phrases;
 use crate::finding::{
     Blamed, Finding, Findings, Got, Insight, Kind, Mismatch, Place, Read, ReadBy, Reply, Shown,
     StepKind, Tier, Wanted,
@@ -31,11 +34,10 @@ pub fn step(finding: &Finding) -> String {
         _ => plain_names(&finding.step.label),
     };
     let origin = match finding.blamed {
-        Blamed::Path(path) => format!(" ({})", path.display_name()),
         Blamed::LiveTable => " (the live table showed the same)".to_owned(),
-        Blamed::MisansweredWrite => " (its write got a wrong response)".to_owned(),
+
         Blamed::Unjudged => " (no control says whose fault it is)".to_owned(),
-        Blamed::Step => String::new(),
+        blamed => phrases::origin(blamed),
     };
     let text = format!("{} {label}{origin}", finding.step.position);
     text.trim_start().to_owned()
@@ -79,42 +81,17 @@ fn read(read: &Read) -> String {
 pub fn wanted(finding: &Finding) -> String {
     let text = match &finding.wanted {
         Wanted::Pattern(pattern) => pattern_words(pattern),
-        Wanted::Elements(count, pattern) => {
-            format!("{}: {}", counted(*count, "element"), pattern.json)
-        }
+        Wanted::Elements(count, it) => format!("{}: {}", counted(*count, "element"), it.json),
         Wanted::Element(pattern) if pattern.value().is_some_and(|it| it.get("$type").is_some()) => {
             "an element".to_owned()
         }
-        Wanted::Element(pattern) => format!("an element {}", pattern.json),
-        Wanted::NoFurtherElement => "no further element".to_owned(),
-        Wanted::Array => "an array".to_owned(),
         Wanted::Operator(name, argument) => operator(name, argument),
-        Wanted::Absent => "nothing".to_owned(),
-        Wanted::NoSuchMember => "no such member".to_owned(),
         Wanted::Binding(_) => "a value, which later steps need".to_owned(),
-        Wanted::HttpStatus(status) => format!("HTTP {status}"),
-        Wanted::Error(names) => names.join(" or "),
-        Wanted::Message(patterns) => format!("a text with {}", patterns.join(" or ")),
         Wanted::Success(operation) => format!("{operation} to succeed"),
-        Wanted::Invalid(operation) => {
-            format!("{operation} to be rejected with a ValidationException")
-        }
-        Wanted::FailedCondition(operation) => format!("{operation} to fail its condition"),
-        Wanted::NoSecondEffect => {
-            "TransactWriteItems to have no effect when its ClientRequestToken is repeated"
-                .to_owned()
-        }
-        Wanted::ScannedItems => "the items of a Scan".to_owned(),
         Wanted::ReadableFiles if finding.got == Got::OtherFormat => "lines of Ion".to_owned(),
-        Wanted::ReadableFiles => "readable data files".to_owned(),
-        Wanted::Items if finding.early_end_verdict().is_some() => "the rest of the case".to_owned(),
-        Wanted::Items => "the items".to_owned(),
-        Wanted::Status(text) | Wanted::Words(text) | Wanted::Phrase(text) => text.clone(),
+        _ => return phrases::expected(finding),
     };
-    match &finding.clause {
-        Some(clause) => format!("{text} ({clause})"),
-        None => text,
-    }
+    phrases::with_clause(text, finding)
 }
 
 fn pattern_words(pattern: &Shown) -> String {
@@ -129,28 +106,14 @@ fn pattern_words(pattern: &Shown) -> String {
 fn operator(name: &str, argument: &Shown) -> String {
     let (json, value) = (&argument.json, argument.value().unwrap_or_default());
     match name {
-        "$any" => "something".to_owned(),
-        "$type" => format!("a value of type {}", argument.text()),
-        "$regex" => format!("a text with /{}/", argument.text()),
-        "$one_of" => format!("one of {json}"),
         "$all" => format!("all of {json}"),
         "$not" if value.get("$length") == Some(&Value::from(0)) => {
             "something that is not empty".to_owned()
         }
         "$not" => format!("anything but {}", pattern_words(argument)),
-        "$members" => format!("exactly the members {json}"),
-        "$exactly" => format!("exactly {json}"),
         "$unordered" => format!("the elements {json}, in any order"),
         "$contains" => format!("an array that contains {json}"),
-        "$lacks" => format!("an array with no {json}"),
-        "$length" => format!("a length of {json}"),
-        "$at_least" => format!("at least {json}"),
-        "$at_most" => format!("at most {json}"),
-        "$item" => format!("the item {json}"),
-        _ => match value.as_array().map(Vec::as_slice) {
-            Some([number, tolerance]) => format!("{number}, give or take {tolerance}"),
-            _ => format!("{name} {json}"),
-        },
+        _ => phrases::operator(name, argument),
     }
 }
 
@@ -166,26 +129,15 @@ pub fn wanted_at_place(finding: &Finding) -> String {
 pub fn got_alone(finding: &Finding) -> String {
     match (&finding.got, &finding.kind) {
         (Got::Nothing, Kind::Generated { .. } | Kind::Listed { .. }) => "no such item".to_owned(),
-        (Got::Nothing, _) => "nothing".to_owned(),
+
         (Got::Value(Shown { json, length }), _) => match length {
             Some(length) => format!("a length of {length}: {json}"),
             None => json.clone(),
         },
-        (Got::Reply(_), _) if finding.wanted == Wanted::NoSecondEffect => {
-            "HTTP 200: its writes were applied again, over later ones".to_owned()
+        (Got::Reply(it), _) if it.message.is_none() && finding.wanted != Wanted::NoSecondEffect => {
+            outcome(it)
         }
-        (Got::Reply(reply), _) => match &reply.message {
-            Some(message) => format!("{}: {message}", outcome(reply)),
-            None => outcome(reply),
-        },
-        (Got::NoResponse { has_crashed: true }, _) => "none: the service has crashed".to_owned(),
-        (Got::NoResponse { .. }, _) => "none: the connection was closed".to_owned(),
-        (Got::NoDataFile, _) => "no data file".to_owned(),
-        (Got::OtherFormat, _) => "DynamoDB JSON, although ExportFormat was ION".to_owned(),
-        (Got::UnreadableManifest, _) => "a file manifest that cannot be read".to_owned(),
-        (Got::UnreadableFile, _) => "a data file that is missing or cannot be parsed".to_owned(),
-        (Got::Words(why), Kind::NotReturned) => format!("no items, because {why}"),
-        (Got::Status(text) | Got::Words(text) | Got::Phrase(text), _) => text.clone(),
+        _ => phrases::got(finding),
     }
 }
 
@@ -390,33 +342,17 @@ pub fn cause(finding: &Finding) -> String {
         (Wanted::Status(status), _) if finding.step.kind == StepKind::Table => {
             format!("DescribeTable reports {got} instead of {status}")
         }
-        (Wanted::NoSecondEffect, _) => {
-            "TransactWriteItems ignores its ClientRequestToken".to_owned()
-        }
+
         (Wanted::Success(operation), _) => {
             format!("{operation} rejects a valid request with {got}")
         }
-        _ if finding.is_wrong_rejection() => {
-            format!("{operation} rejects a valid request with {got}")
-        }
+
         (Wanted::Invalid(_), _) if finding.is_wrong_acceptance() => {
             format!("{operation} succeeds, but has to be rejected with a ValidationException")
         }
         (Wanted::FailedCondition(_), _) if finding.is_wrong_acceptance() => {
             format!("{operation} succeeds, but has to fail its condition")
         }
-        _ if finding.is_wrong_acceptance() => {
-            format!("{operation} succeeds instead of {}", wanted(finding))
-        }
-        _ if finding.is_wrong_status_or_error() => {
-            format!("{operation} returns {got} instead of {}", wanted(finding))
-        }
-        (_, Place::Rate) => format!("{operation} is throttled below its documented rate"),
-        (_, Place::Message) => format!("{operation} returns another message"),
-        _ if member.is_empty() => format!("{operation} has another result"),
-        _ if finding.got == Got::Nothing => format!("{operation} lacks {member}"),
-        _ if member.ends_with("Status") => format!("{operation} reports {got} at {member}"),
-        (Wanted::Absent | Wanted::NoSuchMember, _) => format!("{operation} has an extra {member}"),
-        _ => format!("{operation} differs at {member}"),
+        _ => phrases::cause(finding, operation, &member, [&wanted(finding), &got]),
     }
 }

@@ -279,10 +279,10 @@ impl<'a> Check<'a> {
             )
         };
         let recorder = args.record.as_deref().map(create).transpose()?;
-        let shared = Shared::with_unsupported(std::mem::take(&mut self.declared_unsupported));
-        let shared = shared.with_started_service(setup.started.is_some());
-        let shared = shared.with_replacements(self.replacements());
-        let shared = shared.in_smoke(self.selection.smoke.is_some());
+        let mut shared = Shared::with_unsupported(std::mem::take(&mut self.declared_unsupported));
+        shared.service_ends_with_run = setup.started.is_some();
+        shared.replacements = self.replacements();
+        shared.is_smoke = self.selection.smoke.is_some();
 
         // Expectations and recordings are about every case, and not only about the table of paths.
         let is_first_look =

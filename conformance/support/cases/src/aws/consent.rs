@@ -2,9 +2,9 @@
 //! Nothing is created before the user has agreed.
 
 use lookback_command::counted;
-use serde_json::Value;
 
-use crate::case::Case;
+use crate::case::step::calls_in;
+use crate::case::{CallStep, Case};
 
 // Former names, kept for compatibility.
 #[allow(deprecated)]
@@ -30,37 +30,20 @@ impl ResourceEstimate {
         for case in cases {
             estimate.cases += 1;
             estimate.tables += case.tables.len();
-            estimate.add(case.source.get("steps").unwrap_or(&Value::Null));
+            for call in calls_in(&case.steps) {
+                estimate.add(call);
+            }
         }
         estimate
     }
 
-    /// Counts the resources that these steps, given as JSON, create.
-    fn add(&mut self, value: &Value) {
-        match value {
-            Value::Array(values) => values.iter().for_each(|value| self.add(value)),
-            Value::Object(members) => {
-                // A call that is expected to be rejected creates nothing.
-                let is_rejected = members
-                    .get("expect")
-                    .is_some_and(|expect| expect.get("error").is_some());
-                match members
-                    .get("call")
-                    .and_then(Value::as_str)
-                    .filter(|_| !is_rejected)
-                {
-                    Some("CreateTable") => self.tables += 1,
-                    Some("CreateBackup") => self.backups += 1,
-                    Some("RestoreTableFromBackup" | "RestoreTableToPointInTime") => {
-                        self.restores += 1
-                    }
-                    _ => {}
-                }
-                members
-                    .get("do")
-                    .into_iter()
-                    .for_each(|steps| self.add(steps));
-            }
+    fn add(&mut self, call: &CallStep) {
+        match call.call.as_str() {
+            // A call that is expected to be rejected creates nothing.
+            _ if call.expect.iter().any(|it| it.error.is_some()) => {}
+            "CreateTable" => self.tables += 1,
+            "CreateBackup" => self.backups += 1,
+            "RestoreTableFromBackup" | "RestoreTableToPointInTime" => self.restores += 1,
             _ => {}
         }
     }
@@ -100,13 +83,15 @@ mod tests {
     #[test]
     fn calls_expected_to_fail_are_not_counted() {
         let mut estimate = ResourceEstimate::default();
-        estimate.add(&json!([
+        let steps = json!([
             { "call": "CreateTable", "in": {} },
             { "call": "CreateBackup", "in": {} },
             { "call": "CreateBackup", "in": {}, "expect": { "error": "TableNotFoundException" } },
             { "each": { "x": [1] }, "do": [{ "call": "RestoreTableFromBackup", "in": { "call": "CreateTable" } }] },
             { "wait_s": 61 },
-        ]));
+        ]);
+        let steps: Vec<_> = serde_json::from_value(steps).unwrap();
+        super::calls_in(&steps).for_each(|it| estimate.add(it));
         assert_eq!(
             estimate,
             ResourceEstimate {

@@ -1,7 +1,7 @@
 //! Runs test cases in a real AWS account and deletes their resources, however the run ends.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use super::clean::{CleanupReport, clean};
@@ -57,18 +57,12 @@ pub async fn run_through(
     signals: &mut Signals,
     mut on_result: impl FnMut(&CaseResult),
 ) -> (Vec<CaseResult>, RunEnd) {
-    let finished = Mutex::new(Vec::new());
-    let running = judge_many(
-        || shared.clone(),
-        cases,
-        jobs,
-        options,
-        |run| {
-            on_result(run);
-            let mut finished = finished.lock().unwrap_or_else(PoisonError::into_inner);
-            finished.push(run.clone());
-        },
-    );
+    let mut runs = Vec::new();
+    let on_result = |run: &CaseResult| {
+        on_result(run);
+        runs.push(run.clone());
+    };
+    let running = judge_many(|| shared.clone(), cases, jobs, options, on_result);
     let run_end = tokio::select! {
         biased;
         why = target.until_expired() => RunEnd::Lost(why.to_owned()),
@@ -78,11 +72,7 @@ pub async fn run_through(
         },
         () = signals.next() => RunEnd::Interrupted,
     };
-    let mut runs = finished
-        .into_inner()
-        .unwrap_or_else(PoisonError::into_inner);
-    let finished_ids: BTreeSet<String> =
-        runs.iter().map(|run: &CaseResult| run.id.clone()).collect();
+    let finished_ids = BTreeSet::from_iter(runs.iter().map(|run| run.id.clone()));
     let missing = cases.iter().filter(|case| !finished_ids.contains(&case.id));
     runs.extend(missing.map(|case| unfinished_result(case)));
     runs.sort_by(|a, b| a.id.cmp(&b.id));
@@ -91,16 +81,8 @@ pub async fn run_through(
 
 /// The indeterminate result of a case that did not finish.
 pub(crate) fn unfinished_result(case: &Case) -> CaseResult {
-    CaseResult {
-        id: case.id.clone(),
-        verdict: Verdict::Indeterminate,
-        reason: Some("the run ended before this case did".to_owned()),
-        failure: None,
-        observed: Vec::new(),
-        trail: Default::default(),
-        leftovers: Vec::new(),
-        took_s: 0.0,
-    }
+    let reason = "the run ended before this case did".to_owned();
+    CaseResult::new(&case.id, Verdict::Indeterminate, Some(reason))
 }
 
 /// Deletes the run's resources. Returns `None` if a signal interrupts the clean-up.

@@ -3,36 +3,25 @@
 use serde_json::{Map, Number, Value};
 
 use super::{BindError, Bindings, records};
+use crate::json::{check_each, elements};
 
 /// Checks that every function in `value` exists and has as many arguments as it needs.
 ///
 /// # Errors
 /// The JSON pointer inside the value, and what is wrong there.
 pub fn check(value: &Value) -> Result<(), (String, String)> {
-    match value {
-        Value::Object(members) => {
-            if let Some((name, arguments)) = as_function_call(members) {
-                let arity = match name {
-                    "$add" | "$last" | "$first" | "$apply" | "$compose" => 2,
-                    "$replace" => 3,
-                    _ => return Err((format!("/{name}"), format!("there is no function {name}"))),
-                };
-                if arguments.as_array().map(Vec::len) != Some(arity) {
-                    return Err((
-                        format!("/{name}"),
-                        format!("{name} takes a list of {arity}"),
-                    ));
-                }
-            }
-            members.iter().try_for_each(|(name, inner)| {
-                check(inner).map_err(|(pointer, message)| (format!("/{name}{pointer}"), message))
-            })
+    if let Some((name, arguments)) = value.as_object().and_then(as_function_call) {
+        let error = |message| Err((format!("/{name}"), message));
+        let arity = match name {
+            "$add" | "$last" | "$first" | "$apply" | "$compose" => 2,
+            "$replace" => 3,
+            _ => return error(format!("there is no function {name}")),
+        };
+        if elements(arguments).len() != arity {
+            return error(format!("{name} takes a list of {arity}"));
         }
-        Value::Array(values) => values.iter().enumerate().try_for_each(|(index, inner)| {
-            check(inner).map_err(|(pointer, message)| (format!("/{index}{pointer}"), message))
-        }),
-        _ => Ok(()),
     }
+    check_each(value, check)
 }
 
 /// Evaluates an expression: substitutes variables, and applies functions from the inside out.
@@ -41,12 +30,7 @@ pub fn check(value: &Value) -> Result<(), (String, String)> {
 /// A name is not bound, or an argument is invalid.
 pub fn value(bindings: &Bindings, expression: &Value) -> Result<Value, BindError> {
     match expression {
-        Value::Array(values) => Ok(Value::Array(
-            values
-                .iter()
-                .map(|inner| value(bindings, inner))
-                .collect::<Result<_, _>>()?,
-        )),
+        Value::Array(values) => values.iter().map(|it| value(bindings, it)).collect(),
         Value::Object(members) => match as_function_call(members) {
             Some((name, arguments)) => apply(name, &value(bindings, arguments)?),
             None => {
@@ -67,8 +51,8 @@ fn as_function_call(members: &Map<String, Value>) -> Option<(&str, &Value)> {
 }
 
 fn apply(name: &str, arguments: &Value) -> Result<Value, BindError> {
-    let list = arguments.as_array().map(Vec::as_slice).unwrap_or_default();
-    match (name, list) {
+    let text = |value| string_argument(name, value);
+    match (name, elements(arguments)) {
         ("$add", [left, right]) => add(left, right),
         ("$apply", [Value::Array(items), Value::Array(changes)]) => {
             Ok(records::apply(items, changes))
@@ -76,34 +60,15 @@ fn apply(name: &str, arguments: &Value) -> Result<Value, BindError> {
         ("$compose", [Value::Array(first), Value::Array(second)]) => {
             Ok(records::compose(first, second))
         }
-        ("$replace", [input, pattern, replacement]) => {
-            let (input, pattern) = (
-                string_argument(name, input)?,
-                string_argument(name, pattern)?,
-            );
-            Ok(Value::String(
-                input.replace(pattern, string_argument(name, replacement)?),
-            ))
-        }
-        ("$last", [input, separator]) => {
-            let (input, separator) = (
-                string_argument(name, input)?,
-                string_argument(name, separator)?,
-            );
-            input
-                .rsplit_once(separator)
-                .map(|(_, after)| Value::from(after))
-                .ok_or_else(|| missing_separator(name, input, separator))
-        }
-        ("$first", [input, separator]) => {
-            let (input, separator) = (
-                string_argument(name, input)?,
-                string_argument(name, separator)?,
-            );
-            input
-                .split_once(separator)
-                .map(|(before, _)| Value::from(before))
-                .ok_or_else(|| missing_separator(name, input, separator))
+        ("$replace", [input, old, new]) => Ok(text(input)?.replace(text(old)?, text(new)?).into()),
+        ("$last" | "$first", [input, separator]) => {
+            let (input, separator) = (text(input)?, text(separator)?);
+            let part = match name {
+                "$last" => input.rsplit_once(separator).map(|(_, after)| after),
+                _ => input.split_once(separator).map(|(before, _)| before),
+            };
+            let why = || format!("{name}: there is no {separator:?} in {input:?}");
+            Ok(part.ok_or_else(|| BindError::Compute(why()))?.into())
         }
         _ => Err(BindError::Compute(format!(
             "{name} cannot work with {arguments}"
@@ -133,10 +98,6 @@ fn string_argument<'a>(name: &str, value: &'a Value) -> Result<&'a str, BindErro
     value
         .as_str()
         .ok_or_else(|| BindError::Compute(format!("{name} works on text, not on {value}")))
-}
-
-fn missing_separator(name: &str, input: &str, separator: &str) -> BindError {
-    BindError::Compute(format!("{name}: there is no {separator:?} in {input:?}"))
 }
 
 #[cfg(test)]

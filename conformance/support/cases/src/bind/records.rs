@@ -2,7 +2,7 @@
 //! `{"keys", "old", "new"}`: an item's key, and its optional images before and after the export period.
 
 use lookback_protocol::export::apply_changes;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use crate::pattern::difference::shown;
 use crate::pattern::item::items_equal;
@@ -32,35 +32,20 @@ pub fn apply(items: &[Value], records: &[Value]) -> Value {
 /// neither end has no record.
 pub fn compose(first: &[Value], second: &[Value]) -> Value {
     let keys = |record: &Value| record.get("keys").cloned().unwrap_or_default();
-    let mut composed = Vec::new();
-    for record in first {
-        let later = second
-            .iter()
-            .find(|later| items_equal(&keys(record), &keys(later)));
-        let Some(later) = later else {
-            composed.push(record.clone());
-            continue;
+    let is_same = |one: &Value, other: &Value| items_equal(&keys(one), &keys(other));
+    let composed = first.iter().filter_map(|record| {
+        let Some(later) = second.iter().find(|it| is_same(record, it)) else {
+            return Some(record.clone());
         };
-        let mut merged = Map::new();
-        merged.insert("keys".to_owned(), keys(record));
-        for (name, source_record) in [("old", record), ("new", later)] {
-            merged.extend(
-                source_record
-                    .get(name)
-                    .map(|image| (name.to_owned(), image.clone())),
-            );
-        }
-        if merged.len() > 1 {
-            composed.push(Value::Object(merged));
-        }
-    }
-    let is_only_in_second = |record: &&Value| {
-        !first
-            .iter()
-            .any(|earlier| items_equal(&keys(earlier), &keys(record)))
-    };
-    composed.extend(second.iter().filter(is_only_in_second).cloned());
-    Value::Array(composed)
+        let mut fields = vec![("keys", keys(record))];
+        fields.extend(record.get("old").map(|it| ("old", it.clone())));
+        fields.extend(later.get("new").map(|it| ("new", it.clone())));
+        (fields.len() > 1).then(|| Value::from_iter(fields))
+    });
+    let is_new = |record: &&Value| !first.iter().any(|it| is_same(it, record));
+    composed
+        .chain(second.iter().filter(is_new).cloned())
+        .collect()
 }
 
 /// Compares records as sets, ignoring timestamps and records whose two images are equal.

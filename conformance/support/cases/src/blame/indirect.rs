@@ -8,6 +8,7 @@ use serde_json::Value;
 use crate::bind::Bindings;
 use crate::case::{Case, Step};
 use crate::finding::{Blamed, Findings, Insight};
+use crate::json::Json;
 use crate::judge::wrong::{Compared, Found};
 use crate::pattern::item::{are_equal, has};
 use crate::transcript::writes::Effect;
@@ -34,7 +35,7 @@ pub fn earlier_reads<'t>(
                 &it.bind,
             ),
             Step::Call(it) => {
-                let table = bindings.string(it.input.get("TableName")?.as_str()?).ok()?;
+                let table = bindings.string(it.input.text("TableName")?).ok()?;
                 (transcript.source_of(transcript.state_of(&table)?), &it.bind)
             }
             _ => return None,

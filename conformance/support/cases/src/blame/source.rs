@@ -33,15 +33,7 @@ pub(super) fn has_hit_live_table(transcript: &Transcript, deletions: &[StepId]) 
         .tables()
         .filter(|(_, it)| it.source.is_none())
         .flat_map(|(state, _)| state.and_earlier());
-    let count = |it: &Reading| {
-        Some(
-            it.control
-                .as_ref()
-                .filter(|_| it.has_scanned())?
-                .items()
-                .count(),
-        )
-    };
+    let count = |it: &Reading| Some(it.scanned()?.items().count());
     live.flat_map(|it| transcript.readings(it).array_windows())
         .any(|[before, after]| {
             before.holder() == Some(Blamed::LiveTable)
@@ -61,7 +53,7 @@ pub(super) fn suspect(transcript: &Transcript, reading: &Reading) -> Blamed {
 
 /// The handovers of a table up to a state, after which it was read twice.
 fn handovers(transcript: &Transcript, latest: State) -> impl Iterator<Item = Handover<'_>> {
-    let is_steady = transcript.table(latest).is_some_and(|it| !it.is_unsteady);
+    let is_steady = transcript.is_stable(latest);
     let states = latest.and_earlier().filter(move |_| is_steady);
     states.flat_map(move |state| {
         let windows = transcript.readings(state).array_windows();
@@ -109,7 +101,7 @@ pub fn changer(transcript: &Transcript, state: State, key: &Value) -> Result<Opt
     if key.is_null()
         && let Some(Some(last)) = readings.last().map(|it| &it.control)
         && last.failure.is_some()
-        && let Some(before) = readings.iter().rfind(|it| it.has_scanned())
+        && let Some(before) = readings.iter().rfind(|it| it.scanned().is_some())
         && before.is_handed()
     {
         return Ok(Some(suspect(transcript, before)));

@@ -301,10 +301,7 @@ impl<'t> Tracer<'t> {
         if self.transcript.is_unsettled(state) {
             return Err(Lack::Reading(state));
         }
-        let is_steady = self
-            .transcript
-            .table(state)
-            .is_some_and(|it| !it.is_unsteady);
+        let is_steady = self.transcript.is_stable(state);
         for [before, after] in self.transcript.readings(state).array_windows() {
             if is_steady && self.shows(after.control.as_deref(), None, it)? == Some(true) {
                 return Ok(Some(source::suspect(self.transcript, before)));

@@ -7,8 +7,10 @@ use serde_json::{Value, json};
 
 use super::dimension::REPLACES;
 use super::generated::{self, Indexes};
+use super::schema::add_field;
 use super::walk::{Problem, deserialize_at};
 use super::{expressions, programs, stories};
+use crate::json::Json;
 
 const DATASETS_MEMBER: &str = "datasets";
 /// The JSON member that, if false, leaves a slow dataset out of runs with `--profile quick`. It is copied into the source of
@@ -22,25 +24,19 @@ pub(super) fn expand(
     mut file: Value,
     is_wanted: &dyn Fn(&str) -> bool,
 ) -> Result<Vec<(String, Value)>, Problem> {
-    if let Value::Object(members) = &mut file
-        && let Some(name) = members.remove(stories::MEMBER)
-    {
+    let Value::Object(members) = &mut file else {
+        return Ok(vec![(String::new(), file)]);
+    };
+    if let Some(name) = members.remove(stories::MEMBER) {
         return Ok(vec![(String::new(), stories::expand(&name, members)?)]);
     }
-    if let Value::Object(members) = &mut file
-        && let Some(listed) = members.remove(programs::MEMBER)
-    {
+    if let Some(listed) = members.remove(programs::MEMBER) {
         return programs::expand(listed, members, is_wanted);
     }
-    if let Value::Object(members) = &mut file
-        && let Some(kind) = members.remove(expressions::MEMBER)
-    {
+    if let Some(kind) = members.remove(expressions::MEMBER) {
         return expressions::expand(&kind, members);
     }
-    let Some(listed) = file
-        .as_object_mut()
-        .and_then(|members| members.remove(DATASETS_MEMBER))
-    else {
+    let Some(listed) = members.remove(DATASETS_MEMBER) else {
         return Ok(vec![(String::new(), file)]);
     };
     let Some(listed) = listed.as_array().filter(|list| !list.is_empty()) else {
@@ -63,15 +59,12 @@ pub(super) fn expand(
     for (position, spec) in listed.iter().enumerate() {
         let at = format!("/datasets/{position}");
         let mut spec = spec.clone();
-        let quick = spec
-            .as_object_mut()
-            .and_then(|members| members.remove(QUICK));
-        let replaced = spec.as_object_mut().and_then(|it| it.remove(REPLACES));
+        let [quick, replaced] = [QUICK, REPLACES].map(|it| spec.as_object_mut()?.remove(it));
         let is_quick: bool =
             deserialize_at(&format!("{at}/{QUICK}"), quick.unwrap_or(json!(true)))?;
         let dataset =
             generated::dataset(&spec).map_err(|why| Problem::new(&at, why, generated::HELP))?;
-        let kind = spec.get("kind").and_then(Value::as_str).unwrap_or_default();
+        let kind = spec.text("kind").unwrap_or_default();
         if !kinds.insert(kind.to_owned()) {
             return Err(Problem::new(
                 at,
@@ -149,11 +142,9 @@ pub(super) fn add_to_schema(schema: &mut schemars::Schema) {
             },
         },
     });
-    if let Some(Value::Object(properties)) = schema.get_mut("properties") {
-        properties.insert(DATASETS_MEMBER.to_owned(), member);
-        let quick = json!({ "type": "boolean", "description": "false: the case is too slow for the quick profile." });
-        properties.insert(QUICK.to_owned(), quick);
-    }
+    add_field(schema, DATASETS_MEMBER, member);
+    let quick = json!({ "type": "boolean", "description": "false: the case is too slow for the quick profile." });
+    add_field(schema, QUICK, quick);
 }
 
 #[cfg(test)]

@@ -6,10 +6,13 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use super::kinds::operation;
 use super::paths::{flattened, is_data_case_id};
-use super::{Case, Step, generated};
+use super::schema::add_field;
+use super::{Case, generated};
 use crate::corpus::Corpus;
 use crate::finding::RecoveryPath;
+use crate::json::{Json, anywhere};
 
 /// The JSON member with the ids of the replaced cases.
 pub(super) const REPLACES: &str = "replaces";
@@ -80,7 +83,7 @@ impl Dimension {
             return case.dimension();
         }
         let uses_log = !matches!(path, RecoveryPath::Backup | RecoveryPath::Import);
-        match has_many_items(&case.source) {
+        match anywhere(&case.source, &has_many_items) {
             true => (!uses_log || logs_its_writes(case)).then_some(Self::Volume),
             false => Some(Self::Values),
         }
@@ -88,25 +91,13 @@ impl Dimension {
 }
 
 fn has_many_items(value: &Value) -> bool {
-    match value {
-        Value::Array(values) => values.iter().any(has_many_items),
-        Value::Object(members) if members.get("kind") == Some(&json!("many")) => {
-            let count = members.get("count").and_then(Value::as_u64);
-            count.is_none_or(|it| it >= MANY_ITEMS_MIN)
-        }
-        Value::Object(members) => members.values().any(has_many_items),
-        _ => false,
-    }
+    let count = || value.get("count").and_then(Value::as_u64);
+    value.is("kind", "many") && count().is_none_or(|it| it >= MANY_ITEMS_MIN)
 }
 
 /// Whether recovery is on before the first generated write.
 fn logs_its_writes(case: &Case) -> bool {
-    let mut calls = flattened(&case.steps)
-        .into_iter()
-        .filter_map(|it| match it {
-            Step::Call(it) => Some(it.call.as_str()),
-            _ => None,
-        });
+    let mut calls = flattened(&case.steps).into_iter().filter_map(operation);
     let enabling = "UpdateContinuousBackups";
     calls.find(|it| [enabling, generated::WRITE].contains(it)) == Some(enabling)
 }
@@ -163,13 +154,9 @@ pub(super) fn add_to_schema(schema: &mut schemars::Schema) {
         "type": "array",
         "items": { "type": "string" },
     });
-    if let Some(Value::Object(properties)) = schema.get_mut("properties") {
-        properties.insert(REPLACES.to_owned(), member);
-        let names = schemars::schema_for!(Dimension).get("enum").cloned();
-        let description = "Only in the catalogue: what the table of paths names as not judged if the case shows nothing.";
-        properties.insert(
-            DIMENSION.to_owned(),
-            json!({ "description": description, "enum": names }),
-        );
-    }
+    add_field(schema, REPLACES, member);
+    let names = schemars::schema_for!(Dimension).get("enum").cloned();
+    let description = "Only in the catalogue: what the table of paths names as not judged if the case shows nothing.";
+    let field = json!({ "description": description, "enum": names });
+    add_field(schema, DIMENSION, field);
 }

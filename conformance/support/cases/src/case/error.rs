@@ -29,14 +29,7 @@ impl CaseError {
     pub fn at_pointer(file: &str, text: &str, problem: &Problem) -> Self {
         let (offset, length) = JsonSpans::of(text).find(&problem.pointer).unwrap_or((0, 1));
         // Only the start of a long value is underlined, to keep the diagnostic readable.
-        Self::at_offset(
-            file,
-            text,
-            offset,
-            length.min(60),
-            &problem.message,
-            &problem.help,
-        )
+        Self::at_offset(file, text, offset, length.min(60), problem)
     }
 
     /// The error for a text that is not JSON.
@@ -47,39 +40,21 @@ impl CaseError {
             .map(str::len)
             .sum();
         let offset = (line_start + error.column().saturating_sub(1)).min(text.len());
-        Self::at_offset(
-            file,
-            text,
-            offset,
-            1,
-            &format!("this is not JSON: {error}"),
-            "fix the syntax at this place",
-        )
+        let message = format!("this is not JSON: {error}");
+        let problem = Problem::new("", message, "fix the syntax at this place");
+        Self::at_offset(file, text, offset, 1, &problem)
     }
 
-    fn at_offset(
-        file: &str,
-        text: &str,
-        offset: usize,
-        length: usize,
-        message: &str,
-        help: &str,
-    ) -> Self {
+    fn at_offset(file: &str, text: &str, offset: usize, length: usize, problem: &Problem) -> Self {
         let before = text.get(..offset).unwrap_or_default();
         let line = before.matches('\n').count() + 1;
-        let column = before
-            .rsplit('\n')
-            .next()
-            .unwrap_or_default()
-            .chars()
-            .count()
-            + 1;
+        let column = before.chars().rev().take_while(|it| *it != '\n').count() + 1;
         Self {
             file: file.to_owned(),
             line,
             column,
-            message: message.to_owned(),
-            help: help.to_owned(),
+            message: problem.message.clone(),
+            help: problem.help.clone(),
             source_code: NamedSource::new(file, text.to_owned()),
             offset,
             length,

@@ -18,14 +18,11 @@ pub(super) fn expand(
         let message = format!("there are no expressions of the kind {kind}");
         Problem::new("/expressions", message, help)
     })?;
-    let case = |(place, mut generated): expressions::Place| {
+    let case = |(place, generated): expressions::Place| {
         let mut case = file.clone();
-        case.extend(
-            generated
-                .as_object_mut()
-                .map(std::mem::take)
-                .unwrap_or_default(),
-        );
+        if let Value::Object(fields) = generated {
+            case.extend(fields);
+        }
         if let Some(Value::String(title)) = case.get_mut("title") {
             *title = format!("{title}: {}", place.replace('-', " "));
         }

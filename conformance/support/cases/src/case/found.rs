@@ -4,6 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::Case;
+use super::schema::add_field;
 use crate::finding::Tier;
 
 pub const FOUND: &str = "found";
@@ -48,13 +49,6 @@ impl Case {
 pub(super) fn add_to_schema(schema: &mut schemars::Schema) {
     let settings =
         schemars::generate::SchemaSettings::default().with(|it| it.inline_subschemas = true);
-    if let Some(serde_json::Value::Object(properties)) = schema.get_mut("properties") {
-        properties.insert(
-            FOUND.to_owned(),
-            settings
-                .into_generator()
-                .subschema_for::<Found>()
-                .to_value(),
-        );
-    }
+    let field = settings.into_generator().subschema_for::<Found>();
+    add_field(schema, FOUND, field.to_value());
 }

@@ -11,6 +11,7 @@ use serde_json::Value;
 
 use super::walk::{Problem, deserialize_at};
 use super::{CallStep, Case, Step};
+use crate::json::anywhere;
 
 /// The pseudo-operation that, as the `call` of a step, sends a dataset's next batch of writes.
 pub const WRITE: &str = "$write";
@@ -110,9 +111,14 @@ pub enum SourceFormat {
     Csv,
 }
 
-/// The error for a CSV import of a dataset that is not "flat", that is, not limited to values that CSV can hold.
-pub const CSV_NEEDS_FLAT_DATASET: &str =
-    r#"CSV holds only the first round of a dataset with "flat": true"#;
+impl SourceData {
+    /// Rejects a CSV import of a dataset that is not "flat", that is, not limited to values that CSV can hold.
+    pub fn check_format(&self, dataset: &Dataset) -> Result<(), String> {
+        let why = r#"CSV holds only the first round of a dataset with "flat": true"#;
+        let fits = self.format != SourceFormat::Csv || dataset.is_flat();
+        fits.then_some(()).ok_or_else(|| why.to_owned())
+    }
+}
 
 /// The `{"$data": ...}` element of a list, if any. It stands for the items of a generated dataset.
 pub fn data_reference(list: Option<&Vec<Value>>) -> Option<&Value> {
@@ -136,85 +142,58 @@ impl Case {
 
     /// Whether the case uses a dataset of many or large items, which needs far more memory than any other.
     pub fn has_bulk_data(&self) -> bool {
-        fn contains_bulk(value: &Value) -> bool {
-            match value {
-                Value::Array(values) => values.iter().any(contains_bulk),
-                Value::Object(members) if members.contains_key("kind") => {
-                    dataset(value).is_ok_and(|it| matches!(it.kind(), Kind::Many | Kind::Large))
-                }
-                Value::Object(members) => members.values().any(contains_bulk),
-                _ => false,
-            }
-        }
-        contains_bulk(&self.source)
+        let is_bulk = |it: Dataset| matches!(it.kind(), Kind::Many | Kind::Large);
+        anywhere(&self.source, &|it| {
+            it.get("kind").is_some() && dataset(it).is_ok_and(is_bulk)
+        })
     }
 
     /// Whether the case writes or compares generated data.
     pub fn has_generated_data(&self) -> bool {
-        fn uses_generated_data(value: &Value) -> bool {
-            match value {
-                Value::Array(values) => values.iter().any(uses_generated_data),
-                Value::Object(members) => {
-                    members.contains_key("$data") || members.values().any(uses_generated_data)
-                }
-                other => other == WRITE,
-            }
-        }
-        self.source.get("steps").is_some_and(uses_generated_data)
+        let is_generated = |it: &Value| it == WRITE || it.get("$data").is_some();
+        let steps = self.source.get("steps");
+        steps.is_some_and(|it| anywhere(it, &is_generated))
     }
 }
 
 /// Checks the use of generated data in one step.
-pub(super) fn check_data_use(step_pointer: &str, step: &Step) -> Result<(), Problem> {
-    match step {
-        Step::Call(step) if step.call == WRITE => check_write(step_pointer, step),
-        Step::Items(step) => {
-            let lists = [step.are.as_ref(), step.contain.as_ref(), step.lack.as_ref()];
-            check_exact_comparison(
-                step_pointer,
-                &lists,
-                step.are.as_ref().filter(|_| step.index.is_none()),
-            )?;
-            check_list(
-                step_pointer,
-                "are",
-                step.are.as_ref(),
-                |table: TableData| literal_dataset(&table.data).map(drop),
-            )
-        }
-        Step::Export(step) => {
-            let members = [&step.are, &step.changes, &step.contain, &step.lack];
-            let lists @ [are, changes, ..] = members.map(|list| list.as_ref()?.as_array());
-            check_exact_comparison(
-                step_pointer,
-                &lists,
-                are.or(changes).filter(|_| step.lists().count() == 1),
-            )?;
-            check_list(step_pointer, "are", are, |export: ExportData| {
-                literal_dataset(&export.data).map(drop)
-            })?;
-            check_list(step_pointer, "changes", changes, |period: ChangeData| {
-                literal_dataset(&period.data)
-                    .and(literal_dataset(&period.since))
-                    .map(drop)
-            })
-        }
-        Step::Put(step) => check_list(
-            step_pointer,
-            "lines",
-            step.lines.as_ref(),
-            |source: SourceData| match literal_dataset(&source.data)? {
-                Some(dataset) if source.format == SourceFormat::Csv && !dataset.is_flat() => {
-                    Err(CSV_NEEDS_FLAT_DATASET.to_owned())
-                }
-                _ => Ok(()),
-            },
+pub(super) fn check_data_use(pointer: &str, step: &Step) -> Result<(), Problem> {
+    // The list that is compared exactly, if there is one, and all lists of the step.
+    let (exact, lists) = match step {
+        Step::Items(it) => (
+            it.are.as_ref().filter(|_| it.index.is_none()),
+            [&it.are, &it.contain, &it.lack, &None].map(Option::as_ref),
         ),
+        Step::Export(it) => {
+            let members = [&it.are, &it.changes, &it.contain, &it.lack];
+            let lists @ [are, changes, ..] = members.map(|list| list.as_ref()?.as_array());
+            (are.or(changes).filter(|_| it.lists().count() == 1), lists)
+        }
+        _ => Default::default(),
+    };
+    if lists.iter().any(|it| data_reference(*it).is_some()) && data_reference(exact).is_none() {
+        let message = "generated data is compared as a whole";
+        let help = "use either `are` or `changes`, without `contain`, `lack` and `index`";
+        return Err(Problem::new(pointer, message, help));
+    }
+    let [are, changes, ..] = lists;
+    let check = |data: Value| literal_dataset(&data).map(drop);
+    match step {
+        Step::Call(step) if step.call == WRITE => check_write(pointer, step),
+        Step::Items(_) => check_list(pointer, "are", are, |it: TableData| check(it.data)),
+        Step::Export(_) => {
+            check_list(pointer, "are", are, |it: ExportData| check(it.data))?;
+            let check_period = |it: ChangeData| check(it.data).and(check(it.since));
+            check_list(pointer, "changes", changes, check_period)
+        }
+        Step::Put(step) => check_list(pointer, "lines", step.lines.as_ref(), |it: SourceData| {
+            literal_dataset(&it.data)?.map_or(Ok(()), |dataset| it.check_format(&dataset))
+        }),
         _ => Ok(()),
     }
 }
 
-fn check_write(step_pointer: &str, step: &CallStep) -> Result<(), Problem> {
+fn check_write(pointer: &str, step: &CallStep) -> Result<(), Problem> {
     let unsupported_members = [
         step.expect.is_some(),
         step.until.is_some(),
@@ -226,7 +205,7 @@ fn check_write(step_pointer: &str, step: &CallStep) -> Result<(), Problem> {
     ];
     if unsupported_members.contains(&true) {
         return Err(Problem::new(
-            step_pointer,
+            pointer,
             "`$write` takes only `in`, `bind` and `note`",
             HELP,
         ));
@@ -237,40 +216,21 @@ fn check_write(step_pointer: &str, step: &CallStep) -> Result<(), Problem> {
         .any(|pointer| pointer != "/data" && pointer != "/expired")
     {
         return Err(Problem::new(
-            format!("{step_pointer}/bind"),
+            format!("{pointer}/bind"),
             "`$write` offers only /data and /expired",
             HELP,
         ));
     }
-    let at = format!("{step_pointer}/in");
+    let at = format!("{pointer}/in");
     let input: WriteInput = deserialize_at(&at, &step.input)?;
     literal_dataset(&input.data)
         .map(drop)
         .map_err(|why| Problem::new(at, why, HELP))
 }
 
-/// Rejects generated data in `lists` unless it is used in `exact_list`, the list that is compared exactly.
-fn check_exact_comparison(
-    step_pointer: &str,
-    lists: &[Option<&Vec<Value>>],
-    exact_list: Option<&Vec<Value>>,
-) -> Result<(), Problem> {
-    if lists.iter().any(|list| data_reference(*list).is_some())
-        && data_reference(exact_list).is_none()
-    {
-        let help = "use either `are` or `changes`, without `contain`, `lack` and `index`";
-        return Err(Problem::new(
-            step_pointer,
-            "generated data is compared as a whole",
-            help,
-        ));
-    }
-    Ok(())
-}
-
 /// If `list` has a `{"$data": ...}` element, checks that it is the only element, parses it as `T` and passes it to `check`.
 fn check_list<T: DeserializeOwned>(
-    step_pointer: &str,
+    pointer: &str,
     member: &str,
     list: Option<&Vec<Value>>,
     check: impl FnOnce(T) -> Result<(), String>,
@@ -278,7 +238,7 @@ fn check_list<T: DeserializeOwned>(
     let Some(element) = data_reference(list) else {
         return Ok(());
     };
-    let at = format!("{step_pointer}/{member}/0");
+    let at = format!("{pointer}/{member}/0");
     if list.is_some_and(|list| list.len() > 1) {
         return Err(Problem::new(at, "`$data` must be alone in its list", HELP));
     }

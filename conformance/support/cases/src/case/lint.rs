@@ -2,11 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use lookback_client::ledger::created_table_pointer;
 use serde_json::Value;
 
 use super::typed::untyped;
 use super::{CallStep, Case, Step};
 use crate::corpus::Corpus;
+use crate::json::Json;
 
 // Former names, kept for compatibility.
 #[allow(deprecated)]
@@ -34,57 +36,44 @@ impl Finding {
 pub fn cases(corpus: &Corpus) -> Vec<Finding> {
     let mut findings = Vec::new();
     for case in &corpus.cases {
+        let mut report = |text| findings.push(Finding::new(&case.id, text));
         if case.clauses.is_empty() && !case.id.starts_with(super::OWN) {
             let text = "cites no clause; a case of the catalogue needs the id of one from corpus/clauses in `clauses`";
-            findings.push(Finding::new(&case.id, text.to_owned()));
+            report(text.to_owned());
         }
-        for clause in case
-            .clauses
-            .iter()
-            .filter(|id| !corpus.clauses.contains_key(*id))
-        {
-            findings.push(Finding::new(
-                &case.id,
-                format!("cites {clause}, which is no clause of corpus/clauses; correct the id, or move it to `why`"),
-            ));
+        for clause in &case.clauses {
+            if !corpus.clauses.contains_key(clause) {
+                report(format!(
+                    "cites {clause}, which is no clause of corpus/clauses; correct the id, or move it to `why`"
+                ));
+            }
         }
-        for record in case
-            .records
-            .iter()
-            .filter(|id| !corpus.records.contains_key(*id) && !corpus.conflicts.contains_key(*id))
-        {
-            findings.push(Finding::new(
-                &case.id,
-                format!("cites {record}, which is neither record nor conflict of corpus/records"),
-            ));
+        for record in &case.records {
+            if !corpus.records.contains_key(record) && !corpus.conflicts.contains_key(record) {
+                report(format!(
+                    "cites {record}, which is neither record nor conflict of corpus/records"
+                ));
+            }
         }
         for name in untyped(case) {
-            findings.push(Finding::new(
-                &case.id,
-                format!(
-                    "writes {name} without its type; write {{\"S\": \"text\"}} or {{\"N\": \"1\"}}"
-                ),
+            report(format!(
+                "writes {name} without its type; write {{\"S\": \"text\"}} or {{\"N\": \"1\"}}"
             ));
         }
-        let mut prefixed_bindings = BTreeSet::new();
-        check_table_names(case, &case.steps, &mut prefixed_bindings, &mut findings);
+        check_table_names(case, &case.steps, &mut BTreeSet::new(), &mut findings);
     }
     findings
 }
 
 /// Finds observable clauses that have neither a case nor a stated exemption, in the groups marked as fully covered.
 pub fn open_clauses(corpus: &Corpus) -> Vec<Finding> {
-    let cited: BTreeSet<&str> = corpus
-        .cases
-        .iter()
-        .flat_map(|case| case.clauses.iter().map(String::as_str))
-        .collect();
+    let cited = BTreeSet::from_iter(corpus.cases.iter().flat_map(|it| &it.clauses));
     corpus
         .clauses
         .values()
         .filter(|clause| corpus.complete.contains(&clause.group))
         .filter(|clause| {
-            clause.observable() && clause.no_case.is_none() && !cited.contains(clause.id.as_str())
+            clause.observable() && clause.no_case.is_none() && !cited.contains(&clause.id)
         })
         .map(|clause| {
             Finding::new(
@@ -97,15 +86,11 @@ pub fn open_clauses(corpus: &Corpus) -> Vec<Finding> {
 
 /// Finds records (observations of DynamoDB) that no case cites and whose `later` field does not explain why.
 pub fn uncited_records(corpus: &Corpus) -> Vec<Finding> {
-    let cited: BTreeSet<&str> = corpus
-        .cases
-        .iter()
-        .flat_map(|case| case.records.iter().map(String::as_str))
-        .collect();
+    let cited = BTreeSet::from_iter(corpus.cases.iter().flat_map(|it| &it.records));
     corpus
         .records
         .values()
-        .filter(|record| record.later.is_none() && !cited.contains(record.id.as_str()))
+        .filter(|record| record.later.is_none() && !cited.contains(&record.id))
         .map(|record| Finding::new(&record.id, format!("is cited by no case: {}", record.fact)))
         .collect()
 }
@@ -118,6 +103,11 @@ fn check_table_names(
     prefixed_bindings: &mut BTreeSet<String>,
     findings: &mut Vec<Finding>,
 ) {
+    let is_prefixed = |value: &Value, known: &BTreeSet<String>| {
+        value
+            .as_str()
+            .is_some_and(|it| has_case_prefix(case, it, known))
+    };
     for step in steps {
         match step {
             Step::Call(call) => {
@@ -133,21 +123,14 @@ fn check_table_names(
             }
             Step::Let(values) => {
                 for (name, value) in &values.values {
-                    if value
-                        .as_str()
-                        .is_some_and(|text| has_case_prefix(case, text, prefixed_bindings))
-                    {
+                    if is_prefixed(value, prefixed_bindings) {
                         prefixed_bindings.insert(name.clone());
                     }
                 }
             }
             Step::Each(each) => {
                 for (name, values) in &each.each {
-                    if values.iter().all(|value| {
-                        value
-                            .as_str()
-                            .is_some_and(|text| has_case_prefix(case, text, prefixed_bindings))
-                    }) {
+                    if values.iter().all(|it| is_prefixed(it, prefixed_bindings)) {
                         prefixed_bindings.insert(name.clone());
                     }
                 }
@@ -172,18 +155,11 @@ fn has_case_prefix(case: &Case, name: &str, prefixed_bindings: &BTreeSet<String>
 /// The name of the table that a call is expected to create.
 fn created_table(call: &CallStep) -> Option<&str> {
     let is_rejected = call
-        .expect
-        .as_ref()
-        .or(call.until.as_ref())
+        .final_expectation()
         .is_some_and(super::Expectation::wants_error);
-    let pointer = match call.call.as_str() {
-        "CreateTable" => "/TableName",
-        "RestoreTableFromBackup" | "RestoreTableToPointInTime" => "/TargetTableName",
-        "ImportTable" => "/TableCreationParameters/TableName",
-        _ => return None,
-    };
+    let pointer = created_table_pointer(&call.call)?;
     if is_rejected || call.raw.as_ref().is_some_and(|raw| raw.body.is_some()) {
         return None;
     }
-    call.input.pointer(pointer).and_then(Value::as_str)
+    call.input.text(pointer)
 }

@@ -17,7 +17,7 @@ pub use crate::compat::Places;
 #[derive(Clone, Debug, Default)]
 pub struct JsonSpans {
     /// The JSON pointer, byte offset and length of each value.
-    entries: Vec<(String, usize, usize)>,
+    entries: Vec<(String, (usize, usize))>,
     /// Pointers of members that the same object holds more than once.
     pub duplicates: Vec<String>,
 }
@@ -35,7 +35,7 @@ impl JsonSpans {
     /// Adds `value`, a slice of `text`, and its descendants.
     fn add(&mut self, text: &str, pointer: String, value: &str) {
         let offset = value.as_ptr().addr() - text.as_ptr().addr();
-        self.entries.push((pointer.clone(), offset, value.len()));
+        self.entries.push((pointer.clone(), (offset, value.len())));
         // A scalar has no children.
         let Children(children) = serde_json::from_str(value).unwrap_or_default();
         let mut names = BTreeSet::new();
@@ -51,25 +51,14 @@ impl JsonSpans {
     /// Offset and length of the value at `pointer`. `a//b` means the first member `b` anywhere below `a`.
     /// Any other pointer to a missing value falls back to its nearest ancestor.
     pub fn find(&self, pointer: &str) -> Option<(usize, usize)> {
+        let mut entries = self.entries.iter();
         if let Some((parent, name)) = pointer.rsplit_once("//") {
             let ending = format!("/{name}");
-            return self
-                .entries
-                .iter()
-                .filter(|(at, ..)| at.starts_with(parent) && at.ends_with(&ending))
-                .map(|(_, offset, length)| (*offset, *length))
-                .min();
+            let below = entries.filter(|(at, _)| at.starts_with(parent) && at.ends_with(&ending));
+            return below.map(|(_, span)| *span).min();
         }
-        let exact = self
-            .entries
-            .iter()
-            .find(|(at, ..)| at == pointer)
-            .map(|(_, offset, length)| (*offset, *length));
-        exact.or_else(|| {
-            pointer
-                .rsplit_once('/')
-                .and_then(|(parent, _)| self.find(parent))
-        })
+        let exact = entries.find(|(at, _)| at == pointer).map(|(_, span)| *span);
+        exact.or_else(|| self.find(pointer.rsplit_once('/')?.0))
     }
 }
 

@@ -8,10 +8,12 @@ use lookback_client::ledger::created_table_pointer;
 use serde_json::Value;
 
 use crate::bind::mentions;
+use crate::case::step::calls_in;
 pub use crate::case::step::flattened;
 use crate::case::{Case, Expectation, Step};
 pub use crate::finding::RecoveryPath;
 use crate::finding::{EXPORT_MEMBERS, ITEM_MEMBERS, StepId, Tier, json_mentions_any, reads_items};
+use crate::json::Json;
 
 /// Whether a case belongs to a `data-*` group of cases, which send edge-case data through a recovery path.
 pub fn is_data_case_id(id: &str) -> bool {
@@ -20,18 +22,13 @@ pub fn is_data_case_id(id: &str) -> bool {
 
 /// Whether a case calls an operation.
 pub fn calls(case: &Case, operation: &str) -> bool {
-    let mut steps = flattened(&case.steps).into_iter();
-    steps.any(|step| matches!(step, Step::Call(call) if call.call == operation))
+    calls_in(&case.steps).any(|it| it.call == operation)
 }
 
 /// Whether a request refers to a variable whose value was taken from a listing of SYSTEM backups.
 fn uses_listed_system_backup(case: &Case, input: &Value) -> bool {
-    flattened(&case.steps).into_iter().any(|step| {
-        let Step::Call(list) = step else { return false };
-        list.input
-            .get("BackupType")
-            .is_some_and(|it| it == "SYSTEM")
-            && list.bind.keys().any(|name| mentions(input, name))
+    calls_in(&case.steps).any(|list| {
+        list.input.is("BackupType", "SYSTEM") && list.bind.keys().any(|name| mentions(input, name))
     })
 }
 
@@ -39,22 +36,13 @@ impl RecoveryPath {
     /// The kind of restore, export or import that a step starts; `None` for other steps, and if the step expects an error.
     pub fn started_by(case: &Case, step: &Step) -> Option<Self> {
         let Step::Call(call) = step else { return None };
-        if call
-            .expect
-            .iter()
-            .chain(&call.until)
-            .any(|it| it.wants_error())
-        {
+        if call.final_expectation().is_some_and(|it| it.wants_error()) {
             return None;
         }
         // A restore uses a SYSTEM backup if the case creates no backup itself, or takes the ARN from a listing of SYSTEM backups.
         let is_system =
             || !calls(case, "CreateBackup") || uses_listed_system_backup(case, &call.input);
-        let is_incremental = || {
-            call.input
-                .get("ExportType")
-                .is_some_and(|it| it == "INCREMENTAL_EXPORT")
-        };
+        let is_incremental = || call.input.is("ExportType", "INCREMENTAL_EXPORT");
         match call.call.as_str() {
             "RestoreTableFromBackup" if is_system() => Some(Self::SystemBackup),
             "RestoreTableFromBackup" => Some(Self::Backup),
@@ -91,7 +79,7 @@ impl RecoveryPath {
     /// The path by which the items came that `step` compares, within the top-level step `index`; `None` for a table that was
     /// filled by writes. Where the case does not show which call made the table or export, it is the last path that was started.
     pub fn of_compared_items(case: &Case, index: usize, step: &Step) -> Option<Self> {
-        let table_of = |input: &Value, at: &str| Some(input.pointer(at)?.as_str()?.to_owned());
+        let table_of = |input: &Value, at: &str| Some(input.text(at)?.to_owned());
         let subject = match step {
             Step::Items(step) => Some(step.items.clone()),
             Step::Export(step) => Some(step.export.clone()),

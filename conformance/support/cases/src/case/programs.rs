@@ -84,16 +84,7 @@ pub(super) fn add_to_schema(schema: &mut schemars::Schema) {
             "quick": { "type": "array", "items": { "enum": topics }, "description": "The topics of the quick profile." },
         },
     });
-    if let Some(Value::Object(properties)) = schema.get_mut("properties") {
-        properties.insert(MEMBER.to_owned(), member);
-    }
-    if let Some(Value::Array(required)) = schema.get_mut("required") {
-        required.retain(|it| it != "steps");
-    }
-    schema.insert(
-        "oneOf".to_owned(),
-        json!([{ "required": ["steps"] }, { "required": [MEMBER] }]),
-    );
+    super::schema::add_alternative_to_steps(schema, MEMBER, member);
 }
 
 #[cfg(test)]

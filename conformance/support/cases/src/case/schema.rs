@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{Case, load};
+use crate::json::set_field;
 
 /// The schema as text, as it is checked in at `corpus/case.schema.json`.
 pub fn text() -> String {
@@ -10,6 +11,10 @@ pub fn text() -> String {
     super::datasets::add_to_schema(&mut schema);
     super::dimension::add_to_schema(&mut schema);
     super::found::add_to_schema(&mut schema);
+    if let Some(Value::Array(required)) = schema.get_mut("required") {
+        required.retain(|it| it != "steps");
+    }
+    schema.insert("oneOf".to_owned(), json!([{ "required": ["steps"] }]));
     super::programs::add_to_schema(&mut schema);
     super::stories::add_to_schema(&mut schema);
     super::expressions::add_to_schema(&mut schema);
@@ -20,11 +25,15 @@ pub fn text() -> String {
     text
 }
 
+pub(super) fn add_field(schema: &mut schemars::Schema, name: &str, field: Value) {
+    if let Some(properties) = schema.get_mut("properties") {
+        set_field(properties, name, field);
+    }
+}
+
 /// Adds a member that a file may have instead of `steps`.
 pub(super) fn add_alternative_to_steps(schema: &mut schemars::Schema, name: &str, member: Value) {
-    if let Some(Value::Object(properties)) = schema.get_mut("properties") {
-        properties.insert(name.to_owned(), member);
-    }
+    add_field(schema, name, member);
     if let Some(Value::Array(alternatives)) = schema.get_mut("oneOf") {
         alternatives.push(json!({ "required": [name] }));
     }

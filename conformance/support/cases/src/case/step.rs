@@ -97,6 +97,18 @@ pub struct CallStep {
     pub note: Option<String>,
 }
 
+impl CallStep {
+    /// Whether its `expect` asks for an error.
+    pub(crate) fn expects_error(&self) -> bool {
+        self.expect.as_ref().is_some_and(Expectation::wants_error)
+    }
+
+    /// What its last response has to be.
+    pub(crate) fn final_expectation(&self) -> Option<&Expectation> {
+        self.expect.as_ref().or(self.until.as_ref())
+    }
+}
+
 fn empty_object() -> Value {
     Value::Object(Map::new())
 }
@@ -306,16 +318,14 @@ impl Step {
             Self::Objects(step) => format!("objects of {}", step.objects),
             Self::Object(step) => format!("object {}", step.object),
             Self::Export(step) => format!("export {}", step.export),
-            Self::Let(step) => format!(
-                "let {}",
-                step.values.keys().cloned().collect::<Vec<_>>().join(", ")
-            ),
-            Self::Each(step) => format!(
-                "each {}",
-                step.each.keys().cloned().collect::<Vec<_>>().join(", ")
-            ),
+            Self::Let(step) => format!("let {}", names(&step.values)),
+            Self::Each(step) => format!("each {}", names(&step.each)),
         }
     }
+}
+
+fn names<T>(variables: &BTreeMap<String, T>) -> String {
+    Vec::from_iter(variables.keys().cloned()).join(", ")
 }
 
 impl<'de> Deserialize<'de> for Step {
@@ -333,4 +343,16 @@ pub fn flattened(steps: &[Step]) -> Vec<&Step> {
         step => vec![step],
     });
     lists.flatten().collect()
+}
+
+pub(crate) fn as_call(step: &Step) -> Option<&CallStep> {
+    match step {
+        Step::Call(it) => Some(it),
+        _ => None,
+    }
+}
+
+/// The `call` steps, also those in loops.
+pub(crate) fn calls_in(steps: &[Step]) -> impl Iterator<Item = &CallStep> {
+    flattened(steps).into_iter().filter_map(as_call)
 }

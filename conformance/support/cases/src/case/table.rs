@@ -4,8 +4,8 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-use super::{Case, Step};
-use crate::case::step::flattened;
+use super::Case;
+use crate::case::step::calls_in;
 
 /// A table that is created under a name of its own for each run.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
@@ -73,13 +73,10 @@ impl Case {
             .tables
             .iter()
             .map(|(name, spec)| spec.create_body(name));
-        let created = flattened(&self.steps)
-            .into_iter()
-            .filter_map(|step| match step {
-                Step::Call(step) if step.call == "CreateTable" => Some(&step.input),
-                Step::Call(step) => step.input.get("TableCreationParameters"),
-                _ => None,
-            });
+        let created = calls_in(&self.steps).filter_map(|step| match step.call.as_str() {
+            "CreateTable" => Some(&step.input),
+            _ => step.input.get("TableCreationParameters"),
+        });
         prepared.chain(created.cloned()).collect()
     }
 }

@@ -4,38 +4,21 @@ use lookback_protocol::value::AttributeValue;
 use serde_json::{Map, Value};
 
 use super::{Case, Step, generated};
+use crate::case::step::flattened;
 
 /// The names of attributes that lack a type descriptor, such as `S`, in the initial tables and `items` steps of a case.
 pub(crate) fn untyped(case: &Case) -> Vec<&str> {
-    let mut found: Vec<&str> = case
-        .tables
-        .values()
-        .flat_map(|table| &table.items)
-        .flat_map(untyped_attributes)
-        .collect();
-    collect_untyped(&case.steps, &mut found);
-    found
-}
-
-fn collect_untyped<'c>(steps: &'c [Step], found: &mut Vec<&'c str>) {
-    for step in steps {
-        match step {
-            Step::Items(step)
-                if generated::data_reference(step.are.as_ref()).is_none()
-                    && !step.is_of_itself() =>
-            {
-                let lists = [&step.are, &step.contain, &step.lack];
-                let items = lists.into_iter().flatten().flatten();
-                found.extend(
-                    items
-                        .filter_map(Value::as_object)
-                        .flat_map(untyped_attributes),
-                );
-            }
-            Step::Each(each) => collect_untyped(&each.steps, found),
-            _ => {}
+    let mut items = Vec::from_iter(case.tables.values().flat_map(|table| &table.items));
+    for step in flattened(&case.steps) {
+        if let Step::Items(step) = step
+            && generated::data_reference(step.are.as_ref()).is_none()
+            && !step.is_of_itself()
+        {
+            let lists = [&step.are, &step.contain, &step.lack].into_iter().flatten();
+            items.extend(lists.flatten().filter_map(Value::as_object));
         }
     }
+    items.into_iter().flat_map(untyped_attributes).collect()
 }
 
 fn untyped_attributes(item: &Map<String, Value>) -> impl Iterator<Item = &str> {

@@ -72,19 +72,11 @@ pub fn step_at(pointer: &str, value: &Value) -> Result<Step, Problem> {
 
 /// Deserialises an `each` step (a loop). Its body is parsed separately, so that errors point into the nested steps.
 fn each_at(pointer: &str, mut value: Value) -> Result<EachStep, Problem> {
-    let body = match value.get_mut("do").map(Value::take) {
-        Some(Value::Array(body)) => body,
-        _ => {
-            return Err(Problem::new(
-                pointer,
-                "`each` has no list of steps",
-                "add \"do\": [steps]",
-            ));
-        }
+    let list = value.get_mut("do").and_then(Value::as_array_mut);
+    let Some(body) = list.map(std::mem::take) else {
+        let help = "add \"do\": [steps]";
+        return Err(Problem::new(pointer, "`each` has no list of steps", help));
     };
-    if let Value::Object(members) = &mut value {
-        members.insert("do".to_owned(), Value::Array(Vec::new()));
-    }
     let mut each: EachStep = deserialize_at(pointer, value)?;
     each.steps = steps_at(&format!("{pointer}/do"), &body)?;
     Ok(each)

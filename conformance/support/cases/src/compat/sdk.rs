@@ -1,6 +1,8 @@
 //! Helpers for AWS SDK clients. Lookback does not use them; they remain because they were released.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
+
+use crate::sync::lock;
 
 use aws_smithy_runtime_api::box_error::BoxError;
 use aws_smithy_runtime_api::client::http::SharedHttpClient;
@@ -39,7 +41,7 @@ impl Exchange {
 
     /// Takes the response, if one arrived.
     pub fn take(&self) -> Option<RawAnswer> {
-        let mut answer = self.answer.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut answer = lock(&self.answer);
         answer.take()
     }
 
@@ -123,7 +125,7 @@ impl Intercept for Exchange {
             body: bytes.to_vec(),
             ..RawAnswer::default()
         };
-        *self.answer.lock().unwrap_or_else(PoisonError::into_inner) = Some(answer);
+        *lock(&self.answer) = Some(answer);
         Ok(())
     }
 }

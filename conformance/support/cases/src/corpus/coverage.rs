@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use comfy_table::{CellAlignment, Table, presets};
 
-use crate::case::lint;
+use crate::case::{Case, lint};
 use crate::corpus::Corpus;
 
 /// Lists the observable clauses that have neither a test case nor a stated exemption, in the groups marked as fully covered.
@@ -22,36 +22,21 @@ pub fn open_clauses(corpus: &Corpus) -> String {
     text
 }
 
-/// The counts for one group of clauses.
-#[derive(Default)]
-struct Row {
-    clauses: usize,
-    with_case: usize,
-    verified_by_aws: usize,
-    /// Clauses that state why they have no test case.
-    exempted: usize,
-    unobservable: usize,
-}
-
 /// A table with the coverage of each group of clauses.
 pub fn table(corpus: &Corpus) -> String {
-    let mut rows: BTreeMap<&str, Row> = BTreeMap::new();
+    let mut rows: BTreeMap<&str, [usize; 6]> = BTreeMap::new();
     for clause in corpus.clauses.values() {
-        let row = rows.entry(&clause.group).or_default();
-        row.clauses += 1;
-        let citing: Vec<_> = corpus
-            .cases
-            .iter()
-            .filter(|case| case.clauses.contains(&clause.id))
-            .collect();
-        if !citing.is_empty() {
-            row.with_case += 1;
-            let is_verified = citing.iter().any(|case| corpus.is_verified_by_aws(case));
-            row.verified_by_aws += usize::from(is_verified);
-        } else if !clause.observable() {
-            row.unobservable += 1;
-        } else if clause.no_case.is_some() {
-            row.exempted += 1;
+        let [all, with_case, verified, exempted, unobservable, open] =
+            rows.entry(&clause.group).or_default();
+        let cites = |case: &&Case| case.clauses.contains(&clause.id);
+        let citing = Vec::from_iter(corpus.cases.iter().filter(cites));
+        *all += 1;
+        *verified += usize::from(citing.iter().any(|case| corpus.is_verified_by_aws(case)));
+        match clause.no_case {
+            _ if !citing.is_empty() => *with_case += 1,
+            _ if !clause.observable() => *unobservable += 1,
+            Some(_) => *exempted += 1,
+            None => *open += 1,
         }
     }
     let mut table = Table::new();
@@ -67,21 +52,12 @@ pub fn table(corpus: &Corpus) -> String {
         "",
     ]);
     for (group, row) in &rows {
-        let uncovered = row.clauses - row.with_case - row.exempted - row.unobservable;
         let state = if corpus.complete.contains(*group) {
             ""
         } else {
             "not begun"
         };
-        let counts = [
-            row.clauses,
-            row.with_case,
-            row.verified_by_aws,
-            row.exempted,
-            row.unobservable,
-            uncovered,
-        ]
-        .map(|count| count.to_string());
+        let counts = row.map(|count| count.to_string());
         table.add_row(
             std::iter::once((*group).to_owned())
                 .chain(counts)
@@ -91,8 +67,8 @@ pub fn table(corpus: &Corpus) -> String {
     for column in table.column_iter_mut().skip(1) {
         column.set_cell_alignment(CellAlignment::Right);
     }
-    let cited = rows.values().map(|row| row.with_case).sum::<usize>();
-    let verified = rows.values().map(|row| row.verified_by_aws).sum::<usize>();
+    let cited = rows.values().map(|[_, cited, ..]| cited).sum::<usize>();
+    let verified = rows.values().map(|[_, _, it, ..]| it).sum::<usize>();
     format!(
         "{table}\n{} cases cite {cited} of {} clauses; for {verified} of them AWS itself has verified a behaviour\n",
         corpus.cases.len(),

@@ -4,7 +4,7 @@ use super::Standing;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::known::{Entry, KnownDifferences, wrong_count};
+use super::known::{Entry, KnownDifferences};
 use crate::finding::{Finding, Findings, Kind, Place, Tier};
 use crate::verdict::Verdict;
 
@@ -136,7 +136,7 @@ impl KnownDifferences {
             let is_counted = entry.recovery_path().is_none() || finding.blamed == entry.blamed;
             let own = Entry::all_of(finding).into_iter();
             let here = own.filter(move |it| is_counted && it.has_place_of(entry));
-            here.map(|_| wrong_count(finding))
+            here.map(|_| finding.kind.count())
         });
         let now = counts.fold(0, u64::saturating_add);
         let (before, is_rounded) = self.count_at_place_of(entry);

@@ -85,7 +85,7 @@ impl Entry {
     fn is_rounded(&self, count: u64) -> bool {
         count > EXACT_COUNT_MAX
             && matches!(self.step.kind, StepKind::Items { .. })
-            && self.mismatch() == Some(Mismatch::Missing)
+            && self.kind.mismatch() == Some(Mismatch::Missing)
     }
 }
 
@@ -121,7 +121,7 @@ impl KnownDifferences {
             for entry in Entry::all_of(finding) {
                 let (_, count) = entries.entry(entry.text()).or_insert((entry, 0_u64));
                 *count = match finding.tier() {
-                    Some(Tier::Data) => count.saturating_add(wrong_count(finding)),
+                    Some(Tier::Data) => count.saturating_add(finding.kind.count()),
                     _ => (*count + u64::from(is_further_element)).max(1),
                 };
             }
@@ -203,13 +203,10 @@ impl KnownDifferences {
         let is_in_known_step = in_step.clone().next().is_some();
         let had_copies = in_step
             .clone()
-            .any(|it| it.mismatch() == Some(Mismatch::Repeated));
+            .any(|it| it.kind.mismatch() == Some(Mismatch::Repeated));
         let may_be_of_copy = matches!(
-            finding.kind,
-            Kind::Generated {
-                mismatch: Mismatch::Changed | Mismatch::Extra,
-                ..
-            }
+            finding.kind.mismatch(),
+            Some(Mismatch::Changed | Mismatch::Extra)
         );
         let follows_rejected_write = known.clone().any(|it| {
             it.step.kind == StepKind::GeneratedWrites
@@ -279,14 +276,6 @@ impl KnownDifferences {
 
 fn is_listing(operation: &str) -> bool {
     operation.starts_with("List")
-}
-
-/// The number of wrong items that a difference in the data stands for.
-pub(super) fn wrong_count(finding: &Finding) -> u64 {
-    match finding.kind {
-        Kind::Generated { count, .. } => count,
-        _ => 1,
-    }
 }
 
 #[cfg(test)]

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use super::Expectations;
 use super::changes::Change;
-use super::known::wrong_count;
 use crate::finding::{EXACT_COUNT_MAX, Finding, Findings, WrongItem};
 use crate::released::wording;
 
@@ -18,7 +17,7 @@ fn mark(finding: &Finding, item: &WrongItem) -> String {
 impl Expectations {
     pub(super) fn note_wrong_items(&mut self, id: &str, failure: Option<&Findings>) {
         let findings = failure.into_iter().flat_map(Findings::counted);
-        let few = findings.filter(|it| wrong_count(it) <= EXACT_COUNT_MAX);
+        let few = findings.filter(|it| it.kind.count() <= EXACT_COUNT_MAX);
         let marks = BTreeSet::from_iter(few.flat_map(|of| of.items.iter().map(|it| mark(of, it))));
         match Vec::from_iter(marks).join(" ") {
             text if text.is_empty() => self.wrong_items.remove(id),

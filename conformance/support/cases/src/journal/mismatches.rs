@@ -236,8 +236,7 @@ pub fn failure_up_to_step(
                 wanted: Wanted::HttpStatus(200),
                 ..error.clone()
             };
-            let is_valid =
-                matches!(step, Step::Call(it) if !it.expect.iter().any(|it| it.wants_error()));
+            let is_valid = matches!(step, Step::Call(it) if !it.expects_error());
             (is_valid && blocks_recovery(case, at, step, &rejection)).then(|| {
                 *error = rejection;
                 words::cause(error)

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
+use crate::json::Json;
 use crate::pattern::item::canonical_item;
 
 /// The key attributes of an item, if it has them all.
@@ -14,44 +15,38 @@ pub fn key_of(names: &[String], item: &Value) -> Option<Value> {
         .filter(|_| !names.is_empty())
 }
 
-fn elements<'v>(object: &'v Value, member: &str) -> impl Iterator<Item = &'v Value> {
-    object
-        .get(member)
-        .and_then(Value::as_array)
-        .into_iter()
-        .flatten()
-}
-
-pub fn key_names(owner: &Value) -> impl Iterator<Item = &str> {
-    elements(owner, "KeySchema").filter_map(|it| it.get("AttributeName")?.as_str())
+/// The key attributes of a table or an index, given its definition.
+pub fn key_names(owner: &Value) -> Vec<String> {
+    let elements = owner.list("KeySchema").iter();
+    let names = elements.filter_map(|it| it.text("AttributeName"));
+    names.map(str::to_owned).collect()
 }
 
 /// The entries of an index, given the definition and the items of its table. `None` if the table has no such index.
 pub fn entries(definition: &Value, name: &str, items: &[Value]) -> Option<Vec<Value>> {
     let lists = ["GlobalSecondaryIndexes", "LocalSecondaryIndexes"].into_iter();
-    let mut indexes = lists.flat_map(|it| elements(definition, it));
-    let index = indexes.find(|it| it.get("IndexName").is_some_and(|it| it == name))?;
+    let mut indexes = lists.flat_map(|it| definition.list(it).iter());
+    let index = indexes.find(|it| it.is("IndexName", name))?;
     let projection = index.get("Projection")?;
     // An index leaves out an item whose key attribute is missing, empty or of another type.
     let fits = |item: &Value, name: &str| {
-        let mut attributes = elements(definition, "AttributeDefinitions");
-        let attribute = attributes.find(|it| it.get("AttributeName").is_some_and(|it| it == name));
-        let value =
-            attribute.and_then(|it| item.get(name)?.get(it.get("AttributeType")?.as_str()?));
+        let mut attributes = definition.list("AttributeDefinitions").iter();
+        let attribute = attributes.find(|it| it.is("AttributeName", name));
+        let value = attribute.and_then(|it| item.get(name)?.get(it.text("AttributeType")?));
         value.is_some_and(|it| it != "")
     };
+    let (table_keys, index_keys) = (key_names(definition), key_names(index));
     let is_projected = |name: &str| {
-        projection
-            .get("ProjectionType")
-            .is_some_and(|it| it == "ALL")
-            || key_names(definition)
-                .chain(key_names(index))
+        projection.is("ProjectionType", "ALL")
+            || table_keys.iter().chain(&index_keys).any(|it| it == name)
+            || projection
+                .list("NonKeyAttributes")
+                .iter()
                 .any(|it| it == name)
-            || elements(projection, "NonKeyAttributes").any(|it| it == name)
     };
     let indexed = items
         .iter()
-        .filter(|item| key_names(index).all(|it| fits(item, it)));
+        .filter(|item| index_keys.iter().all(|it| fits(item, it)));
     let projected = indexed.filter_map(Value::as_object).map(|item| {
         let attributes = item.iter().filter(|(name, _)| is_projected(name));
         Value::from_iter(attributes.map(|(name, value)| (name, value.clone())))

@@ -6,7 +6,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use lookback_checker::register::{Effect, NoChanges, OPEN, Op, Order, Solver, ValueId};
 use lookback_protocol::value::Item;
 use lookback_traffic::dataset::{Contents, Dataset, Key};
 
@@ -48,33 +47,9 @@ impl AllowedVersions {
     }
 }
 
-/// Asks the linearizability checker whether a read that overlaps all the writes can return `found`.
+/// The writes do not overlap, so a read that spans them all can return any version, and nothing else.
 fn is_legal(versions: &[Option<Arc<Item>>], found: Option<&Item>) -> bool {
-    let version_id = |item: Option<&Item>| {
-        versions
-            .iter()
-            .take_while(|it| it.as_deref() != item)
-            .count() as ValueId
-    };
-    // An operation that took effect (`must`) at some time from `lo_us` to `hi_us`.
-    let op = |lo_us, hi_us, effect| Op {
-        lo_us,
-        hi_us,
-        effect,
-        must: true,
-    };
-    let writes = (0..)
-        .zip(versions)
-        .skip(1)
-        .map(|(at_us, item)| op(at_us, at_us, Effect::Writes(version_id(item.as_deref()))));
-    // `Sees` is the read. `OPEN` stands for an unbounded time, so the read spans every write.
-    let ops: Vec<Op> = [op(0, OPEN - 1, Effect::Sees(version_id(found)))]
-        .into_iter()
-        .chain(writes)
-        .collect();
-    // The writes do not overlap, so the search is linear and needs no bound.
-    // The initial value is version 0, and the item cannot expire (`false`).
-    Solver::new(u64::MAX).order(0, &ops, &mut NoChanges, false) == Order::Possible
+    versions.iter().any(|it| it.as_deref() == found)
 }
 
 #[cfg(test)]

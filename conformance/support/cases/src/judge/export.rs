@@ -9,7 +9,7 @@ use lookback_traffic::dataset::{Contents, Key, Schema};
 
 use super::allowed_versions::AllowedVersions;
 use super::generated::{Tally, item_json, item_name, mismatch, repetition};
-use super::wrong::{Compared, Found, Wrong};
+use super::wrong::{Compared, Found};
 use crate::finding::{Got, Mismatch, Read, Wanted};
 use crate::pattern::difference::shortened;
 
@@ -131,8 +131,7 @@ impl ExportCheck {
                 Wanted::words("valid records"),
                 Got::Words(shortened(why, 400)),
             );
-            self.tally
-                .add_keyless(Wrong::of_read(Mismatch::Unreadable, wanted, got));
+            self.tally.add_failure(Mismatch::Unreadable, wanted, got);
         }
         let before = |key| {
             self.period

@@ -1,11 +1,10 @@
 //! Parses the lines of an export's data files.
 
 use lookback_formats::Format;
-use lookback_protocol::export::ExportRecord;
-use lookback_protocol::value::Item;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use super::export::ExportCheck;
+use crate::json::{Json, set_field};
 
 /// The parsed lines of the data files.
 #[derive(Default)]
@@ -23,85 +22,43 @@ pub struct ExportContent {
 
 /// Parses a line of a data file into `content`.
 pub fn parse_line(key: &str, line: &str, content: &mut ExportContent) -> Result<(), String> {
-    let mut is_ion = content
-        .format
-        .map_or(key.ends_with(".ion.gz"), |it| it == Format::Ion);
+    let by_name = key.ends_with(".ion.gz").then_some(Format::Ion);
+    let mut format = content.format.or(by_name).unwrap_or(Format::DynamoDbJson);
     // JSON is valid Ion too, but would come out as other items.
-    if is_ion && line.starts_with("{\"") && line.parse::<Value>().is_ok() {
-        (is_ion, content.has_other_format) = (false, true);
+    if format == Format::Ion && line.starts_with("{\"") && line.parse::<Value>().is_ok() {
+        (format, content.has_other_format) = (Format::DynamoDbJson, true);
     }
     if let Some(check) = &mut content.check {
-        return check.add(
-            if is_ion {
-                Format::Ion
-            } else {
-                Format::DynamoDbJson
-            },
-            line,
-        );
+        return check.add(format, line);
     }
     let text = line
         .strip_suffix('\n')
         .ok_or("the line has no line feed at its end")?;
     content.lines.push(text.to_owned());
-    let record = if is_ion {
-        ion_to_json(Format::Ion.read_record(text.as_bytes())?)
-    } else {
-        serde_json::from_str::<Value>(text).map_err(|error| error.to_string())?
-    };
+    let mut json = Vec::new();
+    match format {
+        Format::Ion => {
+            Format::DynamoDbJson.write_record(&format.read_record(text.as_bytes())?, &mut json)
+        }
+        Format::DynamoDbJson => json.extend_from_slice(text.as_bytes()),
+    }
+    let record: Value = serde_json::from_slice(&json).map_err(|error| error.to_string())?;
     if let Some(item) = record.get("Item") {
         content.items.push(item.clone());
         return Ok(());
     }
     let keys = record.get("Keys").ok_or("neither Item nor Keys")?;
-    let timestamp_us = record.pointer("/Metadata/WriteTimestampMicros/N");
-    let timestamp_us = timestamp_us
-        .and_then(Value::as_str)
-        .and_then(|text| text.parse::<i64>().ok());
-    let mut change = Map::new();
-    change.insert("keys".to_owned(), keys.clone());
-    change.insert("at_us".to_owned(), json!(timestamp_us));
-    change.insert(
-        "at_s".to_owned(),
-        json!(timestamp_us.map(|timestamp_us| timestamp_us as f64 / 1e6)),
-    );
+    let timestamp = record.text("/Metadata/WriteTimestampMicros/N");
+    let at_us = timestamp.and_then(|it| it.parse::<i64>().ok());
+    let mut change =
+        json!({ "keys": keys, "at_us": at_us, "at_s": at_us.map(|it| it as f64 / 1e6) });
     for (name, member) in [("old", "OldImage"), ("new", "NewImage")] {
         if let Some(image) = record.get(member) {
-            change.insert(name.to_owned(), image.clone());
+            set_field(&mut change, name, image.clone());
         }
     }
-    content.records.push(Value::Object(change));
+    content.records.push(change);
     Ok(())
-}
-
-/// Converts an Ion record to DynamoDB JSON.
-fn ion_to_json(record: ExportRecord) -> Value {
-    let to_wire_json = |item: &Item| {
-        let mut text = Vec::new();
-        lookback_protocol::wire::write_item(item, &mut text);
-        serde_json::from_slice::<Value>(&text).unwrap_or_default()
-    };
-    match record {
-        ExportRecord::Item(item) => json!({ "Item": to_wire_json(&item) }),
-        ExportRecord::Change(change) => {
-            let timestamp_us = change.write_timestamp_us.to_string();
-            let mut record = json!({ "Metadata": { "WriteTimestampMicros": { "N": timestamp_us } }, "Keys": to_wire_json(&change.keys) });
-            let images = [
-                ("OldImage", &change.old_image),
-                ("NewImage", &change.new_image),
-            ];
-            if let Value::Object(members) = &mut record {
-                for (name, image) in images {
-                    members.extend(
-                        image
-                            .as_ref()
-                            .map(|image| (name.to_owned(), to_wire_json(image))),
-                    );
-                }
-            }
-            record
-        }
-    }
 }
 
 #[cfg(test)]

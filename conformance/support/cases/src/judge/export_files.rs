@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use super::export_content::{ExportContent, parse_line};
 use super::insight;
 use crate::finding::{Blamed, Finding, Got, Insight, RecoveryPath, Wanted};
+use crate::json::{Json, set_field};
 
 /// The largest object after decompression, in MiB.
 const DECOMPRESSED_MIB_MAX: u64 = 256;
@@ -94,7 +95,7 @@ impl Inconsistencies {
 
 /// A service that ignores the format has not written what was asked for, whatever it calls its files.
 pub fn requested_format(asked: &Value) -> Format {
-    match asked.get("ExportFormat").and_then(Value::as_str) {
+    match asked.text("ExportFormat") {
         Some("ION") => Format::Ion,
         _ => Format::DynamoDbJson,
     }
@@ -114,7 +115,7 @@ pub fn other_format(asked: Option<&Value>) -> Finding {
 pub fn correct_destination(asked: Option<&Value>, description: &mut Value) -> Vec<Finding> {
     let mut differences = Vec::new();
     for member in ["S3Bucket", "S3Prefix"] {
-        let text = |value: &Value| Some(value.get(member)?.as_str()?.to_owned());
+        let text = |value: &Value| Some(value.text(member)?.to_owned());
         let folder = |text: &str| text.trim_end_matches('/').to_owned();
         let Some(asked) = asked.and_then(text) else {
             continue;
@@ -123,9 +124,7 @@ pub fn correct_destination(asked: Option<&Value>, description: &mut Value) -> Ve
             let expected = Wanted::Words(format!("{asked:?}, as in the request"));
             let at = format!("/ExportDescription/{member}");
             differences.push(Finding::at(&at, expected, Got::of(description.get(member))));
-            if let Some(members) = description.as_object_mut() {
-                members.insert(member.to_owned(), asked.into());
-            }
+            set_field(description, member, asked);
         }
     }
     // A resumed case no longer has its request.

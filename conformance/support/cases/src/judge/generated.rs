@@ -41,8 +41,8 @@ impl Tally {
     }
 
     /// Adds what is wrong with no key in particular.
-    pub fn add_keyless(&mut self, wrong: Wrong) {
-        self.0.push((None, wrong));
+    pub fn add_failure(&mut self, mismatch: Mismatch, wanted: Wanted, got: Got) {
+        self.0.push((None, Wrong::of_read(mismatch, wanted, got)));
     }
 
     pub fn finish(mut self, read: Read, expected_count: usize) -> Compared {
@@ -161,10 +161,10 @@ impl<'a> Comparison<'a> {
             Ok(keyed) => keyed,
             Err(why) => {
                 let got = Got::Words(format!("{}: {why}", format_brief(found())));
-                self.tally.add_keyless(Wrong {
-                    found: Found::Items(vec![found().clone()]),
-                    ..Wrong::of_read(Mismatch::Unreadable, Wanted::words("a valid item"), got)
-                });
+                let mut wrong =
+                    Wrong::of_read(Mismatch::Unreadable, Wanted::words("a valid item"), got);
+                wrong.found = Found::Items(vec![found().clone()]);
+                self.tally.0.push((None, wrong));
                 return None;
             }
         };
@@ -197,8 +197,7 @@ impl<'a> Comparison<'a> {
 
     /// Notes that the read ended with an error. The items that it did not reach are not known to be missing.
     pub fn abort(&mut self, wanted: Wanted, got: Got) {
-        self.tally
-            .add_keyless(Wrong::of_read(Mismatch::Unreadable, wanted, got));
+        self.tally.add_failure(Mismatch::Unreadable, wanted, got);
         self.is_aborted = true;
     }
 
@@ -210,13 +209,9 @@ impl<'a> Comparison<'a> {
             .filter(|(_, (_, was_returned))| !was_returned);
         for (key, _) in unreturned.filter(|_| !self.is_aborted) {
             let words = (item_name(self.schema, key), Got::Nothing);
-            self.tally.add(
-                self.schema,
-                key,
-                Mismatch::Missing,
-                [Found::Nothing, Found::Nothing],
-                words,
-            );
+            let sides = [Found::Nothing, Found::Nothing];
+            self.tally
+                .add(self.schema, key, Mismatch::Missing, sides, words);
         }
         let mut compared = self.tally.finish(read, self.expected.len());
         compared.is_aborted = self.is_aborted;

@@ -12,6 +12,7 @@ use serde_json::Value;
 use super::wrong::Compared;
 use crate::case::{Case, ExportStep, Step};
 use crate::finding::{Blamed, Finding, Insight, Mismatch, Place, Read, RecoveryPath};
+use crate::json::Json;
 
 /// The longest call or reason that an insight keeps, in characters.
 const KEPT_CHARS_MAX: usize = 400;
@@ -20,7 +21,7 @@ const WRITES_MAX: usize = 4;
 
 /// What is wrong with the files of an export, given the document that its step judges.
 pub fn of_files(export: &Value) -> Option<Insight> {
-    let text_at = |pointer: &str| export.pointer(pointer).and_then(Value::as_str);
+    let text_at = |pointer: &str| export.text(pointer);
     let has_data_files = export.pointer("/data/0").is_some();
     let manifest = text_at("/files_text");
     let names_no_file = |line: &&str| {
@@ -43,7 +44,7 @@ pub fn of_files(export: &Value) -> Option<Insight> {
 /// The service's own reason, if a finding is about an export or an import that it reports as FAILED.
 pub fn of_failure(finding: &Finding, answer: &Answer) -> Option<Insight> {
     let job = finding.pointer()?.split('/').nth(1)?;
-    let text = |member| answer.json.as_ref()?.get(job)?.get(member)?.as_str();
+    let text = |member| answer.json.as_ref()?.get(job)?.text(member);
     let has_failed = text("ExportStatus").or(text("ImportStatus")) == Some("FAILED");
     let [code, message] = ["FailureCode", "FailureMessage"]
         .map(|it| shortened(text(it).unwrap_or_default(), KEPT_CHARS_MAX));
@@ -54,25 +55,11 @@ pub fn of_failure(finding: &Finding, answer: &Answer) -> Option<Insight> {
 
 /// Whether an export without a file manifest has returned items that may be another's.
 pub fn of_neighbours(export: &Value, compared: &Compared) -> Option<Insight> {
-    let has_manifest = export.get("files_text").is_some_and(Value::is_string);
-    let folder = export
-        .get("folder")
-        .and_then(Value::as_str)
-        .unwrap_or_default();
-    let mut files = export
-        .get("data")
-        .and_then(Value::as_array)
-        .into_iter()
-        .flatten();
-    let has_foreign_file = files.any(|it| {
-        it.get("key")
-            .and_then(Value::as_str)
-            .is_some_and(|it| !it.starts_with(folder))
-    });
-    let has_surplus = compared
-        .wrongs
-        .iter()
-        .any(|it| it.mismatch != Mismatch::Missing);
+    let has_manifest = export.text("files_text").is_some();
+    let folder = export.text("folder").unwrap_or_default();
+    let mut keys = export.list("data").iter().filter_map(|it| it.text("key"));
+    let has_foreign_file = keys.any(|it| !it.starts_with(folder));
+    let has_surplus = compared.count(Mismatch::Missing) < compared.wrongs.len();
     (!has_manifest && has_foreign_file && has_surplus).then_some(Insight::NoManifest)
 }
 
@@ -109,7 +96,7 @@ pub fn of_story(
     )?;
     let last = explanation.calls.iter().rev().take(WRITES_MAX).rev();
     let writes = last.map(|(when, step)| {
-        let text = |member| step.get(member).and_then(Value::as_str);
+        let text = |member| step.text(member);
         let write = match (text("call"), step.get("in").or(step.get("lines"))) {
             (Some(call), Some(input)) => format!("{call} {input}"),
             (_, lines) => format!(
@@ -140,21 +127,15 @@ pub fn of_rejection(case: &Case, step: &Step, finding: &Finding) -> Option<Insig
         .note
         .as_ref()
         .filter(|_| is_recovery && finding.is_wrong_rejection())?;
-    Some(Insight::Story {
-        sentence: format!("the service rejects {subject}"),
-        names_cause: true,
-        writes: Vec::new(),
-    })
+    Some(Insight::cause(format!("the service rejects {subject}")))
 }
 
 /// A story says what it has joined, where an export is right and the records that it is compared with are not.
 pub fn of_joined(case: &Case, step: &ExportStep) -> Option<Insight> {
     let subject = step.note.as_ref().filter(|_| case.is_story())?;
-    Some(Insight::Story {
-        sentence: format!("the expected records come from {subject}"),
-        names_cause: true,
-        writes: Vec::new(),
-    })
+    Some(Insight::cause(format!(
+        "the expected records come from {subject}"
+    )))
 }
 
 /// What the wrong items of a dataset that lead the report have in common.

@@ -11,8 +11,12 @@ use super::wrong::{Compared, Found, Wrong};
 use crate::bind::records;
 use crate::case::Case;
 use crate::finding::{Got, Mismatch, Place, Wanted, checksum};
+use crate::json::elements;
+use crate::judge::agreement::key_names;
 use crate::pattern::difference::shown;
 use crate::pattern::{Difference, item};
+
+const WHOLE: Place = Place::Member(String::new());
 
 /// The lists of an `items` or `export` step after substitution. `are` is the exact set of items; `contain` and `lack` are partial
 /// items that must and must not occur. A list that the step omits is null.
@@ -26,9 +30,8 @@ pub struct ListedItems {
 struct Unmatched {
     key: Value,
     value: Value,
-    /// A fixed description of the mismatch, which is never shown. Files of known failures identify the mismatch by the checksum
-    /// of this text, so it must not change.
-    canonical_form: Difference,
+    /// Of a description of the mismatch that is never shown. Files of known failures hold it, so that text must not change.
+    checksum: String,
 }
 
 /// What a list consists of.
@@ -59,6 +62,30 @@ const RECORD: Element = Element {
 };
 
 impl Element {
+    /// An expected element that is missing, or else the words for its `change` and what was found instead.
+    fn lacking(
+        &self,
+        key: Value,
+        expected: Value,
+        label: String,
+        change: Option<((String, String), Value)>,
+        checksums: Vec<String>,
+    ) -> Wrong {
+        let (words, found) = change.unzip();
+        let (wanted, got) = words.unzip();
+        Wrong {
+            mismatch: got
+                .as_ref()
+                .map_or(Mismatch::Missing, |_| Mismatch::Changed),
+            key,
+            expected: (self.as_found)(expected),
+            found: found.map_or(Found::Nothing, self.as_found),
+            wanted: Wanted::Words(wanted.unwrap_or(label)),
+            got: got.map_or(Got::Nothing, Got::Words),
+            checksums,
+        }
+    }
+
     /// Splits off the further copies among `extra`, which is a part of `read`. One copy of each element is no repetition.
     fn repeated_and_others(
         &self,
@@ -81,14 +108,6 @@ impl Element {
     }
 }
 
-fn identity(canonical_form: &Difference) -> String {
-    checksum(
-        &canonical_form.at,
-        &canonical_form.expected,
-        &canonical_form.got,
-    )
-}
-
 impl ListedItems {
     /// The items that have to be there, if the step lists any.
     pub fn expected(&self) -> Option<&Vec<Value>> {
@@ -108,16 +127,12 @@ impl ListedItems {
                 item::unmatched(exact_items.clone(), items.to_vec(), item::items_equal);
             let missing = missing.into_iter().map(|value| Unmatched {
                 key: key(&value),
-                canonical_form: Difference::words(
-                    "",
-                    format!("the item {}", shown(&value)),
-                    &*all_items,
-                ),
+                checksum: checksum("", &format!("the item {}", shown(&value)), &all_items),
                 value,
             });
             let extra = extra.into_iter().map(|value| Unmatched {
                 key: key(&value),
-                canonical_form: Difference::new("", "no further item", Some(&value)),
+                checksum: checksum("", "no further item", &shown(&value)),
                 value,
             });
             wrongs = pair_by_key(&ITEM, missing, extra.collect(), items);
@@ -134,29 +149,12 @@ impl ListedItems {
             let attributes = found.into_iter().chain([partial_item]);
             let whole = attributes.filter_map(Value::as_object).flatten();
             let whole = Value::from_iter(whole.map(|(name, it)| (name, it.clone())));
-            let (mismatch, found, wanted, got) = match found {
-                Some(found) => {
-                    let part = project(found, |name| partial_item.get(name).is_some());
-                    let label = format!("the item {}", format_brief(&partial_key));
-                    let (wanted, got) = item_change(partial_item, &part, &label);
-                    (
-                        Mismatch::Changed,
-                        Found::Items(vec![found.clone()]),
-                        wanted,
-                        Got::Words(got),
-                    )
-                }
-                None => (Mismatch::Missing, Found::Nothing, expected, Got::Nothing),
-            };
-            wrongs.push(Wrong {
-                mismatch,
-                key: partial_key,
-                expected: Found::Items(vec![whole]),
-                found,
-                wanted: Wanted::Words(wanted),
-                got,
-                checksums,
+            let change = found.map(|found| {
+                let part = project(found, |name| partial_item.get(name).is_some());
+                let label = format!("the item {}", format_brief(&partial_key));
+                (item_change(partial_item, &part, &label), found.clone())
             });
+            wrongs.push(ITEM.lacking(partial_key, whole, expected, change, checksums));
         }
         for partial_item in self.lack.as_array().into_iter().flatten() {
             let found = Vec::from_iter(
@@ -178,7 +176,8 @@ impl ListedItems {
                 });
             }
         }
-        compared("", wrongs, self.expected().map_or(0, Vec::len), items.len())
+        let expected_count = self.expected().map_or(0, Vec::len);
+        Compared::new(WHOLE, wrongs, expected_count, items.len())
     }
 }
 
@@ -187,30 +186,16 @@ pub fn unread(wanted: Wanted, got: Got) -> Compared {
     let wrongs = vec![Wrong::of_read(Mismatch::Unreadable, wanted, got)];
     Compared {
         is_aborted: true,
-        ..compared("", wrongs, 0, 0)
+        ..Compared::new(WHOLE, wrongs, 0, 0)
     }
-}
-
-fn compared(
-    pointer: &str,
-    wrongs: Vec<Wrong>,
-    expected_count: usize,
-    read_count: usize,
-) -> Compared {
-    Compared::new(
-        Place::Member(pointer.to_owned()),
-        wrongs,
-        expected_count,
-        read_count,
-    )
 }
 
 /// Compares the records of an incremental export with the list `changes`.
 pub fn compare_records(expected: &Value, found: Option<&Value>) -> Compared {
-    let keyed = |canonical_form, value: Value| Unmatched {
+    let keyed = |it: Difference, value: Value| Unmatched {
         key: value.get("keys").cloned().unwrap_or_default(),
         value,
-        canonical_form,
+        checksum: checksum(&it.at, &it.expected, &it.got),
     };
     let (missing, extra) = records::unmatched(expected, found);
     let missing = missing
@@ -219,12 +204,11 @@ pub fn compare_records(expected: &Value, found: Option<&Value>) -> Compared {
     let extra = extra
         .into_iter()
         .map(|it| keyed(records::extra_record(&it), it));
-    let read = found
-        .and_then(Value::as_array)
-        .map_or(&[][..], Vec::as_slice);
+    let read = found.map_or(&[][..], elements);
     let wrongs = pair_by_key(&RECORD, missing, extra.collect(), read);
     let expected_count = expected.as_array().map_or(0, Vec::len);
-    compared("/records", wrongs, expected_count, read.len())
+    let place = Place::Member("/records".to_owned());
+    Compared::new(place, wrongs, expected_count, read.len())
 }
 
 /// Reports a missing and an extra element with the same key as one changed element.
@@ -234,12 +218,7 @@ fn pair_by_key(
     extra: Vec<Unmatched>,
     read: &[Value],
 ) -> Vec<Wrong> {
-    let Element {
-        noun,
-        describe_change,
-        as_found,
-        ..
-    } = element;
+    let (noun, describe) = (element.noun, element.describe_change);
     let (repeated, mut extra) = element.repeated_and_others(extra, read);
     let mut wrongs = Vec::new();
     for expected in missing {
@@ -247,31 +226,11 @@ fn pair_by_key(
         let position = extra
             .iter()
             .position(|it| item::items_equal(&expected.key, &it.key));
-        wrongs.push(match position.map(|index| extra.remove(index)) {
-            Some(found) => {
-                let (wanted, got) = describe_change(&expected.value, &found.value, &label);
-                Wrong {
-                    mismatch: Mismatch::Changed,
-                    key: expected.key,
-                    expected: as_found(expected.value),
-                    found: as_found(found.value),
-                    wanted: Wanted::Words(wanted),
-                    got: Got::Words(got),
-                    checksums: [&expected.canonical_form, &found.canonical_form]
-                        .map(identity)
-                        .into(),
-                }
-            }
-            None => Wrong {
-                mismatch: Mismatch::Missing,
-                key: expected.key,
-                expected: as_found(expected.value),
-                found: Found::Nothing,
-                wanted: Wanted::Words(label),
-                got: Got::Nothing,
-                checksums: vec![identity(&expected.canonical_form)],
-            },
-        });
+        let found = position.map(|index| extra.remove(index));
+        let mut checksums = vec![expected.checksum];
+        checksums.extend(found.as_ref().map(|it| it.checksum.clone()));
+        let change = found.map(|it| (describe(&expected.value, &it.value, &label), it.value));
+        wrongs.push(element.lacking(expected.key, expected.value, label, change, checksums));
     }
     for (surplus, mismatch, suffix) in [
         (extra, Mismatch::Extra, ""),
@@ -281,10 +240,10 @@ fn pair_by_key(
             mismatch,
             wanted: Wanted::Words(format!("no further {noun}")),
             got: Got::Words(format!("the {noun} {}{suffix}", format_brief(&found.key))),
-            checksums: vec![identity(&found.canonical_form)],
+            checksums: vec![found.checksum],
             key: found.key,
             expected: Found::Nothing,
-            found: as_found(found.value),
+            found: (element.as_found)(found.value),
         }));
     }
     wrongs
@@ -329,13 +288,7 @@ fn record_change(expected: &Value, found: &Value, item_label: &str) -> (String, 
 /// The names of the key attributes of each table that a case defines. They come from the case and not from the service,
 /// because an exported table may have been deleted.
 fn key_schemas(case: &Case) -> Vec<Vec<String>> {
-    let names = |definition: &Value| -> Option<Vec<String>> {
-        let elements = definition.get("KeySchema")?.as_array()?.iter();
-        elements
-            .map(|it| Some(it.get("AttributeName")?.as_str()?.to_owned()))
-            .collect()
-    };
-    case.table_definitions().iter().filter_map(names).collect()
+    case.table_definitions().iter().map(key_names).collect()
 }
 
 /// The key of an item under the longest schema that fits it, or the whole item if none does.

@@ -11,7 +11,7 @@ use crate::pattern::item::{canonical_item, differing_names};
 
 /// A text that is the same for equal keys.
 pub fn key_text(key: &Value) -> String {
-    canonical_item(key).json().to_string()
+    format!("{:?}", canonical_item(key))
 }
 
 impl Compared {

@@ -9,6 +9,7 @@ use crate::bind::{BindError, Bindings};
 use crate::case::expectation::CrcMode;
 use crate::case::{Crc, Expectation, OneOrMany, Quantity};
 use crate::finding::{Finding, Got, KEPT_CHARS_MAX, Place, Reply, Tier, Variant, Wanted};
+use crate::json::Json;
 use crate::pattern;
 use lookback_client::{Answer, shortened};
 
@@ -86,7 +87,7 @@ pub fn statement_errors(answer: &Answer) -> Vec<Option<Reply>> {
     let responses = answer.at("/Responses").and_then(Value::as_array);
     let errors = responses.into_iter().flatten().map(|response| {
         let error = response.get("Error").filter(|it| it.is_object())?;
-        let text = |member| Some(shortened(error.get(member)?.as_str()?, KEPT_CHARS_MAX));
+        let text = |member| Some(shortened(error.text(member)?, KEPT_CHARS_MAX));
         Some(Reply {
             status: answer.raw.status,
             error: text("Code").or(Some("Error".to_owned())),
@@ -100,15 +101,33 @@ pub fn statement_errors(answer: &Answer) -> Vec<Option<Reply>> {
 /// for a variant of `any_of` whose enclosing expectation already gives a status or an error.
 fn compare(expectation: &Expectation, answer: &Answer, implies_success: bool) -> Vec<Finding> {
     let mut mismatches = Vec::new();
-    compare_outcome(expectation, answer, implies_success, &mut mismatches);
+    let mut report = |place, wanted, got| mismatches.push(Finding::new(place, wanted, got));
+    let is_other = |it: &&OneOrMany| !it.texts().any(|name| answer.error() == Some(name));
+    let missed_error = expectation.error.as_ref().filter(is_other);
+    if let Some(error) = missed_error {
+        report(Place::Error, Wanted::Error(texts(error)), answer.into());
+    }
+    let explicit = expectation.status.as_ref().and_then(Quantity::number);
+    let status = explicit.or(match expectation.error {
+        Some(_) => missed_error.is_none().then_some(400.0),
+        None => (implies_success && expectation.any_of.is_empty()).then_some(200.0),
+    });
+    if let Some(it) = status.filter(|it| *it != f64::from(answer.raw.status)) {
+        report(Place::Status, Wanted::HttpStatus(it as u16), answer.into());
+    }
+    let text = answer.message().unwrap_or_default();
+    let is_found = |pattern| Regex::new(pattern).is_ok_and(|regex| regex.is_match(text));
+    if let (Some(message), None) = (&expectation.message, missed_error)
+        && !message.texts().any(is_found)
+    {
+        let got = Got::Words(format!("{text:?}"));
+        report(Place::Message, Wanted::Message(texts(message)), got);
+    }
+
     if let Some(pattern) = &expectation.body {
         match &answer.json {
             Some(json) => mismatches.extend(pattern::findings(pattern, Some(json))),
-            None => mismatches.push(Finding::new(
-                Place::Body,
-                Wanted::words("JSON"),
-                Got::Words(answer.shown()),
-            )),
+            None => mismatches.push(of_body("JSON", answer.shown())),
         }
     }
     for pointer in &expectation.absent {
@@ -117,90 +136,35 @@ fn compare(expectation: &Expectation, answer: &Answer, implies_success: bool) ->
         }
     }
     for (name, pattern) in &expectation.headers {
-        let text = answer.header(name).map(Value::from);
-        let place = || Place::Header(name.clone());
-        mismatches.extend(
-            pattern::findings(pattern, text.as_ref())
-                .into_iter()
-                .map(|inner| Finding {
-                    place: place(),
-                    ..inner
-                }),
-        );
+        for inner in pattern::findings(pattern, answer.header(name).map(Value::from).as_ref()) {
+            let place = Place::Header(name.clone());
+            mismatches.push(Finding { place, ..inner });
+        }
     }
     if let Some(wanted) = expectation.crc {
         compare_crc(wanted, answer, &mut mismatches);
     }
-    if let Some(wanted) = expectation
-        .empty
-        .filter(|wanted| *wanted != answer.raw.body.is_empty())
-    {
-        let expected = if wanted { "no bytes" } else { "some bytes" };
-        mismatches.push(Finding::new(
-            Place::Body,
-            Wanted::words(expected),
-            Got::Words(format!("{} bytes", answer.raw.body.len())),
-        ));
+    let length = answer.raw.body.len();
+    if expectation.empty == Some(length > 0) {
+        let expected = if length > 0 { "no bytes" } else { "some bytes" };
+        mismatches.push(of_body(expected, format!("{length} bytes")));
     }
-    let has_no_status_or_error = expectation.error.is_none() && expectation.status.is_none();
-    compare_variants(
-        &expectation.any_of,
-        answer,
-        implies_success && has_no_status_or_error,
-        &mut mismatches,
-    );
+
+    // One of the variants must hold; otherwise the one that came closest is reported.
+    let is_open = implies_success && expectation.error.is_none() && expectation.status.is_none();
+    let (variants, of) = (expectation.any_of.iter(), expectation.any_of.len());
+    let results = (1..).zip(variants.map(|it| compare(it, answer, is_open)));
+    if let Some((number, closest)) = results.min_by_key(|(_, it)| mismatch_distance(it)) {
+        for mut finding in closest {
+            finding.variants.insert(0, Variant { number, of });
+            mismatches.push(finding);
+        }
+    }
     mismatches
 }
 
-/// Checks the status, the error type and the message.
-fn compare_outcome(
-    expectation: &Expectation,
-    answer: &Answer,
-    implies_success: bool,
-    mismatches: &mut Vec<Finding>,
-) {
-    let mut error_matches = true;
-    if let Some(error) = &expectation.error {
-        error_matches = answer
-            .error()
-            .is_some_and(|name| error.texts().any(|text| text == name));
-        if !error_matches {
-            mismatches.push(Finding::new(
-                Place::Error,
-                Wanted::Error(texts(error)),
-                answer.into(),
-            ));
-        }
-    }
-    let explicit = expectation.status.as_ref().and_then(Quantity::number);
-    let implied = match (&expectation.error, expectation.any_of.is_empty()) {
-        (Some(_), _) => Some(400.0).filter(|_| error_matches),
-        (None, true) if implies_success => Some(200.0),
-        (None, _) => None,
-    };
-    if let Some(status) = explicit
-        .or(implied)
-        .filter(|status| *status != f64::from(answer.raw.status))
-    {
-        mismatches.push(Finding::new(
-            Place::Status,
-            Wanted::HttpStatus(status as u16),
-            answer.into(),
-        ));
-    }
-    if let Some(message) = expectation.message.as_ref().filter(|_| error_matches) {
-        let text = answer.message().unwrap_or_default();
-        let message_matches = message
-            .texts()
-            .any(|pattern| Regex::new(pattern).is_ok_and(|regex| regex.is_match(text)));
-        if !message_matches {
-            mismatches.push(Finding::new(
-                Place::Message,
-                Wanted::Message(texts(message)),
-                Got::Words(format!("{text:?}")),
-            ));
-        }
-    }
+fn of_body(wanted: &str, got: String) -> Finding {
+    Finding::new(Place::Body, Wanted::words(wanted), Got::Words(got))
 }
 
 fn compare_crc(mode: Crc, answer: &Answer, mismatches: &mut Vec<Finding>) {
@@ -213,33 +177,6 @@ fn compare_crc(mode: Crc, answer: &Answer, mismatches: &mut Vec<Finding>) {
     };
     let place = Place::Header("x-amz-crc32".to_owned());
     mismatches.push(Finding::new(place, Wanted::Words(actual), got));
-}
-
-/// One of the variants must hold; otherwise the one that came closest is reported.
-fn compare_variants(
-    list: &[Expectation],
-    answer: &Answer,
-    implies_success: bool,
-    mismatches: &mut Vec<Finding>,
-) {
-    let results: Vec<Vec<Finding>> = list
-        .iter()
-        .map(|variant| compare(variant, answer, implies_success))
-        .collect();
-    if results.is_empty() || results.iter().any(Vec::is_empty) {
-        return;
-    }
-    if let Some((index, closest)) = results
-        .into_iter()
-        .enumerate()
-        .min_by_key(|(_, differences)| mismatch_distance(differences))
-    {
-        let (number, of) = (index + 1, list.len());
-        for mut finding in closest {
-            finding.variants.insert(0, Variant { number, of });
-            mismatches.push(finding);
-        }
-    }
 }
 
 /// Ranks how far a response is from one alternative of `any_of`. A difference only in message text or extra members is the

@@ -154,10 +154,12 @@ impl Compared {
         }
     }
 
+    pub fn count(&self, kind: Mismatch) -> usize {
+        self.wrongs.iter().filter(|it| it.mismatch == kind).count()
+    }
+
     pub fn is_all_missing(&self) -> bool {
-        let wrongs = self.wrongs.iter();
-        let missing = wrongs.filter(|it| it.mismatch == Mismatch::Missing);
-        self.expected_count > 0 && missing.count() >= self.expected_count
+        self.expected_count > 0 && self.count(Mismatch::Missing) >= self.expected_count
     }
 
     /// Whether the read failed, or returned none of the expected items.
@@ -193,51 +195,40 @@ impl Compared {
                 Place::Read(_) => self.one_for_each_mismatch(&wrongs),
                 _ => self.one_for_each_item(&wrongs),
             };
-            kinds.into_iter().map(move |(wrong, kind)| Finding {
-                items: match kind {
-                    // Among one more than the expectations know, at least one is new.
-                    Kind::Generated { mismatch, .. } => (wrongs.iter())
-                        .filter(|it| it.mismatch == mismatch)
-                        .take(EXACT_COUNT_MAX as usize + 1)
-                        .map(|it| it.item())
-                        .collect(),
-                    _ => vec![wrong.item()],
-                },
-                parts: match kind {
-                    Kind::Generated { mismatch, .. } => {
-                        let alike = wrongs.iter().filter(|it| it.mismatch == mismatch);
-                        self.parts(alike.copied())
-                    }
-                    _ => self.parts([wrong].into_iter()),
-                },
-                kind,
-                blamed,
-                aspect: self.aspect,
-                ..Finding::new(self.place.clone(), wrong.wanted.clone(), wrong.got.clone())
+            kinds.into_iter().filter_map(move |(alike, kind)| {
+                // Among one more than the expectations know, at least one is new.
+                let (first, kept) = (alike.first()?, EXACT_COUNT_MAX as usize + 1);
+                Some(Finding {
+                    items: alike.iter().take(kept).map(|it| it.item()).collect(),
+                    parts: self.parts(alike.iter().copied()),
+                    kind,
+                    blamed,
+                    aspect: self.aspect,
+                    ..Finding::new(self.place.clone(), first.wanted.clone(), first.got.clone())
+                })
             })
         });
         findings.collect()
     }
 
-    fn one_for_each_mismatch<'w>(&self, wrongs: &[&'w Wrong]) -> Vec<(&'w Wrong, Kind)> {
-        let mut examples = BTreeMap::new();
+    fn one_for_each_mismatch<'w>(&self, wrongs: &[&'w Wrong]) -> Vec<(Vec<&'w Wrong>, Kind)> {
+        let mut groups = BTreeMap::<_, Vec<_>>::new();
         for wrong in wrongs {
-            examples.entry(wrong.mismatch).or_insert((*wrong, 0)).1 += 1;
+            groups.entry(wrong.mismatch).or_default().push(*wrong);
         }
-        let kinds = examples.into_iter().map(|(mismatch, (example, count))| {
-            let all = self.wrongs.iter().filter(|it| it.mismatch == mismatch);
+        let kinds = groups.into_iter().map(|(mismatch, alike)| {
             let kind = Kind::Generated {
                 mismatch,
-                count,
-                count_blamed_elsewhere: all.count() as u64 - count,
+                count: alike.len() as u64,
+                count_blamed_elsewhere: (self.count(mismatch) - alike.len()) as u64,
                 expected_count: self.expected_count as u64,
             };
-            (example, kind)
+            (alike, kind)
         });
         kinds.collect()
     }
 
-    fn one_for_each_item<'w>(&self, wrongs: &[&'w Wrong]) -> Vec<(&'w Wrong, Kind)> {
+    fn one_for_each_item<'w>(&self, wrongs: &[&'w Wrong]) -> Vec<(Vec<&'w Wrong>, Kind)> {
         // Several patterns of `contain` or `lack` can concern one item, which counts once.
         let count = |mismatch| {
             let alike = wrongs.iter().filter(|it| it.mismatch == mismatch);
@@ -254,8 +245,8 @@ impl Compared {
             read: self.read_count,
         });
         let kinds = wrongs.iter().map(|wrong| match wrong.checksums.clone() {
-            checksums if checksums.is_empty() => (*wrong, Kind::Differs),
-            checksums => (*wrong, Kind::Listed { counts, checksums }),
+            checksums if checksums.is_empty() => (vec![*wrong], Kind::Differs),
+            checksums => (vec![*wrong], Kind::Listed { counts, checksums }),
         });
         kinds.collect()
     }

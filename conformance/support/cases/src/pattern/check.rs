@@ -5,6 +5,7 @@ use serde_json::Value;
 
 use super::operator;
 use super::operators::NAMES;
+use crate::json::check_each;
 
 /// Checks that every `$` operator in `pattern` exists and has a valid argument.
 ///
@@ -15,26 +16,12 @@ pub fn check(pattern: &Value) -> Result<(), (String, String)> {
         return check_operator(name, argument)
             .map_err(|(at, message)| (format!("/{name}{at}"), message));
     }
-    match pattern {
-        Value::Object(members) => {
-            if let Some(name) = members.keys().find(|name| super::is_operator(name)) {
-                let message = format!("the operator {name} must be the only member of its object");
-                return Err((format!("/{name}"), message));
-            }
-            members.iter().try_for_each(|(name, inner)| {
-                check(inner).map_err(|(at, text)| (format!("/{name}{at}"), text))
-            })
-        }
-        Value::Array(inner) => check_all(inner),
-        _ => Ok(()),
+    let mut names = pattern.as_object().into_iter().flat_map(|it| it.keys());
+    if let Some(name) = names.find(|name| super::is_operator(name)) {
+        let message = format!("the operator {name} must be the only member of its object");
+        return Err((format!("/{name}"), message));
     }
-}
-
-fn check_all(patterns: &[Value]) -> Result<(), (String, String)> {
-    for (index, pattern) in patterns.iter().enumerate() {
-        check(pattern).map_err(|(at, message)| (format!("/{index}{at}"), message))?;
-    }
-    Ok(())
+    check_each(pattern, check)
 }
 
 fn check_operator(name: &str, argument: &Value) -> Result<(), (String, String)> {
@@ -53,13 +40,10 @@ fn check_operator(name: &str, argument: &Value) -> Result<(), (String, String)> 
                 error_here(format!("{kind} is not one of {}", kinds.join(", ")))
             }
         }
-        ("$one_of" | "$all" | "$unordered" | "$contains", Value::Array(patterns)) => {
-            check_all(patterns)
-        }
+        ("$one_of" | "$all" | "$unordered" | "$contains", Value::Array(_))
+        | ("$exactly", Value::Object(_)) => check_each(argument, check),
         ("$not" | "$lacks", pattern) => check(pattern),
-        ("$exactly", Value::Object(members)) => members.iter().try_for_each(|(name, inner)| {
-            check(inner).map_err(|(at, text)| (format!("/{name}{at}"), text))
-        }),
+
         ("$members", Value::Array(names)) if names.iter().all(Value::is_string) => Ok(()),
         ("$length" | "$at_least" | "$at_most", Value::Number(_)) => Ok(()),
         ("$near", Value::Array(pair)) if pair.len() == 2 => Ok(()),

@@ -25,26 +25,6 @@ pub(crate) enum Canonical {
     Other(String),
 }
 
-impl Canonical {
-    /// JSON that is the same exactly for equal values.
-    pub fn json(&self) -> Value {
-        let all = |values: &[Self]| Value::from_iter(values.iter().map(Self::json));
-        match self {
-            Self::Text(text) => json!({ "S": text }),
-            Self::Number(number) => json!({ "N": number.to_string() }),
-            Self::Bytes(bytes) => json!({ "B": STANDARD.encode(bytes) }),
-            Self::Set(kind, elements) => json!([kind, all(elements)]),
-            Self::List(elements) => json!({ "L": all(elements) }),
-            Self::Map(members) => {
-                json!({ "M": Value::from_iter(members.iter().map(|(name, it)| (name, it.json()))) })
-            }
-            Self::Bool(flag) => json!(flag),
-            Self::Null => Value::Null,
-            Self::Other(text) => json!(text),
-        }
-    }
-}
-
 /// Describes the first difference between two items; `None` if they are equal.
 pub fn differs(expected: &Value, actual: &Value) -> Option<String> {
     let (Some(expected), Some(members)) = (expected.as_object(), actual.as_object()) else {
@@ -196,20 +176,10 @@ fn canonical(value: &Value) -> Canonical {
         ("L", Value::Array(values)) => {
             Some(Canonical::List(values.iter().map(canonical).collect()))
         }
-        ("M", Value::Object(members)) => Some(Canonical::Map(
-            members
-                .iter()
-                .map(|(n, v)| (n.clone(), canonical(v)))
-                .collect(),
-        )),
+        ("M", Value::Object(_)) => Some(canonical_item(inner)),
         ("SS" | "NS" | "BS", Value::Array(values)) => {
             let kind = descriptor.get(..1).unwrap_or_default();
-            let canonical_element = |value: &Value| {
-                canonical(&Value::Object(Map::from_iter([(
-                    kind.to_owned(),
-                    value.clone(),
-                )])))
-            };
+            let canonical_element = |value: &Value| canonical(&json!({ kind: value }));
             let mut elements: Vec<Canonical> = values.iter().map(canonical_element).collect();
             elements.sort();
             Some(Canonical::Set(kind.to_owned(), elements))

@@ -10,40 +10,30 @@ pub(super) fn compare(pattern: &Value, actual: Option<&Value>, at: &str, found: 
     if let Some((name, argument)) = operator(pattern) {
         return operators::compare(name, argument, actual, at, found);
     }
-    let Some(value) = actual else {
-        found.push(Finding::at(
-            at,
-            Wanted::Pattern(Shown::of(pattern)),
-            Got::Nothing,
-        ));
-        return;
-    };
-    match (pattern, value) {
-        (Value::Object(expected), Value::Object(members)) => {
+    match (pattern, actual) {
+        (Value::Object(expected), Some(Value::Object(members))) => {
             for (name, pattern) in expected {
                 compare(pattern, members.get(name), &child_pointer(at, name), found);
             }
         }
-        (Value::Array(expected), Value::Array(values)) => {
+        (Value::Array(expected), Some(value @ Value::Array(values))) => {
             if expected.len() != values.len() {
                 let got = Shown {
                     length: Some(values.len()),
                     ..Shown::of(value)
                 };
                 let wanted = Wanted::Elements(expected.len(), Shown::of(pattern));
-                found.push(Finding::at(at, wanted, Got::Value(got)));
-                return;
+                return found.push(Finding::at(at, wanted, Got::Value(got)));
             }
             for (index, (pattern, value)) in expected.iter().zip(values).enumerate() {
                 compare(pattern, Some(value), &format!("{at}/{index}"), found);
             }
         }
-        _ if scalars_equal(pattern, value) => {}
-        _ => found.push(Finding::at(
-            at,
-            Wanted::Pattern(Shown::of(pattern)),
-            Got::of(actual),
-        )),
+        (_, Some(value)) if scalars_equal(pattern, value) => {}
+        _ => {
+            let wanted = Wanted::Pattern(Shown::of(pattern));
+            found.push(Finding::at(at, wanted, Got::of(actual)));
+        }
     }
 }
 

@@ -1,11 +1,12 @@
 //! The `$`-operators of the JSON patterns that responses are matched against, such as `{"$regex": "^a"}`.
 
 use regex::Regex;
-use serde_json::{Map, Value};
+use serde_json::Value;
 
 use super::matching::{child_pointer, compare as compare_pattern};
 use super::{item, matches, pairing};
 use crate::finding::{Finding, Got, Shown, Wanted};
+use crate::json::elements;
 
 /// The names of the operators, except `$item`.
 pub(super) const NAMES: [&str; 15] = [
@@ -34,23 +35,18 @@ pub(super) fn compare(
     at: &str,
     found: &mut Vec<Finding>,
 ) {
-    let unmet = |got| {
-        Finding::at(
-            at,
-            Wanted::Operator(name.to_owned(), Shown::of(argument)),
-            got,
-        )
-    };
+    let wanted = || Wanted::Operator(name.to_owned(), Shown::of(argument));
+    let unmet = |got| Finding::at(at, wanted(), got);
     // These three can also match an absent value.
     match name {
         "$not" if !matches(argument, actual) => return,
         "$not" if *argument == serde_json::json!({ "$any": true }) => {
             return found.push(Finding::at(at, Wanted::Absent, Got::of(actual)));
         }
-        "$one_of" if elements(argument).any(|pattern| matches(pattern, actual)) => return,
+        "$one_of" if elements(argument).iter().any(|it| matches(it, actual)) => return,
         "$not" | "$one_of" => return found.push(unmet(Got::of(actual))),
         "$all" => {
-            for pattern in elements(argument) {
+            for pattern in elements(argument).iter() {
                 compare_pattern(pattern, actual, at, found);
             }
             return;
@@ -61,12 +57,13 @@ pub(super) fn compare(
         found.push(unmet(Got::Nothing));
         return;
     };
+    let numbers = argument.as_f64().zip(value.as_f64());
     let holds = match name {
         "$any" => true,
         "$type" => argument.as_str().is_some_and(|kind| has_type(kind, value)),
         "$regex" => regex_holds(argument, value),
         "$members" if value.is_object() => {
-            let names = elements(argument).filter_map(Value::as_str);
+            let names = elements(argument).iter().filter_map(Value::as_str);
             let expected = names.map(|name| (name, serde_json::json!({ "$any": true })));
             return compare_exactly(&expected.collect(), value, at, found);
         }
@@ -74,16 +71,11 @@ pub(super) fn compare(
             .as_array()
             .is_some_and(|values| !values.iter().any(|value| matches(argument, Some(value)))),
         "$length" => length(value).is_some_and(|length| argument.as_f64() == Some(length as f64)),
-        "$at_least" => {
-            bound_and_number(argument, value).is_some_and(|(bound, number)| number >= bound)
-        }
-        "$at_most" => {
-            bound_and_number(argument, value).is_some_and(|(bound, number)| number <= bound)
-        }
+        "$at_least" => numbers.is_some_and(|(bound, number)| number >= bound),
+        "$at_most" => numbers.is_some_and(|(bound, number)| number <= bound),
         "$near" => is_near(argument, value),
         "$exactly" => return compare_exactly(argument, value, at, found),
-        "$unordered" => return pairing::unordered(argument, value, at, found),
-        "$contains" => return pairing::contains(argument, value, at, found),
+        "$unordered" | "$contains" => return pairing::compare(name, argument, value, at, found),
         "$item" => match item::differs(argument, value) {
             None => true,
             Some(why) => return found.push(unmet(Got::Phrase(why))),
@@ -96,15 +88,6 @@ pub(super) fn compare(
         got.length = length(value).filter(|_| name == "$length" && got.value().is_none());
         found.push(unmet(Got::Value(got)));
     }
-}
-
-/// The elements of an array argument; none if the argument is not an array.
-pub(super) fn elements(argument: &Value) -> impl Iterator<Item = &Value> {
-    argument
-        .as_array()
-        .map(Vec::as_slice)
-        .unwrap_or_default()
-        .iter()
 }
 
 fn has_type(kind: &str, value: &Value) -> bool {
@@ -135,17 +118,9 @@ fn compare_exactly(argument: &Value, value: &Value, at: &str, found: &mut Vec<Fi
     for (name, pattern) in expected {
         compare_pattern(pattern, members.get(name), &child_pointer(at, name), found);
     }
-    let surplus: Map<String, Value> = members
-        .iter()
-        .filter(|(name, _)| !expected.contains_key(*name))
-        .map(|(n, v)| (n.clone(), v.clone()))
-        .collect();
-    for (name, value) in &surplus {
-        found.push(Finding::at(
-            &child_pointer(at, name),
-            Wanted::NoSuchMember,
-            Got::of(Some(value)),
-        ));
+    for (name, value) in members.iter().filter(|it| !expected.contains_key(it.0)) {
+        let at = child_pointer(at, name);
+        found.push(Finding::at(&at, Wanted::NoSuchMember, Got::of(Some(value))));
     }
 }
 
@@ -156,12 +131,11 @@ fn length(value: &Value) -> Option<usize> {
         .or_else(|| value.as_str().map(|text| text.chars().count()))
 }
 
-fn bound_and_number(argument: &Value, value: &Value) -> Option<(f64, f64)> {
-    argument.as_f64().zip(value.as_f64())
-}
-
 fn is_near(argument: &Value, value: &Value) -> bool {
-    let parts: Vec<f64> = elements(argument).filter_map(Value::as_f64).collect();
+    let parts: Vec<f64> = elements(argument)
+        .iter()
+        .filter_map(Value::as_f64)
+        .collect();
     match (parts.as_slice(), value.as_f64()) {
         // The extra 1e-6, a microsecond if the numbers are timestamps, absorbs floating-point error.
         ([expected_number, tolerance], Some(number)) => {

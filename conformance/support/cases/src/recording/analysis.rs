@@ -271,16 +271,9 @@ pub(super) fn format_report(cases: &BTreeMap<String, CaseAnalysis>) -> String {
         case.model_differences
             .iter()
             .for_each(|it| cases_by_difference.entry(it).or_insert((id, 0)).1 += 1);
-        failed.extend(
-            case.failure
-                .iter()
-                .map(|it| format!("  {id}: {}\n", one_line(it))),
-        );
-        unanswered.extend(
-            case.early_stop_reason
-                .iter()
-                .map(|it| format!("  {id}: {}\n", one_line(it))),
-        );
+        let line = |it: &String| format!("  {id}: {}\n", one_line(it));
+        failed.extend(case.failure.iter().map(line));
+        unanswered.extend(case.early_stop_reason.iter().map(line));
         if !case.unspecified_case_answers.is_empty() {
             let model = match (
                 case.is_compared_with_model,

@@ -152,18 +152,13 @@ fn without_repetitions(mut events: Vec<Event>) -> VecDeque<Event> {
     while let Some(start) = events.iter().position(is_flag) {
         let (before, after) = events.split_at(start);
         let is_before_writes = matches!(after.first(), Some(Event::Input(name, _)) if name == "reads_source_before_write");
-        let is_step = |it: &&Event| matches!(it, Event::Step(_));
-        let name_of = |it: &Event| {
-            if let Event::Step(name) = it {
-                Some(name.clone())
-            } else {
-                None
-            }
-        };
-        let step = before.iter().rfind(is_step).and_then(name_of);
+        let step = before.iter().rev().find_map(|it| match it {
+            Event::Step(name) => Some(name),
+            _ => None,
+        });
         let is_later = |it: &Event| match it {
             Event::Exchange { request, .. } => is_before_writes && request.operation != "Scan",
-            Event::Step(name) => !is_before_writes && Some(name) != step.as_ref(),
+            Event::Step(name) => !is_before_writes && Some(name) != step,
             _ => false,
         };
         let repeated = after.iter().take_while(|it| !is_later(it)).enumerate();

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock};
 
 use flate2::Compression;
 use flate2::bufread::MultiGzDecoder;
@@ -17,6 +17,7 @@ use super::events::Event;
 use super::redact::Redactor;
 use crate::case::{Case, Need};
 use crate::finding::Verdict;
+use crate::sync::lock;
 use crate::verdict::CaseResult;
 
 pub(crate) const VERSION: u32 = 1;
@@ -130,10 +131,7 @@ impl Recorder {
         let (recorder, case_text) = (self.clone(), case.source.to_string());
         // All cases run in one async task, so redacting and writing a large log there would delay the other cases.
         let written = tokio::task::spawn_blocking(move || {
-            let (file, redactor) = &mut *recorder
-                .output
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner);
+            let (file, redactor) = &mut *lock(&recorder.output);
             redactor.redact_events(&mut entry.events, &case_text);
             entry.invalid_reason = entry
                 .invalid_reason

@@ -8,6 +8,7 @@ use std::sync::LazyLock;
 
 use super::events::Event;
 use crate::journal::wire::{Body, Received, Sent};
+use crate::json::Json;
 
 use lookback_formats::Md5;
 use regex::{Captures, Regex};
@@ -163,7 +164,7 @@ impl Redactor {
                         }),
                 } if !request.carries_items() => self.register_accounts(text, case_text),
                 Event::Input(_, value) => {
-                    if let Some(account) = value.get("account").and_then(Value::as_str) {
+                    if let Some(account) = value.text("account") {
                         self.register_accounts(&format!("arn::::{account}:"), "");
                     }
                 }

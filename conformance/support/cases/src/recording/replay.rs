@@ -57,24 +57,12 @@ impl Recording {
             let Some(case) = cases.iter().find(|case| case.id == entry.case) else {
                 continue;
             };
-            let (run, is_recorded) = match self.header.replay_case(case, &entry).await {
-                Ok(run) => (run, true),
-                Err(why) => (
-                    CaseResult {
-                        reason: Some(why),
-                        ..unfinished_result(case)
-                    },
-                    false,
-                ),
-            };
+            let run = self.header.replay_case(case, &entry).await;
+            let is_recorded = run.is_ok();
+            let run = run.unwrap_or_else(|why| unfinished_result(case).not_judged(why));
             // A case that was rerun has several entries. The last one decides its result, but progress is reported only once.
-            if analyses
-                .insert(
-                    entry.case.clone(),
-                    CaseAnalysis::of(case, &run, &entry.events).await,
-                )
-                .is_none()
-            {
+            let analysis = CaseAnalysis::of(case, &run, &entry.events).await;
+            if analyses.insert(entry.case.clone(), analysis).is_none() {
                 on_result(&(&run).into());
             }
             results.insert(entry.case, (run, entry.verdict, is_recorded));

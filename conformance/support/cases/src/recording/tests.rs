@@ -5,6 +5,7 @@ use serde_json::json;
 use super::events::Event;
 use super::*;
 use crate::case::{Case, load};
+use crate::journal::Fact;
 use crate::recording::redact::Redactor;
 use crate::run::{Options, Shared, Verdict, run_many};
 use crate::target::Target;
@@ -136,4 +137,15 @@ fn redaction_keeps_other_arns_in_items_and_leaves_a_wrong_checksum_wrong() {
             exchange(&body.replacen("210987654321", "111122223333", 1))
         );
     }
+}
+
+#[test]
+fn a_recording_has_the_calls_and_inputs_of_every_attempt_and_nothing_that_follows_from_them() {
+    let journal = super::JournalWriter::new(true);
+    journal.input("now_s", 1);
+    journal.note(Fact::UnreadExport);
+    journal.end_attempt();
+    journal.note(Fact::CleanUp);
+    let expected = json!(["attempt", { "input": ["now_s", 1] }, "attempt", "clean-up"]);
+    assert_eq!(json!(journal.into_events()), expected);
 }

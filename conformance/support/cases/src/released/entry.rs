@@ -59,7 +59,7 @@ impl Entry {
             Kind::Differs if is_in_member && finding.got == Got::Nothing => vec![ABSENT.to_owned()],
             _ => vec![String::new()],
         };
-        let is_unreadable = mismatch_of(&finding.kind) == Some(Mismatch::Unreadable);
+        let is_unreadable = finding.kind.mismatch() == Some(Mismatch::Unreadable);
         let entries = details.into_iter().map(|detail| Self {
             tier: finding.tier(),
             blamed: finding.blamed,
@@ -95,8 +95,7 @@ impl Entry {
         let may_lack_index = is_of_index && finding.recovery_path().is_some();
         Self {
             tier: tier.parse().ok(),
-            is_failed_read: may_lack_index
-                || mismatch_of(&finding.kind) == Some(Mismatch::Unreadable),
+            is_failed_read: may_lack_index || finding.kind.mismatch() == Some(Mismatch::Unreadable),
             blamed: finding.blamed,
             step: finding.step,
             place: finding.place,
@@ -127,11 +126,6 @@ impl Entry {
         self.blamed.path()
     }
 
-    /// How generated items are wrong.
-    pub(crate) fn mismatch(&self) -> Option<Mismatch> {
-        mismatch_of(&self.kind)
-    }
-
     pub(crate) fn is_absent(&self) -> bool {
         self.detail == ABSENT
     }
@@ -149,12 +143,5 @@ impl Entry {
     pub(crate) fn is_like(&self, other: &Self) -> bool {
         (self.tier, &self.step_name) == (other.tier, &other.step_name)
             && self.location() == other.location()
-    }
-}
-
-fn mismatch_of(kind: &Kind) -> Option<Mismatch> {
-    match kind {
-        Kind::Generated { mismatch, .. } => Some(*mismatch),
-        _ => None,
     }
 }

@@ -1,7 +1,7 @@
 //! Summarises a failure without case-specific details, for callers that generate cases. Expectations of `explore` hold these texts.
 
 use super::{Failure, wording};
-use crate::finding::{Blamed, Finding, Findings, Got, Kind, Place, ReadBy, Tier, Wanted};
+use crate::finding::{Blamed, Finding, Findings, Kind, Place, ReadBy, Tier, phrases};
 use crate::words;
 
 /// One difference of a failure.
@@ -66,22 +66,7 @@ fn cause(finding: &Finding) -> String {
             format!("{path}: wrong items")
         }
         _ if is_data => format!("{path}: wrong items from {operation}"),
-        Wanted::NoSecondEffect => "TransactWriteItems ignores its ClientRequestToken".to_owned(),
-        _ if finding.is_wrong_rejection() => {
-            format!("{operation} rejects a valid request with {got}")
-        }
-        _ if finding.is_wrong_acceptance() => format!("{operation} succeeds instead of {expected}"),
-        _ if finding.is_wrong_status_or_error() => {
-            format!("{operation} returns {got} instead of {expected}")
-        }
-        _ if finding.place == Place::Rate => {
-            format!("{operation} is throttled below its documented rate")
-        }
-        _ if finding.place == Place::Message => format!("{operation} returns another message"),
-        _ if member.is_empty() => format!("{operation} has another result"),
-        _ if finding.got == Got::Nothing => format!("{operation} lacks {member}"),
-        _ if member.ends_with("Status") => format!("{operation} reports {got} at {member}"),
-        Wanted::Absent | Wanted::NoSuchMember => format!("{operation} has an extra {member}"),
-        _ => format!("{operation} differs at {member}"),
+
+        _ => phrases::cause(finding, operation, &member, [&expected, &got]),
     }
 }

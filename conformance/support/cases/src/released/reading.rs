@@ -21,22 +21,13 @@ impl From<&Failure> for Findings {
         // Findings that were split by blame share their step and place.
         let all = findings.clone();
         for finding in &mut findings {
-            let others = all
-                .iter()
-                .filter_map(|other| match (&other.kind, &finding.kind) {
-                    (
-                        Kind::Generated {
-                            mismatch, count, ..
-                        },
-                        Kind::Generated { mismatch: own, .. },
-                    ) => {
-                        let is_beside = (&other.step, &other.place, mismatch)
-                            == (&finding.step, &finding.place, own);
-                        (is_beside && other.blamed != finding.blamed).then_some(*count)
-                    }
-                    _ => None,
-                });
-            let sum = others.fold(0, u64::saturating_add);
+            let is_beside = |it: &&Finding| {
+                (&it.step, &it.place) == (&finding.step, &finding.place)
+                    && it.kind.mismatch() == finding.kind.mismatch()
+                    && it.blamed != finding.blamed
+            };
+            let counts = all.iter().filter(is_beside).map(|it| it.kind.count());
+            let sum = counts.fold(0, u64::saturating_add);
             if let Kind::Generated {
                 count_blamed_elsewhere,
                 ..

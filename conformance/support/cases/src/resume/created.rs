@@ -43,17 +43,10 @@ impl CreatedResources {
     /// Enters the resources into a ledger.
     pub(crate) fn added_to(&self, mut ledger: Ledger) -> Ledger {
         let saved = self.clone();
-        let tables = saved
-            .tables
-            .into_iter()
-            .map(|(caller, name)| Resource::Table(caller, name));
+        let (tables, backups) = (saved.tables.into_iter(), saved.backups.into_iter());
         tables
-            .chain(
-                saved
-                    .backups
-                    .into_iter()
-                    .map(|(caller, arn)| Resource::Backup(caller, arn)),
-            )
+            .map(|(caller, name)| Resource::Table(caller, name))
+            .chain(backups.map(|(caller, arn)| Resource::Backup(caller, arn)))
             .chain(saved.buckets.into_iter().map(Resource::Bucket))
             .chain(saved.nameless.into_iter().map(Resource::NamelessTable))
             .for_each(|resource| ledger.adopt(resource));

@@ -8,9 +8,9 @@ use lookback_command::{CommandError, counted};
 use crate::case::Case;
 use crate::corpus::Corpus;
 use crate::released::converted;
+use crate::resume::ResumeStore;
 use crate::resume::file::StateFile;
 use crate::resume::state::{Stage, State};
-use crate::resume::{ResumeStore, Waiting};
 use crate::run::{CaseResult, CaseRun, Options, format_timestamp, is_gone};
 use crate::target::Target;
 
@@ -112,7 +112,7 @@ async fn cases_with_lost_tables(
     target: &dyn Target,
 ) -> Result<Vec<(String, String)>, CommandError> {
     let (mut lost, mut cases_with_tables) = (Vec::new(), 0);
-    for (id, waiting) in suspended_cases(&store.state()) {
+    for (id, _, waiting) in store.state().suspended() {
         cases_with_tables += usize::from(!waiting.stands.is_empty());
         for existing in &waiting.stands {
             if is_gone(target, existing).await {
@@ -131,16 +131,6 @@ async fn cases_with_lost_tables(
         ))),
         _ => Ok(lost),
     }
-}
-
-fn suspended_cases(state: &State) -> Vec<(String, Waiting)> {
-    let mut waiting = Vec::new();
-    for (id, entry) in &state.cases {
-        if let Stage::Waiting(suspended) = &entry.stage {
-            waiting.push((id.clone(), suspended.clone()));
-        }
-    }
-    waiting
 }
 
 /// Adds the verdicts of earlier invocations to those of this one, sorted by id.
@@ -179,11 +169,8 @@ pub fn finish(store: &ResumeStore) -> Result<String, CommandError> {
         ));
     }
     let state = store.state();
-    let waiting = suspended_cases(&state);
-    let first_due_s = waiting
-        .iter()
-        .map(|(_, suspended)| suspended.due_s)
-        .min_by(f64::total_cmp);
+    let due_s = state.suspended().map(|(.., waiting)| waiting.due_s);
+    let first_due_s = due_s.min_by(f64::total_cmp);
     // An `Open` case has changed nothing yet, and a `Begun` one was interrupted.
     let without_verdict = state
         .cases
@@ -194,7 +181,7 @@ pub fn finish(store: &ResumeStore) -> Result<String, CommandError> {
     if let Some(first_due_s) = first_due_s {
         text.push_str(&format!(
             "{} started; the first falls due at {}; run the same command again then ({path} keeps the results)\n",
-            counted(waiting.len(), "case"),
+            counted(state.suspended().count(), "case"),
             format_timestamp(first_due_s)
         ));
     }

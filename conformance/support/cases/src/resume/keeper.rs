@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 use std::path::Path;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::Mutex;
 
 use lookback_client::ledger::Ledger;
 
@@ -16,6 +16,7 @@ use super::state::{Entry, Stage, State, TargetIdentity, Waiting, hash, is_unchan
 use crate::case::Case;
 use crate::finding::Verdict;
 use crate::released::CaseRun;
+use crate::sync::lock;
 use crate::target::Request;
 use crate::transcript::requests::is_read;
 
@@ -85,7 +86,7 @@ impl ResumeStore {
         &self,
         find: impl Fn(&str) -> Option<&'c Case>,
     ) -> Result<(), ResumeError> {
-        for (id, entry) in &self.inner().state.cases {
+        for (id, entry) in &lock(&self.inner).state.cases {
             // These cases restart anyway, so edits do not matter.
             if matches!(entry.stage, Stage::Open | Stage::Begun) {
                 continue;
@@ -128,34 +129,29 @@ impl ResumeStore {
 
     /// A copy of the current state.
     pub fn state(&self) -> State {
-        self.inner().state.clone()
+        lock(&self.inner).state.clone()
     }
 
     /// Why the file could not be written, if that happened.
     pub fn failure(&self) -> Option<String> {
-        self.inner().failure.clone()
+        lock(&self.inner).failure.clone()
     }
 
     /// The resource name prefix, created resources and saved state of a case; `None` unless the case is suspended.
     pub fn waiting(&self, id: &str) -> Option<(String, CreatedResources, Waiting)> {
-        let inner = self.inner();
-        let entry = inner.state.cases.get(id)?;
-        match &entry.stage {
-            Stage::Waiting(waiting) => {
-                Some((entry.prefix.clone(), entry.made.clone(), waiting.clone()))
-            }
-            _ => None,
-        }
+        let inner = lock(&self.inner);
+        let (_, entry, waiting) = inner.state.suspended().find(|it| it.0 == id)?;
+        Some((entry.prefix.clone(), entry.made.clone(), waiting.clone()))
     }
 
     /// Notes that a case has been resumed.
     pub fn note_continued(&self, id: &str) {
-        self.inner().resumed_ids.insert(id.to_owned());
+        lock(&self.inner).resumed_ids.insert(id.to_owned());
     }
 
     /// Whether this process has resumed the case. Such a case includes a long wait, so this process cannot rerun it.
     pub fn was_continued(&self, id: &str) -> bool {
-        self.inner().resumed_ids.contains(id)
+        lock(&self.inner).resumed_ids.contains(id)
     }
 
     /// Call before sending a request. A mutating request marks the case as [`Stage::Begun`], and the name of the table that it
@@ -167,12 +163,9 @@ impl ResumeStore {
         if is_read(&request.operation) {
             return Ok(());
         }
-        self.update(|state| {
-            let entry = state.cases.entry(id.to_owned()).or_default();
-            if !matches!(entry.stage, Stage::Begun) || entry.prefix != prefix {
-                entry.stage = Stage::Begun;
-                entry.prefix = prefix.to_owned();
-            }
+        self.update_entry(id, |entry| {
+            entry.stage = Stage::Begun;
+            entry.prefix = prefix.to_owned();
             entry.made.note_sent(request);
         })
     }
@@ -227,7 +220,7 @@ impl ResumeStore {
 
     /// The resources that finished or interrupted cases have left, by case id.
     pub fn leftovers(&self) -> Vec<(String, CreatedResources)> {
-        let inner = self.inner();
+        let inner = lock(&self.inner);
         let with_leftovers = inner
             .state
             .cases
@@ -257,7 +250,7 @@ impl ResumeStore {
 
     /// The verdicts so far.
     pub fn verdicts(&self) -> Vec<CaseRun> {
-        let inner = self.inner();
+        let inner = lock(&self.inner);
         let verdicts = inner
             .state
             .cases
@@ -271,17 +264,15 @@ impl ResumeStore {
 
     /// The name prefixes of suspended cases, whose resources must not be deleted.
     pub fn suspended_prefixes(&self) -> BTreeSet<String> {
-        self.inner().state.suspended_prefixes()
+        lock(&self.inner).state.suspended_prefixes()
     }
 
     /// Adds the prefixes and the resources of the suspended cases to a ledger.
     #[doc(hidden)]
     pub fn with_suspended_cases(&self, mut ledger: Ledger) -> Ledger {
-        for entry in self.inner().state.cases.values() {
-            if matches!(entry.stage, Stage::Waiting(_)) {
-                ledger.add_prefix(&entry.prefix);
-                ledger = entry.made.added_to(ledger);
-            }
+        for (_, entry, _) in lock(&self.inner).state.suspended() {
+            ledger.add_prefix(&entry.prefix);
+            ledger = entry.made.added_to(ledger);
         }
         ledger
     }
@@ -291,7 +282,7 @@ impl ResumeStore {
     /// # Errors
     /// The file cannot be written.
     pub fn finish_if_complete(&self) -> Result<bool, String> {
-        let is_complete = self.inner().state.cases.values().all(
+        let is_complete = lock(&self.inner).state.cases.values().all(
             |entry| matches!(&entry.stage, Stage::Judged(run) if run.verdict != Verdict::Pending),
         );
         if is_complete {
@@ -306,7 +297,7 @@ impl ResumeStore {
 
     /// Applies a change, and writes the file if the state differs.
     fn update(&self, change: impl FnOnce(&mut State)) -> Result<(), String> {
-        let mut inner = self.inner();
+        let mut inner = lock(&self.inner);
         if let Some(failure) = &inner.failure {
             return Err(failure.clone());
         }
@@ -323,19 +314,19 @@ impl ResumeStore {
         inner.state = next;
         Ok(())
     }
-
-    fn inner(&self) -> MutexGuard<'_, Inner> {
-        self.inner.lock().unwrap_or_else(PoisonError::into_inner)
-    }
 }
 
 impl State {
+    /// Each suspended case, by its id.
+    pub(super) fn suspended(&self) -> impl Iterator<Item = (&String, &Entry, &Waiting)> {
+        self.cases.iter().filter_map(|(id, it)| match &it.stage {
+            Stage::Waiting(waiting) => Some((id, it, waiting)),
+            _ => None,
+        })
+    }
+
     /// The name prefixes of suspended cases, whose resources must not be deleted.
     pub fn suspended_prefixes(&self) -> BTreeSet<String> {
-        let waiting = self
-            .cases
-            .values()
-            .filter(|entry| matches!(entry.stage, Stage::Waiting(_)));
-        waiting.map(|entry| entry.prefix.clone()).collect()
+        self.suspended().map(|it| it.1.prefix.clone()).collect()
     }
 }

@@ -19,7 +19,7 @@ mod overtime;
 pub(super) mod poll;
 pub(super) mod printed;
 pub(super) mod propagation;
-mod reads;
+pub(super) mod reads;
 pub(super) mod real_time;
 pub(super) mod relations;
 mod scratch_model;

@@ -1,8 +1,8 @@
 //! Tests of the case runner, against a mock target that returns scripted responses.
 
 use std::collections::VecDeque;
-use std::sync::Mutex;
 use std::sync::atomic::Ordering;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures::future::{BoxFuture, ready};
@@ -126,3 +126,21 @@ fn error(status: u16, name: &str) -> ScriptedAnswer {
 }
 
 const LIST_TABLES_STEPS: &str = r#"[{"call": "ListTables"}]"#;
+
+fn ok() -> ScriptedAnswer {
+    Ok((200, json!({})))
+}
+
+/// Runs a single ListTables that gets these responses.
+async fn list_tables<const N: usize>(answers: [ScriptedAnswer; N]) -> CaseRun {
+    run_steps(&ScriptedTarget::new(answers), LIST_TABLES_STEPS).await
+}
+
+async fn run_with(target: &dyn Target, case: &Case, options: &Options) -> CaseRun {
+    run_case(target, case, 1, options).await.unwrap()
+}
+
+async fn run_all(target: Arc<dyn Target>, cases: &[&Case], options: &Options) -> Vec<CaseRun> {
+    let runs = super::run_many(|| target.clone(), cases, 1, options, |_| {});
+    runs.await.unwrap()
+}

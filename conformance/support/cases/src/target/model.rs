@@ -1,6 +1,6 @@
 //! The reference model as an in-process target. It uses no sockets and a simulated clock, and responds alike in every run.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use futures::future::{BoxFuture, ready};
@@ -9,6 +9,7 @@ use tokio::runtime::Handle;
 
 use super::buckets::{Buckets, LocalBuckets};
 use super::{Description, Identities, RawAnswer, Request, Target, Unreachable};
+use crate::sync::lock;
 use lookback_reference_server::server::backend::Backend;
 use lookback_reference_server::storage::{
     ModelHandle, Store, has_due_transfers, run_due_transfers,
@@ -86,7 +87,7 @@ impl Model {
         let started = Instant::now();
         let (account, _, region) = self.description.identities.of(request.caller);
         let caller = ModelCaller::new(account, region);
-        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut state = lock(&self.state);
         state.now_us += CLOCK_STEP_PER_CALL_US;
         let now_us = state.now_us;
         let answer =
@@ -118,7 +119,7 @@ impl Target for Model {
     }
 
     fn wait(&self, time: Duration) -> BoxFuture<'_, Result<(), Unreachable>> {
-        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut state = lock(&self.state);
         let passed_us = i64::try_from(time.as_micros()).unwrap_or(i64::MAX);
         state.now_us = state.now_us.saturating_add(passed_us);
         drop(state);
@@ -126,7 +127,7 @@ impl Target for Model {
     }
 
     fn now(&self) -> BoxFuture<'_, Result<f64, Unreachable>> {
-        let state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        let state = lock(&self.state);
         Box::pin(ready(Ok(state.now_us as f64 / 1e6)))
     }
 
@@ -140,7 +141,7 @@ struct SharedState(Arc<Mutex<State>>);
 
 impl ModelHandle for SharedState {
     fn enter<R>(&self, work: impl FnOnce(&mut Service, i64) -> R) -> Option<R> {
-        let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut state = lock(&self.0);
         let now_us = state.now_us;
         state.backend.files().map(|service| work(service, now_us))
     }

@@ -3,10 +3,11 @@
 //! Each is read before the event and after it. Otherwise the last path that has had the table would be blamed for all that follows.
 
 use lookback_client::Request;
-use serde_json::Value;
+use lookback_client::ledger::created_table_pointer;
 
 use super::{State, Table, Transcript};
 use crate::finding::{Blamed, RecoveryPath, StepId};
+use crate::json::{Json, body_of};
 
 /// A table in its current state, and the suspect.
 pub type Bystander = (State, Blamed);
@@ -22,10 +23,7 @@ impl Transcript {
 
     /// The bystanders of a request that deletes a backup or a table.
     pub fn bystanders_of_removal(&self, request: &Request) -> Vec<Bystander> {
-        let member = |name: &str| {
-            let input: Value = serde_json::from_slice(&request.body).ok()?;
-            Some(input.get(name)?.as_str()?.to_owned())
-        };
+        let member = |name| body_of(request).text(name).map(str::to_owned);
         match request.operation.as_str() {
             "DeleteBackup" => {
                 let of = member("BackupArn").and_then(|it| self.backups.get(&it)?.last());
@@ -51,30 +49,21 @@ impl Transcript {
     /// The existing table that a request would create. It is a bystander once the request is rejected.
     pub fn bystanders_of_refusal(&self, request: &Request) -> Vec<Bystander> {
         let occupied = || {
-            let (path, pointer) = match request.operation.as_str() {
-                "CreateTable" => (None, "/TableName"),
-                "RestoreTableFromBackup" => (Some(RecoveryPath::Backup), "/TargetTableName"),
-                "RestoreTableToPointInTime" => {
-                    (Some(RecoveryPath::PointInTime), "/TargetTableName")
+            let pointer = created_table_pointer(&request.operation)?;
+            let input = body_of(request);
+            let is_known = |arn| self.backups.contains_key(arn);
+            let suspect = match request.operation.as_str() {
+                "CreateTable" => Blamed::LiveTable,
+                "RestoreTableFromBackup" if input.text("BackupArn").is_none_or(is_known) => {
+                    Blamed::Path(RecoveryPath::Backup)
                 }
-                "ImportTable" => (
-                    Some(RecoveryPath::Import),
-                    "/TableCreationParameters/TableName",
-                ),
+                "RestoreTableFromBackup" => Blamed::Path(RecoveryPath::SystemBackup),
+                "RestoreTableToPointInTime" => Blamed::Path(RecoveryPath::PointInTime),
+                "ImportTable" => Blamed::Path(RecoveryPath::Import),
                 _ => return None,
             };
-            let input: Value = serde_json::from_slice(&request.body).ok()?;
-            let text = |pointer| input.pointer(pointer)?.as_str();
-            let is_system = text("/BackupArn").is_some_and(|it| !self.backups.contains_key(it));
-            let path = if is_system {
-                Some(RecoveryPath::SystemBackup)
-            } else {
-                path
-            };
-            Some((
-                self.state_for(request.caller, text(pointer)?)?,
-                path.map_or(Blamed::LiveTable, Blamed::Path),
-            ))
+            let state = self.state_for(request.caller, input.text(pointer)?)?;
+            Some((state, suspect))
         };
         self.steady(occupied())
     }

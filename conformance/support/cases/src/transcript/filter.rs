@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use crate::json::Json;
+
 use lookback_protocol::expression::{Condition, ExpressionKind, Placeholders, Projection};
 use lookback_protocol::wire::AnswerItem;
 use serde::Deserialize;
@@ -24,17 +26,11 @@ impl Filter {
     /// Whether the item is selected, and the attributes of it that are exported.
     fn apply(&self, item: &Value) -> Option<(bool, Value)> {
         let specification = self.0.as_ref()?;
-        let text = |member| specification.get(member).and_then(Value::as_str);
-        let names = specification
-            .get("ExpressionAttributeNames")
-            .map(BTreeMap::deserialize);
-        let values = specification
-            .get("ExpressionAttributeValues")
-            .map(AnswerItem::deserialize);
-        let (names, values) = (names.transpose().ok()?, values.transpose().ok()?);
-        let values = values.map(|it| {
-            BTreeMap::from_iter(it.iter().map(|(name, value)| (name.clone(), value.clone())))
-        });
+        let text = |member| specification.text(member);
+        let field = |name| specification.get(name).unwrap_or(&Value::Null);
+        let names = Option::deserialize(field("ExpressionAttributeNames")).ok()?;
+        let values = Option::<AnswerItem>::deserialize(field("ExpressionAttributeValues")).ok()?;
+        let values = values.map(|it| BTreeMap::from_iter((*it).clone()));
         let mut placeholders = Placeholders::new(names.as_ref(), values.as_ref()).ok()?;
         let (mut item, mut is_selected) = (AnswerItem::deserialize(item).ok()?, true);
         for condition in ["KeyConditionExpression", "FilterExpression"]

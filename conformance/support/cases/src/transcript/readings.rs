@@ -46,8 +46,9 @@ impl Reading {
         self.is_shared |= self.handed_to.get_or_insert((holder, step.clone())).0 != holder;
     }
 
-    pub fn has_scanned(&self) -> bool {
-        self.control.as_ref().is_some_and(|it| it.failure.is_none())
+    /// The control, unless its Scan has failed.
+    pub fn scanned(&self) -> Option<&Control> {
+        self.control.as_deref().filter(|it| it.failure.is_none())
     }
 }
 
@@ -81,7 +82,7 @@ impl Transcript {
     /// Whether the last reading says what a table holds now.
     pub fn is_read(&self, state: State) -> bool {
         let last = self.readings(state).last();
-        last.is_some_and(|it| it.has_scanned() && !it.is_shared) && !self.is_unsettled(state)
+        last.is_some_and(|it| it.scanned().is_some() && !it.is_shared) && !self.is_unsettled(state)
     }
 
     /// The states that have to be read before a request, apart from those that it ends.
@@ -107,7 +108,7 @@ impl Transcript {
         };
         // A table that is not ACTIVE yet cannot be read, and no path has taken it.
         span.readings
-            .pop_if(|it| !it.is_handed() && !it.has_scanned());
+            .pop_if(|it| !it.is_handed() && it.scanned().is_none());
         let before = span.readings.last().filter(|it| it.is_handed());
         let scanned = control.as_ref().filter(|it| it.failure.is_none());
         let is_unconfirmed =

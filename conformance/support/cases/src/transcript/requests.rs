@@ -10,6 +10,7 @@ use super::twin::{definition_of, names_table, with_index_updates};
 use super::writes::writes_items;
 use super::{Source, Span, State, Table, Transcript};
 use crate::finding::RecoveryPath;
+use crate::json::Json;
 
 /// How far the latest restorable time lags on DynamoDB, in seconds.
 const LAG_S: f64 = 300.0;
@@ -67,10 +68,7 @@ impl Transcript {
         let (state, path) = match request.operation.as_str() {
             "CreateBackup" => (named?, RecoveryPath::Backup),
             "RestoreTableFromBackup" => {
-                let of = self
-                    .backups
-                    .get(input.get("BackupArn")?.as_str()?)?
-                    .last()?;
+                let of = self.backups.get(input.text("BackupArn")?)?.last()?;
                 (self.tables().nth(of.table)?.0, RecoveryPath::Backup)
             }
             "UpdateContinuousBackups" | "RestoreTableToPointInTime" => {
@@ -117,8 +115,8 @@ impl Transcript {
         now_s: Option<f64>,
     ) -> Option<()> {
         let input: &Value = &serde_json::from_slice(&request.body).ok()?;
-        let text = |pointer| input.pointer(pointer).and_then(Value::as_str);
-        let arn = |pointer| Some(answer.at(pointer)?.as_str()?.to_owned());
+        let text = |pointer| input.text(pointer);
+        let arn = |pointer| Some(answer.text(pointer)?.to_owned());
         let (caller, state) = (request.caller, self.state_named(request.caller, input));
         let source = |path, states| Source {
             path,
@@ -150,7 +148,7 @@ impl Transcript {
                     path: RecoveryPath::Import,
                     ..export.map_or_else(|| source(RecoveryPath::Import, Vec::new()), Clone::clone)
                 };
-                let name = parameters.get("TableName")?.as_str()?;
+                let name = parameters.text("TableName")?;
                 self.add(caller, name, definition_of(parameters, None), Some(source))?
                     .import_arn = arn("/ImportTableDescription/ImportArn");
             }
@@ -196,7 +194,7 @@ impl Transcript {
             "ListBackups" if text("/BackupType") == Some("SYSTEM") => {
                 let mut new = Vec::new();
                 for summary in answer.at("/BackupSummaries")?.as_array()? {
-                    let arn = summary.get("BackupArn")?.as_str()?;
+                    let arn = summary.text("BackupArn")?;
                     if self.backups.contains_key(arn) {
                         self.note_backup(arn, state?);
                     } else {
@@ -278,11 +276,11 @@ impl Transcript {
     fn add_restored(&mut self, caller: Caller, input: &Value, source: Source) -> Option<()> {
         let original = source.states.last();
         let original = original.and_then(|it| self.table(*it)?.definition.as_ref());
-        let backup = input.get("BackupArn").and_then(Value::as_str);
+        let backup = input.text("BackupArn");
         let of_backup = backup.and_then(|it| self.backup_definitions.get(it));
         let original = of_backup.filter(|_| !self.omits.bystanders).or(original);
         let definition = original.and_then(|it| definition_of(it, Some(input)));
-        let name = input.get("TargetTableName")?.as_str()?;
+        let name = input.text("TargetTableName")?;
         self.add(caller, name, definition, Some(source)).map(drop)
     }
 

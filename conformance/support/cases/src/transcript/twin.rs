@@ -4,13 +4,14 @@
 //! reads than a Scan. It does not depend on when it is made, so it is made only after wrong items.
 
 use lookback_client::Request;
-use lookback_protocol::wire::AnswerItem;
 use serde_json::{Value, json};
 
 use super::control::Control;
 use super::readings::Lack;
-use super::{Items, Source, State, Transcript, elements};
+use super::{Items, Source, State, Transcript};
 use crate::finding::RecoveryPath;
+use crate::json::{Json, elements, set_field};
+use crate::judge::generated::item_json;
 
 /// How many items a sample has: one batch (ITEM-016).
 pub const BATCH_ITEMS_MAX: usize = 25;
@@ -76,10 +77,7 @@ impl Items {
             Self::Listed(items) => items.clone(),
             Self::Generated(dataset) => {
                 let contents = dataset.contents();
-                let items = contents.items();
-                items
-                    .map(|(_, it)| json!(AnswerItem::from(it.clone())))
-                    .collect()
+                contents.items().map(|(_, it)| item_json(it)).collect()
             }
         }
     }
@@ -285,18 +283,14 @@ pub fn definition_of(table: &Value, restore: Option<&Value>) -> Option<Value> {
 
 /// A definition after the request UpdateTable.
 pub(super) fn with_index_updates(mut definition: Value, update: &Value) -> Option<Value> {
-    let list = |of: &Value, member| of.get(member).map_or(&[][..], elements).to_vec();
+    let list = |of: &Value, member| of.list(member).to_vec();
     let mut indexes = list(&definition, "GlobalSecondaryIndexes");
     for change in list(update, "GlobalSecondaryIndexUpdates") {
         indexes.retain(|it| it.get("IndexName") != change.pointer("/Delete/IndexName"));
         indexes.extend(change.get("Create").cloned());
     }
     let attributes = [&definition, update].map(|it| list(it, "AttributeDefinitions"));
-    let members = definition.as_object_mut()?;
-    members.insert(
-        "AttributeDefinitions".to_owned(),
-        attributes.concat().into(),
-    );
-    members.insert("GlobalSecondaryIndexes".to_owned(), indexes.into());
+    set_field(&mut definition, "AttributeDefinitions", attributes.concat());
+    set_field(&mut definition, "GlobalSecondaryIndexes", indexes);
     definition_of(&definition, None)
 }

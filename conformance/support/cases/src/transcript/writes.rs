@@ -7,9 +7,10 @@ use lookback_client::Request;
 use lookback_traffic::story::without_statements;
 use serde_json::Value;
 
-use super::{Items, State, Table, Transcript, elements, key_of, plain_name};
+use super::{Items, State, Table, Transcript, key_of, plain_name};
 pub use crate::case::kinds::writes_items;
 use crate::finding::RecoveryPath;
+use crate::json::{Json, elements};
 use crate::pattern::item::{Canonical, canonical_item, canonical_key};
 
 /// What a key has to hold after a write.
@@ -247,7 +248,7 @@ pub fn actions<'v>(operation: &'v str, input: &'v Value) -> Vec<Action<'v>> {
     };
     let action = |table: Option<&'v str>, (kind, members): (&'v str, &'v Value)| {
         let item = members.get("Item").or(members.get("Key"))?;
-        let table = table.or_else(|| members.get("TableName")?.as_str())?;
+        let table = table.or_else(|| members.text("TableName"))?;
         Some(Action { kind, table, item })
     };
     let batches = input.get("RequestItems").and_then(Value::as_object);

@@ -200,10 +200,10 @@ impl CheckArgs {
         setup: &TargetSetup,
     ) -> Result<Options, CommandError> {
         let lacks = UnsupportedCapabilities::declare_among(&self.lacks, &corpus.ids());
-        let shared = Shared::with_unsupported(lacks.map_err(CommandError)?)
-            .with_started_service(setup.started.is_some())
-            .in_smoke(self.is_smoke())
+        let mut shared = Shared::with_unsupported(lacks.map_err(CommandError)?)
             .beside_baseline(self.against.name().is_some());
+        shared.service_ends_with_run = setup.started.is_some();
+        shared.is_smoke = self.is_smoke();
         Ok(Options {
             wait_s_max: self.wait_s_max(),
             poll_s_max: self.poll_s_max(),

@@ -37,10 +37,6 @@ pub fn kind_of(step: &Step) -> StepKind {
         Step::Export(_) => StepKind::Export,
         Step::Table(_) => StepKind::Table,
         Step::Wait(_) => other("wait"),
-        Step::Put(_) => other("put"),
-        Step::Objects(_) => other("objects"),
-        Step::Object(_) => other("object"),
-        Step::Let(_) => other("let"),
-        Step::Each(_) => other("each"),
+        step => other(step.verb()),
     }
 }

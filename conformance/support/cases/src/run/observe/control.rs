@@ -7,21 +7,24 @@
 //! none.
 
 use futures::future::BoxFuture;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::env::Env;
 use super::session::Session;
 use super::twins::read_twin;
 use crate::blame;
 use crate::blame::trace::Subject;
+use crate::case::Step;
 use crate::case::generated::WRITE;
 use crate::case::paths::{calls, flattened};
-use crate::case::{CallStep, Step};
+use crate::case::step::as_call;
 use crate::finding::{Blamed, RecoveryPath, Tier};
 use crate::journal::Stop;
+use crate::json::elements;
 use crate::judge::wrong::Compared;
 use crate::recording::earlier_releases::Added;
 use crate::run::Answer;
+use crate::run::observe::reads::get_item;
 use crate::run::schedule::attempt::AttemptPlan;
 use crate::target::{Caller, Request};
 use crate::transcript::bystanders::Bystander;
@@ -97,29 +100,15 @@ impl Controls {
     }
 }
 
-fn as_call(step: &Step) -> Option<&CallStep> {
-    match step {
-        Step::Call(it) => Some(it),
-        _ => None,
-    }
-}
-
 /// If the first of these steps starts a job, reads what the calls that follow at once will need.
 pub async fn before_step(session: &mut Session<'_>, steps: &[Step]) {
-    let calls = steps
-        .iter()
-        .filter(|it| !matches!(it, Step::Let(_)))
-        .map_while(as_call);
-    if session.controls.is_beside_job
-        || !steps
-            .first()
-            .and_then(as_call)
-            .is_some_and(|it| starts_job(&it.call))
-    {
+    let first = steps.first().and_then(as_call);
+    if session.controls.is_beside_job || !first.is_some_and(|it| starts_job(&it.call)) {
         return;
     }
     let mut states = Vec::new();
-    for call in calls.skip(1) {
+    let later = steps.iter().filter(|it| !matches!(it, Step::Let(_)));
+    for call in later.map_while(as_call).skip(1) {
         let operation = if call.call == WRITE {
             "PutItem"
         } else {
@@ -340,19 +329,9 @@ async fn look_up(
 ) -> bool {
     let mut single_keys = Vec::new();
     for keys in keys.chunks(BATCH_KEYS_MAX) {
-        let input = json!({ "RequestItems": { table: { "Keys": keys, "ConsistentRead": true } } });
         let mut items = Vec::new();
-        let on_page = |answer: &Answer| {
-            let page = answer
-                .at("/Responses")
-                .and_then(|it| it.get(table)?.as_array());
-            items.extend(page.into_iter().flatten().cloned());
-        };
-        let request = Request::of("BatchGetItem", &input);
-        let answer = session
-            .send_batch(request, "/UnprocessedKeys", on_page)
-            .await;
-        let is_answered = answer.is_ok_and(|it| it.is_ok());
+        let exchange = session.get_items(table, keys, |it| items.push(it.clone()));
+        let is_answered = exchange.await.is_ok_and(|(_, it)| it.is_ok());
         control.add(items, false);
         let lacking = keys.iter().filter(|it| control.entry(it).is_none());
         single_keys.extend(lacking.map(|key| (key, is_answered)));
@@ -360,30 +339,25 @@ async fn look_up(
     // A batch may share the defect of the Scan.
     let mut is_answered = single_keys.len() <= SINGLE_LOOKUPS_MAX;
     for (key, was_answered) in single_keys.into_iter().take(SINGLE_LOOKUPS_MAX) {
-        let input = json!({ "TableName": table, "Key": key, "ConsistentRead": true });
-        let answer = session.send(Request::of("GetItem", &input)).await;
+        let answer = session.send(get_item(table, key)).await;
         let answer = answer.ok().filter(Answer::is_ok);
         is_answered &= was_answered || answer.is_some();
-        control.add(
-            Vec::from_iter(answer.and_then(|it| it.at("/Item").cloned())),
-            false,
-        );
+        let item = answer.and_then(|it| it.at("/Item").cloned());
+        control.add(Vec::from_iter(item), false);
     }
     is_answered
 }
 
 /// The items that the steps of the case expect.
 fn listed_items(session: &Session<'_>) -> Vec<Value> {
-    let lists = flattened(&session.env.case.steps)
-        .into_iter()
-        .map(|step| match step {
-            Step::Items(step) => json!([step.are, step.contain]),
-            Step::Export(step) => json!([step.are, step.contain]),
-            _ => Value::Null,
-        });
-    let lists = lists.flat_map(|it| it.as_array().cloned().unwrap_or_default());
-    let items = lists.flat_map(|it| it.as_array().cloned().unwrap_or_default());
-    items
-        .filter_map(|it| session.bindings.value(&it).ok())
-        .collect()
+    let mut items = Vec::new();
+    for step in flattened(&session.env.case.steps) {
+        match step {
+            Step::Items(it) => items.extend(it.are.iter().chain(&it.contain).flatten()),
+            Step::Export(it) => items.extend(it.are.iter().chain(&it.contain).flat_map(elements)),
+            _ => {}
+        }
+    }
+    let bound = |it| session.bindings.value(it).ok();
+    items.into_iter().filter_map(bound).collect()
 }

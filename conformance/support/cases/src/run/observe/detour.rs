@@ -4,20 +4,23 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::poll::{Poll, is_item_operation};
-use super::scratch_model::ScratchModel;
+use super::scratch_model::{Keyed, on_the_model};
 use super::session::Session;
 use super::twins::try_write;
 use crate::case::paths::is_data_case_id;
 use crate::case::{CallStep, Step};
-use crate::finding::{Finding, Place, StepId, StepKind, Wanted};
+use crate::finding::{Finding, StepKind, Wanted};
 use crate::journal::Stop;
+use crate::json::body_of;
+use crate::judge::agreement::key_names;
 use crate::judge::response::statement_errors;
 use crate::pattern::item::has;
 use crate::recording::earlier_releases::Added;
 use crate::run::Answer;
+use crate::run::observe::reads::{delete_item, get_item, put_item};
 use crate::target::{RawAnswer, Request};
 use crate::transcript::evidence::Evidence;
 use crate::transcript::key_of;
@@ -61,31 +64,25 @@ pub async fn past_write(session: &mut Session<'_>, step: &Step, stop: Stop) -> R
     if session.transcript().is_none() {
         return past_rejected_write(session, call, stop).await;
     }
-    let sent = session
-        .last_exchange
-        .as_ref()
-        .map(|(it, _)| String::from_utf8_lossy(&it.body));
-    let names_arn = sent.is_some_and(|it| it.contains(":table/"));
-    let has_effect = !call.expect.iter().any(|it| it.wants_error());
+    let sent = session.last_request().map_or(&[][..], |it| &it.body);
+    let names_arn = String::from_utf8_lossy(sent).contains(":table/");
+    let is_defect = |it: &Finding| is_defect_of_the_write(it, names_arn);
+    let has_effect = !call.expects_error();
     match stop {
         Stop::Unsupported(why)
             if (is_data_case_id(&session.env.case.id) || session.env.case.takes_detours())
                 && !call.observe =>
         {
-            if has_effect && !write_plainly(session, call).await? {
+            if has_effect && write_plainly(session, call).await?.is_none() {
                 return Err(Stop::Unsupported(why));
             }
             session.detours.unsupported.get_or_insert(why);
         }
         // A service may leave the same writes of a batch unprocessed each time.
         Stop::StateNotReached(_) | Stop::StatusMissed(_)
-            if session.env.case.takes_detours() && write_plainly(session, call).await? => {}
-        Stop::Fail(findings)
-            if findings
-                .0
-                .iter()
-                .any(|it| is_defect_of_the_write(it, names_arn)) =>
-        {
+            if session.env.case.takes_detours()
+                && write_plainly(session, call).await?.is_some() => {}
+        Stop::Fail(findings) if findings.0.iter().any(is_defect) => {
             note_misanswered(session);
             let error = findings.error().and_then(|it| it.error.clone());
             if session.detours.reported.insert((call.call.clone(), error)) {
@@ -113,7 +110,7 @@ async fn past_rejected_write(
     let is_rejected = |it: &Finding| it.is_wrong_rejection() && is_defect_of_the_write(it, true);
     let exchange = session.last_exchange.clone();
     if findings.0.iter().any(is_rejected)
-        && matches!(store_results_of(session, call).await, Ok(Some(true)))
+        && matches!(write_plainly(session, call).await, Ok(Some(true)))
     {
         session.record_mismatch(findings.clone());
         return Ok(());
@@ -140,16 +137,9 @@ pub fn note_misanswered(session: &mut Session<'_>) {
     }
 }
 
-/// Gives the items of a write the values that the model gives them. Returns whether the model knows those.
-async fn write_plainly(session: &mut Session<'_>, call: &CallStep) -> Result<bool, Stop> {
-    Ok(store_results_of(session, call).await?.is_some())
-}
-
-/// Like [`write_plainly`]. Returns whether the service has accepted all those values, or `None` if they are not known.
-async fn store_results_of(
-    session: &mut Session<'_>,
-    call: &CallStep,
-) -> Result<Option<bool>, Stop> {
+/// Gives the items of a write the values that the model gives them.
+/// Returns whether the service has accepted all those values, or `None` if they are not known.
+async fn write_plainly(session: &mut Session<'_>, call: &CallStep) -> Result<Option<bool>, Stop> {
     let mut input = session.value(&call.input).await?;
     let answer = session.last_answer();
     let mut errors = answer.map(statement_errors).unwrap_or_default().into_iter();
@@ -162,9 +152,7 @@ async fn store_results_of(
     };
     let keys = actions(operation, &input).into_iter().map(|action| {
         let (table, definition) = definition_of(session, action.table)?;
-        let schema = definition.get("KeySchema")?.as_array()?.iter();
-        let names = schema.filter_map(|it| Some(it.get("AttributeName")?.as_str()?.to_owned()));
-        let key = key_of(&Vec::from_iter(names), action.item)?;
+        let key = key_of(&key_names(&definition), action.item)?;
         Some(Keyed {
             table,
             definition,
@@ -176,8 +164,7 @@ async fn store_results_of(
         return Ok(None);
     };
     for keyed in &mut before {
-        let input = json!({ "TableName": keyed.table, "Key": keyed.key, "ConsistentRead": true });
-        let answer = session.send(Request::of("GetItem", &input)).await?;
+        let answer = session.send(get_item(&keyed.table, &keyed.key)).await?;
         keyed.item = answer.at("/Item").cloned();
     }
     let Some(after) = on_the_model(&before, operation, &input).await else {
@@ -186,12 +173,10 @@ async fn store_results_of(
     let mut is_stored = true;
     for (Keyed { table, key, .. }, item) in before.into_iter().zip(after) {
         let request = match item {
-            Some(item) => Request::of("PutItem", &json!({ "TableName": table, "Item": item })),
-            None => Request::of("DeleteItem", &json!({ "TableName": table, "Key": key })),
+            Some(item) => put_item(&table, &item),
+            None => delete_item(&table, &key),
         };
-        is_stored &= try_write(session, request)
-            .await?
-            .is_some_and(|it| it.is_ok());
+        is_stored &= try_write(session, request).await?;
     }
     Ok(Some(is_stored))
 }
@@ -222,12 +207,8 @@ pub async fn waits_for_busy_table(
     if !session.detours.stays_busy
         && !std::mem::replace(&mut session.detours.has_met_busy_table, true)
     {
-        let (wanted, step) = (
-            Wanted::Success(request.operation.to_string()),
-            StepId::of_any_call("steps/any", &request.operation),
-        );
-        let rejection = session.findings(vec![Finding::new(Place::Error, wanted, answer.into())]);
-        session.record_mismatch(rejection.in_step(&step));
+        let rejection = Finding::rejection(&request.operation, answer);
+        session.record_mismatch(session.of_any_step(&request.operation, rejection));
     }
     Ok(!session.detours.stays_busy)
 }
@@ -242,13 +223,13 @@ pub async fn past_rejected_lookup(
     if !(is_rejected && request.operation == "GetItem" && session.env.case.is_story()) {
         return Ok(answer);
     }
-    let input: Value = serde_json::from_slice(&request.body).unwrap_or_default();
+    let input = body_of(request);
     let (Some(Value::String(table)), Some(key)) = (input.get("TableName"), input.get("Key")) else {
         return Ok(answer);
     };
     let (operation, error) = ("GetItem".to_owned(), answer.error().map(str::to_owned));
     if session.detours.reported.insert((operation.clone(), error)) {
-        let finding = Finding::new(Place::Error, Wanted::Success(operation), (&answer).into());
+        let finding = Finding::rejection(&operation, &answer);
         session.record_mismatch(session.findings(vec![finding]));
     }
     let items = Box::pin(session.scan(table, None)).await?;
@@ -286,8 +267,7 @@ pub async fn send_read(
     if !may_omit || answer.error() != Some("ValidationException") {
         return Ok(answer);
     }
-    let wanted = Wanted::Success(operation.to_owned());
-    let rejection = session.findings(vec![Finding::new(Place::Error, wanted, (&answer).into())]);
+    let rejection = session.of_any_step(operation, Finding::rejection(operation, &answer));
     let last_exchange = session.last_exchange.take();
     let second = session.send(plain).await?;
     if !second.is_ok() {
@@ -296,7 +276,7 @@ pub async fn send_read(
     }
     if session.controls.aside.is_none() {
         session.detours.omits_consistent_read = true;
-        session.record_mismatch(rejection.in_step(&StepId::of_any_call("steps/any", operation)));
+        session.record_mismatch(rejection);
     }
     Ok(second)
 }
@@ -317,41 +297,4 @@ fn is_defect_of_the_write(finding: &Finding, names_arn: bool) -> bool {
             .pointer()
             .is_some_and(|it| it.starts_with("/Unprocessed")),
     }
-}
-
-/// One item that a write concerns, as the service has it.
-struct Keyed {
-    table: String,
-    definition: Value,
-    key: Value,
-    item: Option<Value>,
-}
-
-/// The items after a write on a model that holds only them.
-async fn on_the_model(
-    before: &[Keyed],
-    operation: &str,
-    input: &Value,
-) -> Option<Vec<Option<Value>>> {
-    let model = ScratchModel::new()?;
-    for keyed in before {
-        model.create_table(&keyed.table, &keyed.definition).await?;
-        if let Some(item) = &keyed.item {
-            model
-                .call(
-                    "PutItem",
-                    &json!({ "TableName": keyed.table, "Item": item }),
-                )
-                .await?;
-        }
-    }
-    model.call(operation, input).await.filter(Answer::is_ok)?;
-    let mut after = Vec::new();
-    for Keyed { table, key, .. } in before {
-        let answer = model
-            .call("GetItem", &json!({ "TableName": table, "Key": key }))
-            .await?;
-        after.push(answer.at("/Item").cloned());
-    }
-    Some(after)
 }

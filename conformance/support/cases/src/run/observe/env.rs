@@ -10,7 +10,7 @@ use crate::case::Case;
 use crate::journal::Stop;
 use crate::recording::JournalWriter;
 use crate::run::schedule::slots::Slot;
-use crate::run::{Options, Shared};
+use crate::run::{Answer, Options, Shared};
 use crate::target::buckets::Buckets;
 use crate::target::{RawAnswer, Request, Target, Unreachable};
 use crate::verdict::reason::Prerequisite;
@@ -64,11 +64,22 @@ impl<'a> Env<'a> {
             return Ok(0.0);
         }
         let cached = &self.options.shared.clock_ahead_s;
-        let ahead_s = self
-            .journal
-            .shared_input("clock_ahead_s", cached, clock_ahead_s(self.target))
-            .await;
-        ahead_s.map_err(|error| Stop::Indeterminate(error.to_string()))
+        let measure = clock_ahead_s(self.target);
+        let ahead_s = self.journal.shared_input("clock_ahead_s", cached, measure);
+        Ok(ahead_s.await?)
+    }
+
+    /// Ends the case if a request uses a capability that is declared missing.
+    pub fn check_offered(&self, request: &Request) -> Result<(), Stop> {
+        let reason = self.shared().lacks.reason_not_to_send(request);
+        reason.map_or(Ok(()), |why| Err(Stop::Unsupported(why)))
+    }
+
+    /// Notes an unexpected rejection, as a hint that the target lacks a feature that the request uses.
+    pub fn note_rejected(&self, request: &Request, answer: &Answer) {
+        self.shared()
+            .lacks
+            .note_rejected(self.case, request, answer);
     }
 
     /// Ends the case if the run was interrupted.

@@ -1,12 +1,12 @@
 //! Determines the caller's partition, region and account from a table's ARN.
 
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::session::Session;
 use crate::bind::mentions;
 use crate::case::TableSpec;
 use crate::journal::Stop;
-use crate::target::Request;
+use crate::json::Json;
 
 /// The owner of a resource, according to its ARN.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
@@ -33,26 +33,13 @@ impl Identity {
 
 /// Binds `${account}`, `${region}` and `${partition}` from `arn`. If there is no ARN and the case uses these variables, a
 /// table is created just to learn its ARN, once per run.
-pub async fn bind_identity(
-    session: &mut Session<'_>,
-    arn: Option<&str>,
-    case_source: &Value,
-) -> Result<(), Stop> {
+pub async fn bind_identity(session: &mut Session<'_>, arn: Option<&str>) -> Result<(), Stop> {
+    let (env, names) = (session.env, ["account", "region", "partition"]);
     let identity = match arn.and_then(Identity::of_arn) {
         Some(identity) => identity,
-        None if ["account", "region", "partition"]
-            .iter()
-            .any(|name| mentions(case_source, name)) =>
-        {
-            let shared = session.env.options.shared.clone();
-            let journal = session.env.journal;
-            journal
-                .shared_input(
-                    "identity",
-                    &shared.identity,
-                    identity_from_probe_table(session),
-                )
-                .await?
+        None if names.iter().any(|it| mentions(&env.case.source, it)) => {
+            let (known, probe) = (&env.shared().identity, identity_from_probe_table(session));
+            env.journal.shared_input("identity", known, probe).await?
         }
         None => return Ok(()),
     };
@@ -68,23 +55,15 @@ async fn identity_from_probe_table(session: &mut Session<'_>) -> Result<Identity
         .map_err(|error| Stop::Indeterminate(error.to_string()))?;
     let name = format!("{}-probe", session.prefix);
     let answer = session
-        .send(Request::of("CreateTable", &spec.create_body(&name)))
+        .call("CreateTable", &spec.create_body(&name))
         .await?;
     let arn = answer
-        .at("/TableDescription/TableArn")
-        .and_then(Value::as_str)
+        .text("/TableDescription/TableArn")
         .unwrap_or_default();
     let configured = &session.env.target.describe().identities;
-    let is_account_number = configured.access_key.len() == 12
-        && configured
-            .access_key
-            .bytes()
-            .all(|byte| byte.is_ascii_digit());
-    let account = if is_account_number {
-        configured.access_key.as_str()
-    } else {
-        "123456789012"
-    };
+    let key = configured.access_key.as_str();
+    let is_account = key.len() == 12 && key.bytes().all(|it| it.is_ascii_digit());
+    let account = if is_account { key } else { "123456789012" };
     Ok(Identity::of_arn(arn).unwrap_or_else(|| Identity {
         partition: lookback_client::partition::of(&configured.region)
             .name

@@ -3,12 +3,13 @@
 //! A declaration applies to requests, so it also covers users' own cases and requests that a step generates.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::Mutex;
 
 use lookback_client::capability::{self, NEEDS, capabilities_used};
 
 use crate::case::{Case, Need};
 use crate::run::Answer;
+use crate::sync::lock;
 use crate::target::Request;
 
 /// No case runs without these, so declaring one missing would only hide every result.
@@ -68,7 +69,7 @@ impl UnsupportedCapabilities {
 
     /// Suggests `--lacks` for each capability that the target has never accepted, and has rejected in at least `cases_min` cases.
     pub fn suggestions(&self, cases_min: usize) -> BTreeMap<String, String> {
-        let usage = self.usage();
+        let usage = lock(&self.usage);
         // For each capability: the number of cases in which it was rejected, and one of the responses.
         let mut rejections: BTreeMap<&String, (usize, &String)> = BTreeMap::new();
         for (names, answer) in usage.rejected.values() {
@@ -117,20 +118,22 @@ impl UnsupportedCapabilities {
 
     /// Records that the target supports the capabilities that this request uses.
     pub(crate) fn note_accepted(&self, request: &Request) {
-        self.usage()
+        lock(&self.usage)
             .accepted
             .extend(capabilities_used(request).map(str::to_owned));
     }
 
     pub(crate) fn note_unimplemented(&self, request: &Request, answer: &Answer) {
         let names = capabilities_used(request).map(str::to_owned).collect();
-        self.usage().unimplemented.insert(names, answer.clone());
+        lock(&self.usage)
+            .unimplemented
+            .insert(names, answer.clone());
     }
 
     /// The response that has called such a request not implemented, unless its operation has ever succeeded.
     pub(crate) fn known_refusal(&self, request: &Request) -> Option<Answer> {
         let (usage, names) = (
-            self.usage(),
+            lock(&self.usage),
             Vec::from_iter(capabilities_used(request).map(str::to_owned)),
         );
         usage
@@ -151,7 +154,7 @@ impl UnsupportedCapabilities {
             return;
         }
         let names = capabilities_used(request).map(str::to_owned).collect();
-        let mut usage = self.usage();
+        let mut usage = lock(&self.usage);
         usage
             .rejected
             .entry(case.id.clone())
@@ -162,9 +165,5 @@ impl UnsupportedCapabilities {
     fn reason<'n>(&self, mut names: impl Iterator<Item = &'n str>) -> Option<String> {
         let name = names.find(|name| self.declared.contains(*name))?;
         Some(format!("declared as not offered: --lacks {name}"))
-    }
-
-    fn usage(&self) -> MutexGuard<'_, ObservedUsage> {
-        self.usage.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

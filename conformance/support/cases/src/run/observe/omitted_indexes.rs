@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 use crate::case::paths::{flattened, is_data_case_id};
 use crate::case::{Case, Step};
+use crate::json::Json;
 use crate::run::UnsupportedCapabilities;
 
 /// How one kind of index is named in `--lacks` and in requests.
@@ -63,7 +64,9 @@ impl OmittedIndexes {
         for kind in [GLOBAL, LOCAL] {
             if is_lacking(&kind) && can_run_without(case, &kind) {
                 for definition in case.table_definitions() {
-                    let names = elements(&definition, kind.member)
+                    let names = definition
+                        .list(kind.member)
+                        .iter()
                         .filter_map(|index| index.get("IndexName"));
                     omitted.names.extend(names.cloned());
                 }
@@ -128,17 +131,13 @@ fn can_run_without(case: &Case, kind: &IndexKind) -> bool {
     };
     let depends_on_index = |step: &&Step| {
         let (input, expectation, bind) = match step {
-            Step::Call(it) => (
-                &it.input,
-                it.expect.as_ref().or(it.until.as_ref()),
-                &it.bind,
-            ),
+            Step::Call(it) => (&it.input, it.final_expectation(), &it.bind),
             Step::Pages(it) => (&it.input, it.expect.as_ref(), &it.bind),
             _ => return false,
         };
         let checked = json!([expectation, bind]).to_string();
         input.get("IndexName").is_some()
-            || elements(input, kind.override_member).next().is_some()
+            || input.list(kind.override_member).iter().next().is_some()
             // The index may be the reason why a request is invalid.
             || [kind.member, "AttributeDefinitions", "ValidationException"].iter().any(|it| checked.contains(it))
     };
@@ -149,10 +148,13 @@ fn can_run_without(case: &Case, kind: &IndexKind) -> bool {
 
 /// Removes the attribute definitions that no key uses, because DynamoDB rejects them.
 fn remove_unused_attributes(definition: &mut Value) {
-    let indexes = elements(definition, GLOBAL.member).chain(elements(definition, LOCAL.member));
+    let indexes = definition
+        .list(GLOBAL.member)
+        .iter()
+        .chain(definition.list(LOCAL.member).iter());
     let keys = indexes
         .chain([&*definition])
-        .flat_map(|it| elements(it, "KeySchema"));
+        .flat_map(|it| it.list("KeySchema").iter());
     let used: Vec<Value> = keys
         .filter_map(|key| key.get("AttributeName"))
         .cloned()
@@ -163,12 +165,4 @@ fn remove_unused_attributes(definition: &mut Value) {
                 .is_some_and(|name| used.contains(name))
         });
     }
-}
-
-fn elements<'a>(object: &'a Value, member: &'static str) -> impl Iterator<Item = &'a Value> {
-    object
-        .get(member)
-        .and_then(Value::as_array)
-        .into_iter()
-        .flatten()
 }

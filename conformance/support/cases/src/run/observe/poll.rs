@@ -17,6 +17,7 @@ use super::real_time::RealTime;
 use super::session::Session;
 use crate::case::paths::flattened;
 use crate::case::{Case, Step, generated};
+use crate::finding::Finding;
 use crate::journal::{Stop, Suspension};
 use crate::run::Answer;
 use crate::run::schedule::slots::LEND_SLOT_AFTER;
@@ -254,6 +255,21 @@ impl Poll {
             return Ok(true);
         }
         Ok(self.pause_in_overtime(session).await)
+    }
+
+    /// Like [`Self::pause`], but a time-out that does not prove these `findings` ends the case.
+    pub async fn retries(
+        &mut self,
+        session: &Session<'_>,
+        findings: impl FnOnce() -> Vec<Finding>,
+    ) -> Result<bool, Stop> {
+        if self.pause(session).await? {
+            return Ok(true);
+        }
+        match self.timed_out(session.fail(findings())) {
+            Stop::Fail(_) => Ok(false),
+            stop => Err(stop),
+        }
     }
 
     async fn pause_in_overtime(&mut self, session: &Session<'_>) -> bool {

@@ -18,7 +18,9 @@
 use super::poll::Poll;
 use super::session::Session;
 use crate::case::Expectation;
+use crate::finding::{Finding, Got, Wanted};
 use crate::journal::Stop;
+use crate::json::Json;
 use crate::run::Answer;
 
 /// A known kind of temporarily stale response.
@@ -119,9 +121,7 @@ const DELAYS: [PropagationDelay; 10] = [
         affects: &["DescribeBackup"],
         within_s: 10.0,
         matches_answer: |answer, _| {
-            answer
-                .at("/BackupDescription/BackupDetails/BackupStatus")
-                .is_some_and(|status| status == "DELETED")
+            answer.is("/BackupDescription/BackupDetails/BackupStatus", "DELETED")
         },
     },
 ];
@@ -156,17 +156,10 @@ pub async fn wait_for_propagation(
     let Some(left_s) = delay_left_s(session, expectation).await? else {
         return Ok(false);
     };
-    if poll.is_none() {
-        *poll = Some(Poll::new(session, left_s, None).without_overtime());
-    }
-    let Some(poll) = poll else { return Ok(false) };
-    if poll.pause(session).await? {
-        return Ok(true);
-    }
-    match poll.timed_out(session.fail_with("another answer", "this one again and again")) {
-        Stop::Fail(_) => Ok(false),
-        other_stop => Err(other_stop),
-    }
+    let poll = poll.get_or_insert_with(|| Poll::new(session, left_s, None).without_overtime());
+    let got = Got::words("this one again and again");
+    let finding = Finding::at("", Wanted::words("another answer"), got);
+    poll.retries(session, || vec![finding]).await
 }
 
 /// The seconds for which a propagation delay may still explain the last response; `None` if no delay applies.

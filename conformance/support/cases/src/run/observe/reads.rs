@@ -8,12 +8,25 @@ use super::poll::Poll;
 use super::session::Session;
 use crate::finding::{Finding, Wanted};
 use crate::journal::Stop;
-use crate::json::set_field;
+use crate::json::{Json, set_field};
 use crate::run::Answer;
 use crate::target::Request;
 
 /// How long a batch may go without progress, in seconds.
 const UNPROCESSED_S_MAX: f64 = 60.0;
+
+pub fn get_item(table: &str, key: &Value) -> Request {
+    let input = json!({ "TableName": table, "Key": key, "ConsistentRead": true });
+    Request::of("GetItem", &input)
+}
+
+pub fn put_item(table: &str, item: &Value) -> Request {
+    Request::of("PutItem", &json!({ "TableName": table, "Item": item }))
+}
+
+pub fn delete_item(table: &str, key: &Value) -> Request {
+    Request::of("DeleteItem", &json!({ "TableName": table, "Key": key }))
+}
 
 impl Session<'_> {
     /// Reads every item of an index, or of the table with ConsistentRead.
@@ -37,6 +50,23 @@ impl Session<'_> {
                 None => return Ok(items),
             }
         }
+    }
+
+    /// Looks up keys by BatchGetItem. Returns the request and the last response.
+    pub async fn get_items(
+        &mut self,
+        table: &str,
+        keys: &[Value],
+        mut on_item: impl FnMut(&Value),
+    ) -> Result<(Request, Answer), Stop> {
+        let input = json!({ "RequestItems": { table: { "Keys": keys, "ConsistentRead": true } } });
+        let request = Request::of("BatchGetItem", &input);
+        let on_page = |answer: &Answer| {
+            let items = answer.at("/Responses").map_or(&[][..], |it| it.list(table));
+            items.iter().for_each(&mut on_item);
+        };
+        let answer = self.send_batch(request.clone(), "/UnprocessedKeys", on_page);
+        Ok((request, answer.await?))
     }
 
     /// Sends a batch request, and resends whatever the response lists at the JSON pointer `unprocessed` until nothing is left.
@@ -65,10 +95,8 @@ impl Session<'_> {
                 let poll =
                     stall_poll.get_or_insert_with(|| Poll::new(self, UNPROCESSED_S_MAX, None));
                 if !poll.pause(self).await? {
-                    return Err(Stop::Indeterminate(format!(
-                        "{}: {} leaves the same items unprocessed",
-                        self.at, next.operation
-                    )));
+                    let why = format!("{} leaves the same items unprocessed", next.operation);
+                    return Err(self.give_up(why));
                 }
             }
             request = next;

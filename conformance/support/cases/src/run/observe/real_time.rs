@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use lookback_client::wait::Wait;
@@ -12,6 +12,7 @@ use lookback_client::wait::Wait;
 use super::poll::{STUCK_POLLS_MAX, is_item_operation, is_pending};
 use super::session::Session;
 use crate::run::Shared;
+use crate::sync::lock;
 
 /// The longest recorded delay that no status announces, that of a SYSTEM backup in its listing, is 10 s.
 const GRACE: Duration = Duration::from_secs(12);
@@ -27,7 +28,7 @@ pub struct Graces(Mutex<BTreeMap<String, Option<usize>>>);
 
 impl Graces {
     fn with<T>(&self, operation: &str, action: impl FnOnce(&mut Option<usize>) -> T) -> T {
-        let mut counts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut counts = lock(&self.0);
         action(counts.entry(operation.to_owned()).or_insert(Some(0)))
     }
 }
@@ -62,10 +63,7 @@ impl RealTime {
 
     /// Pauses before the next request. Returns `false` instead if no time is left.
     pub async fn pause(&mut self, session: &Session<'_>) -> bool {
-        let operation = session
-            .last_exchange
-            .as_ref()
-            .map_or("", |(request, _)| &request.operation);
+        let operation = session.last_request().map_or("", |it| &it.operation);
         let is_pending = session.last_answer().is_some_and(is_pending);
         let expects_change = match is_pending {
             true => {
@@ -113,7 +111,7 @@ impl RealTime {
 
     /// Whether the service is still at work, and has had less real time than the case allows.
     pub fn is_cut_short(&self, session: &Session<'_>) -> bool {
-        let request = session.last_exchange.as_ref().map(|(request, _)| request);
+        let request = session.last_request();
         let awaits_expiry = request.is_some_and(|it| is_item_operation(&it.operation))
             && session.timed.lacks_time_for_expiry(session.env);
         self.can_fail

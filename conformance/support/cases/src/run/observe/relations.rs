@@ -6,10 +6,10 @@
 use std::collections::BTreeSet;
 
 use lookback_checker::relations::{self, Exchange, Relations};
-use serde_json::Value;
 
 use crate::case::Case;
 use crate::finding::{Finding, Got, Wanted};
+use crate::json::body_of;
 use crate::run::Answer;
 use crate::target::{Caller, Request};
 
@@ -55,7 +55,7 @@ impl<'a> CitedRelations<'a> {
         if is_rejected || !self.concern(operation) {
             return Vec::new();
         }
-        let input: Value = serde_json::from_slice(&request.body).unwrap_or_default();
+        let input = body_of(request);
         let tables = ["TableName", "TableArn", "SourceTableName", "SourceTableArn"];
         let breaches = self.relations.judge(&Exchange {
             id: 0,

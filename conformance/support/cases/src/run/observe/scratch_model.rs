@@ -2,44 +2,63 @@
 
 use std::time::Duration;
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
+use super::reads::{get_item, put_item};
+use crate::json::set_field;
 use crate::run::Answer;
 use crate::target::{Request, Target};
 
 /// After this time, a new table of the model is ACTIVE.
 const CREATION: Duration = Duration::from_secs(60);
 
-pub(super) struct ScratchModel(Box<dyn Target>);
+/// One item that a write concerns, as the service has it.
+pub struct Keyed {
+    pub table: String,
+    pub definition: Value,
+    pub key: Value,
+    pub item: Option<Value>,
+}
 
-impl ScratchModel {
-    /// `None` in a build without the model.
-    pub fn new() -> Option<Self> {
-        #[cfg(feature = "embedded")]
-        return Some(Self(Box::new(crate::target::model::Model::new(
-            Default::default(),
-        ))));
-        #[cfg(not(feature = "embedded"))]
-        None
-    }
-
-    pub async fn create_table(&self, name: &str, definition: &Value) -> Option<()> {
-        let mut definition = definition.as_object()?.clone();
-        definition.insert("TableName".to_owned(), json!(name));
-        self.call("CreateTable", &definition.into()).await?;
-        self.0.wait(CREATION).await.ok()
-    }
-
-    /// Sends a request that was meant for the service. `None` if the model does not know its operation.
-    pub async fn call(&self, operation: &str, input: &Value) -> Option<Answer> {
-        let mut input = input.to_string();
-        // The ARNs are those of the service.
-        if input.contains(":table/") {
-            let arn_start = regex::Regex::new(r#""arn:[^"]*?:table/"#).ok()?;
-            input = arn_start.replace_all(&input, "\"").into_owned();
+/// The items after a write on a model that holds only them. `None` if it rejects the write, or in a build without the model.
+pub async fn on_the_model(
+    before: &[Keyed],
+    operation: &str,
+    input: &Value,
+) -> Option<Vec<Option<Value>>> {
+    let model = new_model()?;
+    for keyed in before {
+        let mut definition = keyed.definition.clone();
+        set_field(&mut definition, "TableName", &*keyed.table);
+        call(&*model, Request::of("CreateTable", &definition)).await?;
+        model.wait(CREATION).await.ok()?;
+        if let Some(item) = &keyed.item {
+            call(&*model, put_item(&keyed.table, item)).await?;
         }
-        let request = Request::of(operation, &input.parse::<Value>().ok()?);
-        let answer = Answer::new(self.0.call(&request).await.ok()?);
-        answer.not_implemented().is_none().then_some(answer)
     }
+    let answer = call(&*model, Request::of(operation, input)).await?;
+    let mut after = answer.is_ok().then(Vec::new)?;
+    for Keyed { table, key, .. } in before {
+        let answer = call(&*model, get_item(table, key)).await?;
+        after.push(answer.at("/Item").cloned());
+    }
+    Some(after)
+}
+
+fn new_model() -> Option<Box<dyn Target>> {
+    #[cfg(feature = "embedded")]
+    return Some(Box::new(crate::target::model::Model::new(
+        Default::default(),
+    )));
+    #[cfg(not(feature = "embedded"))]
+    None
+}
+
+/// Sends a request that was meant for the service, whose ARNs it has.
+async fn call(model: &dyn Target, mut request: Request) -> Option<Answer> {
+    if String::from_utf8_lossy(&request.body).contains(":table/") {
+        let arn_start = regex::bytes::Regex::new(r#""arn:[^"]*?:table/"#).ok()?;
+        request.body = arn_start.replace_all(&request.body, b"\"").into_owned();
+    }
+    model.call(&request).await.ok().map(Answer::new)
 }

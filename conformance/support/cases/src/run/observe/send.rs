@@ -11,6 +11,7 @@ use super::session::Session;
 use crate::finding::{Finding, Place, StepId, Wanted, reads_items};
 use crate::journal::wire::{Received, Sent};
 use crate::journal::{Call, Fact, Sender, Stop, Weight};
+use crate::json::{Json, body_of};
 use crate::run::Answer;
 use crate::run::observe::cursor::Cursor;
 use crate::run::schedule::attempt::AmbiguousWrite;
@@ -54,6 +55,11 @@ impl Session<'_> {
         self.exchange(&request, None).await
     }
 
+    /// [`Self::send`] for a well-formed request.
+    pub async fn call(&mut self, operation: &str, input: &Value) -> Result<Answer, Stop> {
+        self.send(Request::of(operation, input)).await
+    }
+
     /// Like [`Self::send`]. A request that the case has `written` need not be idempotent, and comes with a test for the responses
     /// that it expects, which are not retried.
     pub async fn exchange(
@@ -64,16 +70,8 @@ impl Session<'_> {
         let is_idempotent = written.is_none() && request.operation.contains("Item");
         let expected = |answer: &Answer| written.is_some_and(|it| it(answer));
         self.env.check_interrupted()?;
-        if let Some(why) = self.env.shared().lacks.reason_not_to_send(request) {
-            return Err(Stop::Unsupported(why));
-        }
-        if self
-            .env
-            .target
-            .buckets()
-            .is_some_and(|it| it.are_prefixes())
-            && needs_own_bucket(request)
-        {
+        self.env.check_offered(request)?;
+        if self.env.buckets().is_ok_and(|it| it.are_prefixes()) && needs_own_bucket(request) {
             return Err(Stop::Unsupported(Prerequisite::DedicatedBucket.reason()));
         }
         let before = before_request(self, request).await?;
@@ -81,7 +79,7 @@ impl Session<'_> {
 
         let (mut quota_waited_s, mut busy_poll) = (0.0, None);
         let mut backoff = self.env.options.backoff();
-        // The failure and HTTP status of the last 5xx response to a non-idempotent write, which may have taken effect.
+        // The last 5xx response to a non-idempotent write, which may have taken effect.
         let mut server_error = None;
         let mut retried_error = None;
         // DescribeLimits allows one call a minute: the only documented rate limit whose period is longer than the backoff.
@@ -125,23 +123,20 @@ impl Session<'_> {
             if !retries? {
                 break answer;
             }
+            let error =
+                |wanted| Finding::new(Place::Status, Wanted::words(wanted), (&answer).into());
             if answer.raw.status == 500 && self.controls.aside.is_none() {
-                let error = Finding::new(
-                    Place::Status,
-                    Wanted::words("its regular response"),
-                    (&answer).into(),
-                );
-                retried_error = Some(self.findings(vec![error]));
+                let error = error("its regular response");
+                retried_error = Some(self.of_any_step(&request.operation, error));
             }
             if answer.raw.status >= 500 && !is_idempotent && !is_read(&request.operation) {
-                let difference = Finding::new(
-                    Place::Status,
-                    Wanted::words("no server error"),
-                    (&answer).into(),
-                );
-                let mut failure = self.findings(vec![difference]);
+                let mut failure = self.findings(vec![error("no server error")]);
                 self.output.show(self.env, &self.at, &mut failure);
-                server_error = Some((failure, answer.raw.status));
+                server_error = Some(AmbiguousWrite {
+                    path: self.at.path.clone(),
+                    failure,
+                    status: answer.raw.status,
+                });
             }
         };
         if let Some(before) = before {
@@ -149,18 +144,12 @@ impl Session<'_> {
         }
         // An HTTP 500 that a retry gets past fails no case. But a change may have it where its baseline never does.
         if let Some(error) = retried_error.filter(|_| answer.raw.status < 500) {
-            let step = StepId::of_any_call("steps/any", &request.operation);
-            self.note(Fact::Wrong(Weight::BesideBaseline, error.in_step(&step)));
+            self.note(Fact::Wrong(Weight::BesideBaseline, error));
         }
-        if let Some((failure, status)) = server_error {
+        if let Some(write) = server_error {
             self.delete_duplicate_backups(request, &answer).await;
             if answer.raw.status < 500 {
-                let path = self.at.path.clone();
-                self.attempt.ambiguous_write.get_or_insert(AmbiguousWrite {
-                    path,
-                    failure,
-                    status,
-                });
+                self.attempt.ambiguous_write.get_or_insert(write);
             }
         }
         if answer.is_throttle() && !expected(&answer) {
@@ -212,9 +201,7 @@ impl Session<'_> {
         self.last_exchange = Some((request.clone(), Some(last_answer)));
         if self.controls.aside.is_none() {
             for breach in self.relations.judge(request, &answer) {
-                // Which step shows it first depends on latency.
-                let step = StepId::of_any_call("steps/any", &request.operation);
-                let findings = self.findings(vec![breach]).in_step(&step);
+                let findings = self.of_any_step(&request.operation, breach);
                 self.note(Fact::Wrong(Weight::Relation, findings));
             }
         }
@@ -237,11 +224,9 @@ impl Session<'_> {
         if request.operation != "CreateBackup" || !answer.is_ok() {
             return;
         }
-        let body: Value = serde_json::from_slice(&request.body).unwrap_or_default();
+        let body = body_of(request);
         // The table may be given by its ARN.
-        let table = body
-            .get("TableName")
-            .and_then(|it| it.as_str()?.rsplit('/').next());
+        let table = body.text("TableName").and_then(|it| it.rsplit('/').next());
         let unknown = Resource::BackupsOf(request.caller, table.unwrap_or_default().to_owned());
         let backoff = self.env.options.backoff();
         self.created

@@ -10,7 +10,7 @@ use super::env::Env;
 use super::omitted_indexes::OmittedIndexes;
 use super::relations::CitedRelations;
 use crate::bind::Bindings;
-use crate::finding::{Finding, Findings, Got, Wanted};
+use crate::finding::{Finding, Findings, Got, StepId, Wanted};
 use crate::journal::{Fact, Stop, Weight};
 use crate::judge::insight;
 use crate::pattern::difference::shortened;
@@ -126,6 +126,10 @@ impl<'a> Session<'a> {
         self.note(Fact::Wrong(Weight::Fails, failure));
     }
 
+    pub fn last_request(&self) -> Option<&Request> {
+        Some(&self.last_exchange.as_ref()?.0)
+    }
+
     pub fn last_answer(&self) -> Option<&Answer> {
         Option::as_ref(&self.last_exchange)?.1.as_ref()
     }
@@ -156,10 +160,8 @@ impl<'a> Session<'a> {
     pub fn findings(&self, findings: Vec<Finding>) -> Findings {
         let mut findings = Findings(findings).in_step(&self.at.id());
         let answer = self.last_answer();
-        let failure = findings
-            .0
-            .iter()
-            .find_map(|it| insight::of_failure(it, answer?));
+        let mut all = findings.0.iter();
+        let failure = all.find_map(|it| insight::of_failure(it, answer?));
         if let Some((first, (request, answer))) =
             findings.0.first_mut().zip(self.last_exchange.as_ref())
         {
@@ -171,6 +173,12 @@ impl<'a> Session<'a> {
             first.insight = first.insight.take().or(failure);
         }
         findings
+    }
+
+    /// A finding of the last call that names no step, because timing decides which one shows it.
+    pub fn of_any_step(&self, operation: &str, finding: Finding) -> Findings {
+        let step = StepId::of_any_call("steps/any", operation);
+        self.findings(vec![finding]).in_step(&step)
     }
 
     /// A failure at the current step.

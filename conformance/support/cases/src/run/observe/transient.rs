@@ -5,8 +5,7 @@
 //! Where the request itself may have ended the status, the proof is a control experiment: another [`attempt`](super::attempt) at
 //! the case, which omits the request and measures how long the status lasts.
 
-use std::time::Duration;
-
+use lookback_client::ledger::created_table_pointer;
 use serde_json::{Value, json};
 
 use super::session::Session;
@@ -14,6 +13,7 @@ use crate::case::paths::flattened;
 use crate::case::{CallStep, Expectation, Step};
 use crate::finding::Finding;
 use crate::journal::Stop;
+use crate::json::{Json, body_of};
 use crate::run::Answer;
 use crate::target::Request;
 use crate::verdict::reason::{NOT_SHOWN, STATUS_MISSED};
@@ -21,19 +21,16 @@ use crate::verdict::reason::{NOT_SHOWN, STATUS_MISSED};
 /// In a control attempt, the status has to last this many times the interval from its start to the response of the omitted request.
 const DURATION_MARGIN: f64 = 4.0;
 
-/// The operations that trigger a transient status, each with the JSON pointer to the table name in its request, and the status.
-const TRIGGERS: [(&str, &str, &str); 6] = [
-    ("CreateTable", "/TableName", "CREATING"),
-    ("RestoreTableFromBackup", "/TargetTableName", "CREATING"),
-    ("RestoreTableToPointInTime", "/TargetTableName", "CREATING"),
-    ("UpdateTable", "/TableName", "UPDATING"),
-    ("DeleteTable", "/TableName", "DELETING"),
-    (
-        "ImportTable",
-        "/TableCreationParameters/TableName",
-        "IN_PROGRESS",
-    ),
-];
+/// The transient status that an operation triggers.
+fn status_after(operation: &str) -> Option<&'static str> {
+    match operation {
+        "CreateTable" | "RestoreTableFromBackup" | "RestoreTableToPointInTime" => Some("CREATING"),
+        "UpdateTable" => Some("UPDATING"),
+        "DeleteTable" => Some("DELETING"),
+        "ImportTable" => Some("IN_PROGRESS"),
+        _ => None,
+    }
+}
 
 /// A temporary status, such as CREATING, that a call of the case has caused.
 #[derive(Clone, Debug)]
@@ -59,10 +56,6 @@ pub enum DurationCheck {
     Control { path: Vec<usize>, lasts_s: f64 },
     /// Sends the request, knowing from a control attempt that the status lasts for `lasts_s` seconds.
     Measured { lasts_s: f64 },
-}
-
-fn body(request: &Request) -> Value {
-    serde_json::from_slice(&request.body).unwrap_or_default()
 }
 
 /// Whether the expected JSON of a step (`pattern`) requires this status, and allows no other.
@@ -124,9 +117,7 @@ pub fn relies_on_transient_status(steps: &[Step]) -> bool {
 impl TransientStatus {
     /// Whether a request may trigger a transient status.
     pub fn may_be_triggered_by(request: &Request) -> bool {
-        TRIGGERS
-            .iter()
-            .any(|(operation, ..)| *operation == request.operation)
+        status_after(&request.operation).is_some()
     }
 
     /// The status that a request has triggered; `None` if it was rejected or triggers none.
@@ -137,9 +128,7 @@ impl TransientStatus {
         let import_arn = answer.at("/ImportTableDescription/ImportArn");
         let mut transient = Self::after_accepted(request, import_arn, triggered_at_s)?;
         // The response need not list a new index yet.
-        let is_updating = answer
-            .at("/TableDescription/TableStatus")
-            .is_some_and(|it| it == "UPDATING");
+        let is_updating = answer.is("/TableDescription/TableStatus", "UPDATING");
         transient.was_reported = is_updating || transient.is_reported_in(answer);
         Some(transient)
     }
@@ -182,10 +171,9 @@ impl TransientStatus {
         import_arn: Option<&Value>,
         triggered_at_s: f64,
     ) -> Option<Self> {
-        let (_, pointer, status) = TRIGGERS
-            .into_iter()
-            .find(|(operation, ..)| *operation == request.operation)?;
-        let body = body(request);
+        let status = status_after(&request.operation)?;
+        let pointer = created_table_pointer(&request.operation).unwrap_or("/TableName");
+        let body = body_of(request);
         let table = body.pointer(pointer)?.clone();
         let index = body.pointer("/GlobalSecondaryIndexUpdates/0/Create/IndexName");
         let describe = match import_arn {
@@ -281,10 +269,7 @@ impl TransientStatus {
             .or_else(|| answer.at("/TableDescription"));
         let status = match (table, &self.index) {
             (Some(table), Some(name)) => {
-                let indexes = table
-                    .get("GlobalSecondaryIndexes")
-                    .and_then(Value::as_array);
-                let mut indexes = indexes.into_iter().flatten();
+                let mut indexes = table.list("GlobalSecondaryIndexes").iter();
                 let index = indexes.find(|index| index.get("IndexName") == Some(name));
                 index.and_then(|index| index.get("IndexStatus"))
             }
@@ -301,7 +286,7 @@ impl TransientStatus {
             "UpdateTable" => self.index.is_none(),
             _ => false,
         };
-        replaces && body(request).get("TableName") == Some(&self.table)
+        replaces && body_of(request).get("TableName") == Some(&self.table)
     }
 
     /// Ends the case without a pass or a failure, because the step did not run during the status.
@@ -367,12 +352,7 @@ pub async fn run_control_attempt(
         }
         _ => return Ok(()),
     };
-    let waited = session
-        .env
-        .target
-        .wait(Duration::from_secs_f64(lasts_s))
-        .await;
-    waited?;
+    session.env.sleep(lasts_s).await?;
     if still_holds(session, transient).await? {
         session.attempt.next_duration_check = Some(DurationCheck::Measured { lasts_s });
     }

@@ -7,16 +7,17 @@ use serde_json::{Value, json};
 use super::control::read_control;
 use super::session::Session;
 use crate::blame::reads::{Repeated, StandIn};
-use crate::case::{CallStep, PagesStep, Step};
+use crate::case::Step;
 use crate::finding::{Findings, reads_items};
 use crate::journal::Stop;
 use crate::judge::wrong::{Compared, Found};
 use crate::pattern::item::are_equal;
+use crate::run::TABLE_WITHIN_S;
+use crate::run::observe::reads::{delete_item, put_item};
 use crate::run::steps::call::run_call;
 use crate::run::steps::pages::run_pages;
 use crate::run::steps::prepare::create_table;
 use crate::run::steps::table::wait_for_table_status;
-use crate::run::{Answer, TABLE_WITHIN_S};
 use crate::target::{Caller, Request};
 use crate::transcript::control::Control;
 use crate::transcript::evidence::Evidence;
@@ -33,15 +34,14 @@ pub struct Twins {
 
 pub(super) async fn read_twin(session: &mut Session<'_>, twin: Twin) {
     let was = session.step_aside(Caller::Own);
-    let mut control = None;
-    if let Some(name) = name_of_twin(session, twin).await {
+    let control = async {
+        let name = name_of_twin(session, twin).await?;
         let read = read_control(session, Caller::Own, &name, twin.state, !twin.is_sample);
-        control = read.await;
-        let is_incomplete = session.controls.twins.incomplete.contains(&name);
-        control
-            .iter_mut()
-            .for_each(|it| it.has_gaps |= is_incomplete);
-    }
+        let mut control = read.await?;
+        control.has_gaps |= session.controls.twins.incomplete.contains(&name);
+        Some(control)
+    };
+    let control = control.await;
     session.step_back(was);
     let is_independent = session.knows(|it| !it.copies_into_twin(twin.state));
     let control = control.filter(|_| is_independent).map(Into::into);
@@ -91,14 +91,10 @@ async fn fill(session: &mut Session<'_>, name: &str, state: State, recipe: Recip
     };
     let start = Control::of_scan(key_names.clone(), Ok(scan));
     for item in &recipe.items {
-        if !are_equal(start.item(item).flatten(), Some(item)) {
-            let input = json!({ "TableName": name, "Item": item });
-            let answer = try_write(session, Request::of("PutItem", &input))
-                .await
-                .ok()?;
-            if !answer.is_some_and(|it| it.is_ok()) {
-                session.controls.twins.incomplete.insert(name.to_owned());
-            }
+        if !are_equal(start.item(item).flatten(), Some(item))
+            && !try_write(session, put_item(name, item)).await.ok()?
+        {
+            session.controls.twins.incomplete.insert(name.to_owned());
         }
     }
     for event in recipe.history {
@@ -107,8 +103,7 @@ async fn fill(session: &mut Session<'_>, name: &str, state: State, recipe: Recip
             Event::Expiry(expiry) => {
                 let own =
                     Control::of_scan(key_names.clone(), Ok(session.scan(name, None).await.ok()?));
-                let deletion =
-                    |key| Request::of("DeleteItem", &json!({ "TableName": name, "Key": key }));
+                let deletion = |key| delete_item(name, key);
                 expiry.keys_in(&own).into_iter().map(deletion).collect()
             }
         };
@@ -119,14 +114,11 @@ async fn fill(session: &mut Session<'_>, name: &str, state: State, recipe: Recip
     Some(())
 }
 
-/// Sends a write. `None` if the service does not offer it.
-pub(super) async fn try_write(
-    session: &mut Session<'_>,
-    write: Request,
-) -> Result<Option<Answer>, Stop> {
+/// Sends a write. Returns whether the service offers and accepts it.
+pub(super) async fn try_write(session: &mut Session<'_>, write: Request) -> Result<bool, Stop> {
     match session.send_batch(write, "/UnprocessedItems", |_| {}).await {
-        Err(Stop::Unsupported(_)) => Ok(None),
-        answer => answer.map(Some),
+        Err(Stop::Unsupported(_)) => Ok(false),
+        answer => Ok(answer?.is_ok()),
     }
 }
 
@@ -171,7 +163,7 @@ pub async fn next_stand_in(
 
 /// Blames the findings of a `call` or `pages` step that reads items, by the same request to stand-ins.
 pub async fn repeat_read(session: &mut Session<'_>, step: &Step, findings: &mut Findings) {
-    let last = session.last_exchange.as_ref().map(|(request, _)| request);
+    let last = session.last_request();
     let is_sent =
         matches!(step, Step::Call(_) | Step::Pages(_)) && session.missing_variable.is_none();
     let Some(request) = last.filter(|it| is_sent && reads_items(&it.operation)) else {
@@ -181,16 +173,14 @@ pub async fn repeat_read(session: &mut Session<'_>, step: &Step, findings: &mut 
     let transcript = session.transcript();
     let table = transcript.and_then(|it| it.tables().rfind(|(_, it)| is_read(it)));
     let (state, name) = table.map(|(state, it)| (state, it.name.clone())).unzip();
-    let found = Vec::from_iter(findings.0.iter().map(Compared::of_response));
+    let compared = |it: &Findings| Vec::from_iter(it.0.iter().map(Compared::of_response));
+    let found = compared(findings);
     let mut repeated = Repeated::new(state, &found, |it| it.found == Found::Failure);
     let was = session.step_aside(Caller::Own);
     while let Some((stand_in, live)) = next_stand_in(session, &mut repeated, &[]).await {
         let names = [name.as_deref().unwrap_or_default(), &live];
         if let Some(live) = findings_on(session, step, names).await {
-            repeated.note(
-                stand_in,
-                &Vec::from_iter(live.0.iter().map(Compared::of_response)),
-            );
+            repeated.note(stand_in, &compared(&live));
         }
     }
     session.step_back(was);
@@ -206,30 +196,16 @@ async fn findings_on(
     step: &Step,
     [copy, live]: [&str; 2],
 ) -> Option<Findings> {
-    let bind = BTreeMap::new();
     let outcome = match step.clone() {
-        Step::Call(step) if step.raw.is_none() => {
-            let input = renamed(&session.value(&step.input).await.ok()?, copy, live);
-            let caller = None;
-            let step = CallStep {
-                caller,
-                input,
-                bind,
-                ..*step
-            };
+        Step::Call(mut step) if step.raw.is_none() => {
+            step.input = renamed(&session.value(&step.input).await.ok()?, copy, live);
+            (step.caller, step.bind) = Default::default();
             run_call(session, &step).await
         }
-        Step::Pages(step) => {
-            let input = renamed(&session.value(&step.input).await.ok()?, copy, live);
-            run_pages(
-                session,
-                &PagesStep {
-                    input,
-                    bind,
-                    ..*step
-                },
-            )
-            .await
+        Step::Pages(mut step) => {
+            step.input = renamed(&session.value(&step.input).await.ok()?, copy, live);
+            step.bind.clear();
+            run_pages(session, &step).await
         }
         _ => return None,
     };

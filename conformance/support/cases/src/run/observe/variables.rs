@@ -50,29 +50,36 @@ impl Session<'_> {
         }
     }
 
-    /// Resolves a number that may be given as `${name}`; `default` if the step omits it.
-    pub async fn quantity(
-        &mut self,
-        quantity: Option<&Quantity>,
-        default: f64,
-    ) -> Result<f64, Stop> {
-        match quantity {
-            None => Ok(default),
-            Some(Quantity::Number(number)) => Ok(*number),
-            Some(Quantity::Binding(text)) => {
-                let value = self.value(&Value::from(text.as_str())).await?;
-                value
-                    .as_f64()
-                    .ok_or_else(|| self.fail_with("a number", &value.to_string()))
-            }
+    pub async fn optional_text(&mut self, text: &Option<String>) -> Result<Option<String>, Stop> {
+        let Some(text) = text else { return Ok(None) };
+        self.text(text).await.map(Some)
+    }
+
+    /// Resolves a number that may be given as `${name}`.
+    pub async fn quantity(&mut self, quantity: &Option<Quantity>) -> Result<Option<f64>, Stop> {
+        let Some(Quantity::Binding(text)) = quantity else {
+            return Ok(quantity.as_ref().and_then(Quantity::number));
+        };
+        match self.value(&Value::from(text.as_str())).await? {
+            Value::Number(number) => Ok(number.as_f64()),
+            other => Err(self.fail_with("a number", &other.to_string())),
         }
     }
 
+    /// The time limit of a step, in seconds.
+    pub async fn limit(&mut self, given: &Option<Quantity>, default: f64) -> Result<f64, Stop> {
+        Ok(self.quantity(given).await?.unwrap_or(default))
+    }
+
     /// Substitutes every `${name}` in an expectation.
-    pub async fn expectation(&mut self, expectation: &Expectation) -> Result<Expectation, Stop> {
-        let json = serde_json::to_value(expectation).unwrap_or_default();
-        self.read_clock(&[&json]).await?;
-        response::bound(expectation, &self.bindings)
+    pub async fn expectation(
+        &mut self,
+        given: &Option<Expectation>,
+    ) -> Result<Option<Expectation>, Stop> {
+        self.read_clock(&[&serde_json::json!(given)]).await?;
+        let bound = given.as_ref().map(|it| response::bound(it, &self.bindings));
+        bound
+            .transpose()
             .map_err(|error| self.fail_to_bind("a bound name", &error))
     }
 

@@ -133,8 +133,7 @@ pub async fn run(
         took_s += run.took_s;
         // A case that was resumed from the `--resume` state file (`keeper`) has taken days, so it is not retried here: the next
         // run starts it again.
-        let store = env.options.keeper.as_ref();
-        let was_resumed = store.is_some_and(|store| store.was_continued(&case.id));
+        let was_resumed = env.options.has_resumed(&case.id);
         match next_plan {
             Some(next) if attempts < ATTEMPTS_MAX && !was_resumed && !journal.is_replay() => {
                 plan = next
@@ -153,15 +152,7 @@ fn may_be_chance(run: &CaseResult) -> bool {
     let of_paths = findings.iter().filter(|it| it.recovery_path().is_some());
     let mut insights = of_paths.filter_map(|it| it.insight.as_ref()).peekable();
     insights.peek().is_some()
-        && insights.all(|it| {
-            matches!(
-                it,
-                Insight::Story {
-                    names_cause: false,
-                    ..
-                }
-            )
-        })
+        && insights.all(|it| matches!(it, Insight::Story { names_cause, .. } if !names_cause))
 }
 
 /// The reason of a case whose wrong items have not come again.
@@ -199,12 +190,7 @@ impl Attempt {
             .iter()
             .any(|it| run.trail.has_passed(&it.step.position));
         all.0.extend(findings);
-        CaseResult {
-            verdict: Verdict::Fail,
-            reason: was_compared.then(|| UNREPEATED.to_owned()),
-            failure: Some(all),
-            ..run
-        }
+        run.failed(all, was_compared.then(|| UNREPEATED.to_owned()))
     }
 
     /// Finalises the result of this attempt, and requests another attempt if that could give a reliable verdict.
@@ -258,12 +244,7 @@ impl Attempt {
 
         if consecutive_500s >= CONSECUTIVE_500S_MAX && status == 500 {
             let failure = failure_up_to_step(env.case, path.first().copied(), failure, &mut run);
-            return CaseResult {
-                verdict: Verdict::Fail,
-                reason: None,
-                failure: Some(failure),
-                ..run
-            };
+            return run.failed(failure, None);
         }
         let reason = format!(
             "a write may have been applied twice, so that nothing after it is judged: {}",
@@ -283,10 +264,8 @@ impl Attempt {
             };
         }
         if consecutive_500s < CONSECUTIVE_500S_MAX {
-            let duration_check = self.plan.duration_check.take();
             self.next_plan = Some(AttemptPlan {
                 server_error_streak: Some((path, consecutive_500s)),
-                duration_check,
                 ..self.plan.clone()
             });
         }

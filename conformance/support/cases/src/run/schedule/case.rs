@@ -1,10 +1,9 @@
 //! One case from its preparation to its clean-up.
 
-use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use super::attempt::{self, AttemptPlan};
-use crate::case::{Case, Need, Step};
+use crate::case::{Case, Expectation, Need, Raw, Step};
 use crate::journal::{Fact, Stop};
 use crate::recording::JournalWriter;
 use crate::released::CaseRun;
@@ -115,17 +114,14 @@ pub async fn run_attempt(
 /// Deletes the case's resources. With `--resume`, the verdict is saved first, because it may have taken days to reach, and a
 /// case that can be resumed again keeps its resources.
 async fn save_verdict_and_clean_up(session: Session<'_>, run: CaseResult) -> CaseResult {
-    let (target, options, id) = (
-        session.env.target,
-        session.env.options,
-        &session.env.case.id,
-    );
+    let (env, id) = (session.env, &session.env.case.id);
+    let (target, options) = (env.target, env.options);
     let Some(store) = options.keeper.as_deref() else {
         let leftovers = clean_up(session.created, target, options).await;
         return CaseResult { leftovers, ..run };
     };
     let has_verdict = run.verdict != Verdict::Indeterminate;
-    let is_interrupted = options.shared.interrupted.load(Ordering::Relaxed);
+    let is_interrupted = options.is_interrupted();
     if !has_verdict && !run.is_late() && store.waiting(id).is_some() {
         // Nothing has changed since the case was suspended, so it can be resumed again.
         return run;
@@ -204,27 +200,16 @@ fn unmet_requirement(target: &dyn Target, case: &Case, options: &Options) -> Opt
 
 /// Whether a step sets or checks the HTTP method, path or headers.
 fn needs_http(step: &Step) -> bool {
+    let looks_at_http = |it: &Option<Expectation>| it.iter().any(Expectation::looks_at_http);
+    let is_http = |header: &String| !header.eq_ignore_ascii_case("x-amz-target");
+    let overrides =
+        |it: &Raw| it.method.is_some() || it.path.is_some() || it.headers.keys().any(is_http);
     match step {
         Step::Call(call) => {
-            let overrides_http = call.raw.as_ref().is_some_and(|raw| {
-                raw.method.is_some()
-                    || raw.path.is_some()
-                    || raw
-                        .headers
-                        .keys()
-                        .any(|name| !name.eq_ignore_ascii_case("x-amz-target"))
-            });
             let expectations = [&call.expect, &call.until, &call.always];
-            overrides_http
-                || expectations
-                    .into_iter()
-                    .flatten()
-                    .any(crate::case::Expectation::looks_at_http)
+            call.raw.iter().any(overrides) || expectations.into_iter().any(looks_at_http)
         }
-        Step::Pages(pages) => pages
-            .expect
-            .as_ref()
-            .is_some_and(crate::case::Expectation::looks_at_http),
+        Step::Pages(pages) => looks_at_http(&pages.expect),
         Step::Each(each) => each.steps.iter().any(needs_http),
         _ => false,
     }

@@ -4,16 +4,19 @@
 //! risky cases, such as malformed messages, run last and alone.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex, MutexGuard, Once, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, Once, OnceLock};
 use std::time::Duration;
 
 use lookback_client::ledger::created_table_pointer;
 use lookback_launch::started::Instance;
-use serde_json::{Value, json};
+use serde_json::json;
 
+use crate::case::step::calls_in;
 use crate::case::{Case, Step};
+use crate::json::Json;
 use crate::run::observe::printed::PRINTED_LINES_MAX;
 use crate::run::{CaseResult, Options, TargetLost, Verdict};
+use crate::sync::lock;
 use crate::target::{Request, Target, Unreachable, retry};
 
 /// The start of the reason that is reported for cases that get no verdict because the target is broken.
@@ -24,23 +27,11 @@ const PROCESS_CHECK_INTERVAL: Duration = Duration::from_millis(200);
 /// Whether a case sends a request that may corrupt or crash a service: a malformed message, or the creation of a resource without
 /// a name.
 pub fn may_break_target(steps: &[Step]) -> bool {
-    steps.iter().any(|step| match step {
-        Step::Call(call) => {
-            let backup = (call.call == "CreateBackup").then_some("/BackupName");
-            let is_unnamed = |pointer| !call.input.pointer(pointer).is_some_and(Value::is_string);
-            let may_be_rejected = call.observe
-                || call
-                    .expect
-                    .as_ref()
-                    .is_some_and(|expect| expect.wants_error());
-            call.raw.is_some()
-                || (may_be_rejected
-                    && created_table_pointer(&call.call)
-                        .or(backup)
-                        .is_some_and(is_unnamed))
-        }
-        Step::Each(each) => may_break_target(&each.steps),
-        _ => false,
+    calls_in(steps).any(|call| {
+        let backup = (call.call == "CreateBackup").then_some("/BackupName");
+        let name = created_table_pointer(&call.call).or(backup);
+        let is_unnamed = name.is_some_and(|it| call.input.text(it).is_none());
+        call.raw.is_some() || (is_unnamed && (call.observe || call.expects_error()))
     })
 }
 
@@ -133,7 +124,7 @@ impl Health {
     }
 
     pub fn has_skipped(&self, id: &str) -> bool {
-        self.suspects().skipped.contains(id)
+        lock(&self.suspects).skipped.contains(id)
     }
 
     /// Runs a case. The loss of an instance becomes its result, at once, and the run continues on another instance.
@@ -169,9 +160,9 @@ impl Health {
 
     /// Registers a case that is about to start, or returns its result if the target is broken.
     pub fn register_start(&self, case: &Case) -> Option<CaseResult> {
-        self.suspects().running.insert(case.id.clone());
+        lock(&self.suspects).running.insert(case.id.clone());
         let why = self.broken.get()?;
-        self.suspects().skipped.insert(case.id.clone());
+        lock(&self.suspects).skipped.insert(case.id.clone());
         Some(indeterminate(case, why.clone()))
     }
 
@@ -190,7 +181,7 @@ impl Health {
             || may_break_target(&case.steps);
         let mut is_only_suspect = false;
         if (may_be_victim || may_be_culprit) && !self.is_broken() && !options.is_interrupted() {
-            let ended_before_probe = self.suspects().ended.clone();
+            let ended_before_probe = lock(&self.suspects).ended.clone();
             // Usually only the first probe (ListTables) is sent, because ListBackups has a low rate limit.
             let probe_count = if may_be_victim || may_break_target(&case.steps) {
                 self.probes.len()
@@ -200,14 +191,14 @@ impl Health {
             match self.detect_malfunction(target, options, probe_count).await {
                 Some(symptom) => is_only_suspect = self.mark_broken(&symptom) == 1,
                 None => {
-                    let mut suspects = self.suspects();
+                    let mut suspects = lock(&self.suspects);
                     suspects.ended.retain(|id| !ended_before_probe.contains(id));
                     suspects.running.remove(&case.id);
                     return run;
                 }
             }
         }
-        let mut suspects = self.suspects();
+        let mut suspects = lock(&self.suspects);
         suspects.running.remove(&case.id);
         // A case after which the target was not probed, such as one that passed, is a suspect only until the next one ends.
         suspects.ended = [case.id.clone()].into();
@@ -231,12 +222,12 @@ impl Health {
         {
             self.mark_broken(&symptom);
         }
-        self.suspects().ended.clear();
+        lock(&self.suspects).ended.clear();
     }
 
     /// Marks the target as broken and logs the suspect cases. Returns their number, or 0 if it was already marked.
     fn mark_broken(&self, symptom: &str) -> usize {
-        let suspects = self.suspects();
+        let suspects = lock(&self.suspects);
         let ids: Vec<&str> = suspects
             .running
             .union(&suspects.ended)
@@ -302,9 +293,5 @@ impl Health {
             }
         }
         None
-    }
-
-    fn suspects(&self) -> MutexGuard<'_, Suspects> {
-        self.suspects.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

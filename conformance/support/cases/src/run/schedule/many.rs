@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
-use futures::StreamExt as _;
+use futures::TryStreamExt as _;
 use futures::stream::FuturesUnordered;
 
 use super::health::{Health, may_break_target};
@@ -16,6 +16,7 @@ use crate::released::{CaseRun, converted};
 use crate::run::observe::env::Env;
 use crate::run::observe::poll::estimated_idle_s;
 use crate::run::{CaseResult, Options};
+use crate::sync::lock;
 use crate::target::Target;
 
 /// The target has become unreachable. The text names the case and the step.
@@ -80,26 +81,20 @@ pub async fn run_concurrently(
     jobs: usize,
     options: &Options,
     health: &Health,
-    mut on_result: impl FnMut(&CaseResult),
+    on_result: impl FnMut(&CaseResult),
 ) -> Result<Vec<CaseResult>, TargetLost> {
     if !target().describe().movable_clock {
         cases.sort_by_cached_key(|(_, case)| Reverse(estimated_idle_s(case) as u64));
     }
     let slots = &Slots::new(jobs);
-    let mut runs: FuturesUnordered<_> = cases
+    let runs: FuturesUnordered<_> = cases
         .into_iter()
         .map(|(number, case)| async move {
             let slot = slots.acquire_new().await;
             run_in_slot(target().as_ref(), case, number, options, &slot, health).await
         })
         .collect();
-    let mut results = Vec::with_capacity(runs.len());
-    while let Some(run) = runs.next().await {
-        let run = run?;
-        on_result(&run);
-        results.push(run);
-    }
-    Ok(results)
+    runs.inspect_ok(on_result).try_collect().await
 }
 
 /// Runs one case, checks the target after it, and records it if the run is recorded.
@@ -126,7 +121,7 @@ pub async fn run_once(
         instance: health.instance.as_deref(),
     };
     let run = health.watch(case, omission::run(env, number)).await;
-    options.shared.current_steps().remove(&case.id);
+    lock(&options.shared.current_steps).remove(&case.id);
     let run = run?;
     let verdict_before_health_check = run.verdict;
     let run = health.check_after_case(target, options, case, run).await;

@@ -8,7 +8,6 @@
 //! Second runs stop when ten of them have confirmed a verdict, because the run has failed anyway. A smoke run without
 //! expectations, with `--start-cmd` and a movable clock, repeats only what met a server error, a throttle or a lost connection.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -44,8 +43,7 @@ impl Options {
         let is_repeated = first.is_some_and(|it| it.blamed.is_live_table());
         let was_disturbed = (run.is_server_error() && !is_repeated) || run.lost_its_connection();
         // A case that was resumed from the state file of `--resume` (`keeper`) would take days to repeat.
-        let store = self.keeper.as_ref();
-        let was_resumed = store.is_some_and(|store| store.was_continued(&run.id));
+        let was_resumed = self.has_resumed(&run.id);
         // A first look at a started service asks only about the items.
         let is_answered = self.shared.service_ends_with_run && run.has_only_right_items();
         // A poll that hit the run's time limit would hit it again if its case ran alone.
@@ -76,17 +74,15 @@ pub(crate) async fn rerun_suspects(
     options: &Options,
     health: &Health,
 ) -> Result<(), TargetLost> {
-    let case_by_id = |id: &str| cases.iter().copied().find(|case| case.id == id);
-    // Each suspect's index in `runs`, its case, and the seconds that its first run took.
-    let mut suspects: Vec<(usize, &Case, f64)> = Vec::new();
-    for (index, run) in runs.iter().enumerate() {
-        if options.needs_rerun(run)
-            && let Some(case) = case_by_id(&run.id)
-        {
-            suspects.push((index, case, run.took_s));
-        }
-    }
-    suspects.sort_by(|(.., a_s), (.., b_s)| a_s.total_cmp(b_s));
+    // A case's number is part of its resource names, so a rerun gets a number that the first run did not use.
+    let numbered = |run: &CaseResult| {
+        (cases.len()..)
+            .zip(cases.iter().copied())
+            .find(|(_, case)| case.id == run.id)
+    };
+    let suspects = runs.iter_mut().filter(|it| options.needs_rerun(it));
+    let mut suspects = Vec::from_iter(suspects.filter_map(|it| Some((numbered(it)?, it))));
+    suspects.sort_by(|(_, a), (_, b)| a.took_s.total_cmp(&b.took_s));
     let is_throttled = |case: &Case| options.shared.is_throttled(&case.id);
     let is_long = |case: &Case| {
         let has_movable_clock = target().describe().movable_clock;
@@ -99,8 +95,9 @@ pub(crate) async fn rerun_suspects(
             && case.waits_s() > SEQUENTIAL_WAIT_S_MAX
             && !is_throttled(case)
     };
-    let (concurrent, sequential): (Vec<_>, Vec<_>) =
-        suspects.into_iter().partition(|(_, case, _)| is_long(case));
+    let (concurrent, sequential): (Vec<_>, Vec<_>) = suspects
+        .into_iter()
+        .partition(|((_, case), _)| is_long(case));
     let concurrent = Some(concurrent).filter(|cases| !cases.is_empty());
     let groups = sequential
         .into_iter()
@@ -112,38 +109,29 @@ pub(crate) async fn rerun_suspects(
         .expecting
         .as_ref()
         .map_or(usize::MAX, |policy| policy.proofs);
-    for group in groups {
+    for mut group in groups {
         // The first run of a throttled case has not judged its rate, so no budget applies.
-        let paced = group.first().filter(|(_, case, _)| is_throttled(case));
+        let leader = group.first().map(|((_, case), _)| *case);
+        let paced = leader.filter(|it| is_throttled(it));
         let is_spent = confirmations_left == 0 || started.elapsed().as_secs_f64() > budget_s;
         if options.is_interrupted() || health.is_broken() || (is_spent && paced.is_none()) {
-            if let Some(first) = paced.and_then(|(index, ..)| runs.get_mut(*index)) {
+            for (_, first) in group {
                 options.withdraw_throttled_pass(first);
             }
             continue;
         }
         let throttled_cases = &options.shared.throttled_cases;
-        let paced = paced.map(|(_, case, _)| case.id.clone());
+        let paced = paced.map(|case| case.id.clone());
         lock(throttled_cases).paced.extend(paced);
-        let indices: BTreeMap<&str, usize> = group
-            .iter()
-            .map(|(index, case, _)| (case.id.as_str(), *index))
-            .collect();
-        // A case's number is part of its resource names, so a rerun gets a number that the first run did not use.
-        let numbered = group.iter().filter_map(|(_, case, _)| {
-            let number = cases.iter().position(|it| it.id == case.id)?;
-            Some((cases.len() + number, *case))
-        });
+        let numbered = Vec::from_iter(group.iter().map(|(numbered, _)| *numbered));
         let second_run = &options.shared.second_run;
-        *lock(second_run) = group.first().map(|(_, case, _)| case.id.clone());
-        let second_runs =
-            run_concurrently(target, numbered.collect(), 1, options, health, |_| {}).await?;
+        *lock(second_run) = leader.map(|case| case.id.clone());
+        let second_runs = run_concurrently(target, numbered, 1, options, health, |_| {}).await?;
         *lock(second_run) = None;
         for second in second_runs {
             lock(throttled_cases).paced.remove(&second.id);
-            let first = indices.get(second.id.as_str());
-            if let Some(first) = first.and_then(|index| runs.get_mut(*index)) {
-                *first = merge(first, second);
+            if let Some((_, first)) = group.iter_mut().find(|(_, it)| it.id == second.id) {
+                **first = merge(first, second);
                 confirmations_left =
                     confirmations_left.saturating_sub(usize::from(!options.expects(first)));
             }

@@ -4,8 +4,10 @@
 //! be longer than the case specifies. So it goes ahead of all unstarted cases, and may borrow the slot of a case that is polling.
 
 use std::pin::pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
+
+use crate::sync::lock;
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 
@@ -79,7 +81,7 @@ struct State {
 impl Slot {
     /// Frees the slot for any other case, including an unstarted one.
     pub fn release(&self) {
-        let state = std::mem::take(&mut *self.state());
+        let state = std::mem::take(&mut *lock(&self.state));
         if let (Some(pool), true) = (&self.pool, state.is_active) {
             pool.active.send_modify(|active| *active -= 1);
         }
@@ -87,7 +89,7 @@ impl Slot {
 
     /// Gives the permit to a case that has finished waiting. This case still counts as active, so no new case starts.
     pub fn lend(&self) {
-        self.state().permit = None;
+        lock(&self.state).permit = None;
     }
 
     /// Runs `work`, and lends the slot if it takes longer than [`LEND_SLOT_AFTER`].
@@ -105,17 +107,13 @@ impl Slot {
     /// Waits until the case may continue.
     pub async fn acquire(&self) {
         let Some(pool) = &self.pool else { return };
-        if std::mem::replace(&mut self.state().is_active, true) {
+        if std::mem::replace(&mut lock(&self.state).is_active, true) {
             return;
         }
         pool.active.send_modify(|active| *active += 1);
         // The semaphore is never closed.
         let permit = pool.permits.clone().acquire_owned().await.ok();
-        self.state().permit = permit;
-    }
-
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.state).permit = permit;
     }
 }
 

@@ -10,8 +10,9 @@ use crate::journal::{Fact, Weight};
 use crate::judge::agreement::{key_names, key_of};
 use crate::judge::generated::format_brief;
 use crate::pattern::item::{has, items_equal, unmatched};
+use crate::run::CreatedResources;
+use crate::run::observe::reads::{delete_item, put_item};
 use crate::run::observe::session::Session;
-use crate::run::{Answer, CreatedResources};
 use crate::target::{Caller, Request};
 use crate::transcript::twin::names_table;
 use crate::transcript::writes::writes_items;
@@ -65,7 +66,10 @@ pub(super) async fn tables_before(session: &mut Session<'_>, step: &Step) -> Opt
     let (created, mut tables) = (CreatedResources::of(&session.created), Tables::new());
     for (caller, table) in created.tables() {
         if caller == Caller::Own && names_table(&request, table) {
-            tables.push((table.to_owned(), scan(session, table).await?));
+            let was = session.step_aside(Caller::Own);
+            let items = Box::pin(session.scan(table, None)).await;
+            session.step_back(was);
+            tables.push((table.to_owned(), items.ok()?));
         }
     }
     Some(tables).filter(|it| !it.is_empty())
@@ -77,11 +81,25 @@ pub(super) async fn look_and_undo(
     step: &Step,
     before: Option<Tables>,
 ) -> bool {
+    let (was, mut results) = (session.step_aside(Caller::Own), Vec::new());
+    let is_undone = Box::pin(look(session, step, before, &mut results)).await;
+    session.step_back(was);
+    results.into_iter().for_each(|it| note(session, it));
+    is_undone
+}
+
+/// Each look adds what it finds destroyed, if anything, to `results`.
+async fn look(
+    session: &mut Session<'_>,
+    step: &Step,
+    before: Option<Tables>,
+    results: &mut Vec<Option<String>>,
+) -> bool {
     let Step::Call(call) = step else { return false };
     if let Some((_, operation, pointer, noun)) = DELETIONS.iter().find(|it| it.0 == call.call)
         && session.env.shared().is_beside_baseline
         && let Ok(input) = session.bindings.value(&call.input)
-        && let Some(answer) = send(session, operation, input).await
+        && let Ok(answer) = session.call(operation, &input).await
     {
         let is_gone = answer
             .error()
@@ -90,22 +108,19 @@ pub(super) async fn look_and_undo(
                 .at(pointer)
                 .is_some_and(|it| it == "DELETING" || it == "DELETED");
         if is_gone || answer.is_ok() {
-            note(session, is_gone.then(|| (*noun).to_owned()));
+            results.push(is_gone.then(|| (*noun).to_owned()));
         }
     }
     let mut is_undone = before.is_some() && writes_items(&call.call);
     for (table, items) in before.into_iter().flatten() {
-        let Some(now) = scan(session, &table).await else {
+        let Ok(now) = session.scan(&table, None).await else {
             return false;
         };
         let (lost, added) = unmatched(items.clone(), now, items_equal);
         let destroyed = lost
             .iter()
             .find(|old| !added.iter().any(|new| has(old, new)));
-        note(
-            session,
-            destroyed.map(|it| format!("the item {}", format_brief(it))),
-        );
+        results.push(destroyed.map(|it| format!("the item {}", format_brief(it))));
         if is_undone && !(lost.is_empty() && added.is_empty()) {
             let now = undo(session, &table, lost, added).await;
             is_undone =
@@ -137,37 +152,15 @@ async fn undo(
     lost: Vec<Value>,
     added: Vec<Value>,
 ) -> Option<Vec<Value>> {
-    let description = send(session, "DescribeTable", json!({ "TableName": table })).await?;
-    let names = Vec::from_iter(key_names(description.at("/Table")?).map(str::to_owned));
+    let input = json!({ "TableName": table });
+    let description = session.call("DescribeTable", &input).await.ok()?;
+    let names = key_names(description.at("/Table")?);
     for item in added {
-        send(
-            session,
-            "DeleteItem",
-            json!({ "TableName": table, "Key": key_of(&names, &item)? }),
-        )
-        .await?;
+        let key = key_of(&names, &item)?;
+        session.send(delete_item(table, &key)).await.ok()?;
     }
     for item in lost {
-        send(
-            session,
-            "PutItem",
-            json!({ "TableName": table, "Item": item }),
-        )
-        .await?;
+        session.send(put_item(table, &item)).await.ok()?;
     }
-    scan(session, table).await
-}
-
-async fn send(session: &mut Session<'_>, operation: &str, input: Value) -> Option<Answer> {
-    let was = session.step_aside(Caller::Own);
-    let answer = session.send(Request::of(operation, &input)).await;
-    session.step_back(was);
-    answer.ok()
-}
-
-async fn scan(session: &mut Session<'_>, table: &str) -> Option<Vec<Value>> {
-    let was = session.step_aside(Caller::Own);
-    let items = Box::pin(session.scan(table, None)).await;
-    session.step_back(was);
-    items.ok()
+    session.scan(table, None).await.ok()
 }

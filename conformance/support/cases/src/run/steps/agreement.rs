@@ -2,7 +2,7 @@
 //!
 //! This holds whichever items the table has, so it judges a copy whose items are left open.
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::items::{INDEX_WITHIN_S, compare_listed};
 use crate::blame;
@@ -14,9 +14,10 @@ use crate::judge::agreement;
 use crate::judge::listed::{self, ListedItems};
 use crate::judge::wrong::Compared;
 use crate::pattern::item::has;
+use crate::run::observe::reads::get_item;
 use crate::run::observe::session::Session;
 use crate::run::observe::twins::next_stand_in;
-use crate::target::{Caller, Request};
+use crate::target::Caller;
 use crate::transcript::State;
 
 /// How many keys are looked up, one by one.
@@ -32,9 +33,7 @@ pub(super) async fn check_agreement(
     let Some(state) = transcript.and_then(|it| it.state_of(table)) else {
         return Err(keys_are_unknown());
     };
-    let within_s = session
-        .quantity(step.within_s.as_ref(), INDEX_WITHIN_S)
-        .await?;
+    let within_s = session.limit(&step.within_s, INDEX_WITHIN_S).await?;
     let compared = compare_with_scan(session, table, state, index, within_s).await?;
     if compared.wrongs.is_empty() {
         return Ok(());
@@ -59,11 +58,9 @@ pub(super) async fn check_agreement(
     }
     let read = index.map_or("GetItem".to_owned(), |it| format!("the index {it}"));
     let subject = step.note.as_deref().unwrap_or("the table");
-    let insight = Insight::Story {
-        sentence: format!("in {subject}, {read} disagrees with a Scan of its own table"),
-        names_cause: true,
-        writes: Vec::new(),
-    };
+    let insight = Insight::cause(format!(
+        "in {subject}, {read} disagrees with a Scan of its own table"
+    ));
     let mut findings = blame::findings(session.at.id(), &compared, &blames, Some(insight));
     // Once the Scan has shown items, a further read that shows none leaves no path unjudged.
     findings.retain(|it| it.kind != Kind::NotCompared || compared.expected_count == 0);
@@ -110,8 +107,7 @@ async fn compare_with_scan(
     keys.truncate(LOOKUPS_MAX);
     let mut found = Vec::new();
     for key in &keys {
-        let input = json!({ "TableName": table, "Key": key, "ConsistentRead": true });
-        let answer = session.send(Request::of("GetItem", &input)).await?;
+        let answer = session.send(get_item(table, key)).await?;
         if !answer.is_ok() {
             return Ok(Compared {
                 expected_count: scanned.len(),

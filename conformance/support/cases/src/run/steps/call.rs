@@ -6,7 +6,7 @@ use super::continuation::requested_backups;
 use super::generated::write::run_write;
 use super::shared_prefix::separate_export;
 use crate::case::step::OtherCaller;
-use crate::case::{CallStep, Expectation, Raw};
+use crate::case::{CallStep, Expectation};
 use crate::finding::Finding;
 use crate::journal::Stop;
 use crate::judge::response;
@@ -48,7 +48,7 @@ pub async fn run_call(session: &mut Session<'_>, step: &CallStep) -> Result<(), 
         false => transient,
     };
     let answer = match &step.until {
-        Some(until) => poll_until(session, step, until, &request, transient.as_ref()).await,
+        Some(_) => poll_until(session, step, &request, transient.as_ref()).await,
         None => call_once(session, step, &request, transient.as_ref()).await,
     };
     // Track a short-lived status, such as CREATING, even after a mismatch, because the case may continue.
@@ -65,10 +65,7 @@ pub async fn run_call(session: &mut Session<'_>, step: &CallStep) -> Result<(), 
     if let Some(Value::String(arn)) = answer.at("/ExportDescription/ExportArn") {
         session.exports.note(arn, &request);
     }
-    if step.observe {
-        session.observe(&answer);
-    }
-    if session.env.case.unspecified.is_some() && !step.observe {
+    if step.observe || session.env.case.unspecified.is_some() {
         session.observe(&answer);
     }
     // A story is about items, and leaves the filters of a listing to other cases.
@@ -102,32 +99,13 @@ async fn send_step_request(
     fill_page(session, request, answer).await
 }
 
-/// Records a rejection where success was expected, as a hint that the target lacks a feature that the request uses.
-fn note_unexpected_rejection(
-    session: &Session<'_>,
-    request: &Request,
-    expectation: &Expectation,
-    answer: &Answer,
-) {
-    if !answer.is_ok() && !expectation.wants_error() {
-        session
-            .env
-            .shared()
-            .lacks
-            .note_rejected(session.env.case, request, answer);
-    }
-}
-
 async fn call_once(
     session: &mut Session<'_>,
     step: &CallStep,
     request: &Request,
     transient: Option<&TransientStatus>,
 ) -> Result<Answer, Stop> {
-    let expectation = match &step.expect {
-        Some(expectation) => session.expectation(expectation).await?,
-        None => Expectation::default(),
-    };
+    let expectation = session.expectation(&step.expect).await?.unwrap_or_default();
     let mut unverified_status =
         transient.filter(|transient| transient.affects_answer(step, &expectation));
     if let Some(transient) = unverified_status {
@@ -170,8 +148,8 @@ async fn call_once(
             verify_status_held(session, transient, step, request, &answer).await?;
         }
         let should_retry = wait_for_propagation(session, &expectation, &mut propagation_poll).await;
-        if !matches!(should_retry, Ok(true)) {
-            note_unexpected_rejection(session, request, &expectation, &answer);
+        if !matches!(should_retry, Ok(true)) && !answer.is_ok() && !expectation.wants_error() {
+            session.env.note_rejected(request, &answer);
         }
         if !should_retry? {
             return Err(unmet_expectation(session, step, &answer, differences));
@@ -199,22 +177,14 @@ fn unmet_expectation(
 async fn poll_until(
     session: &mut Session<'_>,
     step: &CallStep,
-    until: &Expectation,
+
     request: &Request,
     transient: Option<&TransientStatus>,
 ) -> Result<Answer, Stop> {
-    let expectation = session.expectation(until).await?;
-    let always = match &step.always {
-        Some(always) => Some(session.expectation(always).await?),
-        None => None,
-    };
-    let within_s = session
-        .quantity(step.within_s.as_ref(), CALL_WITHIN_S)
-        .await?;
-    let every_s = match &step.every_s {
-        Some(every) => Some(session.quantity(Some(every), 0.0).await?),
-        None => None,
-    };
+    let expectation = session.expectation(&step.until).await?.unwrap_or_default();
+    let always = session.expectation(&step.always).await?;
+    let within_s = session.limit(&step.within_s, CALL_WITHIN_S).await?;
+    let every_s = session.quantity(&step.every_s).await?;
     let mut poll = Poll::new(session, within_s, every_s);
     // A step that only checks a precondition, or behaviour that AWS does not guarantee, does not fail when its poll times
     // out, so more time would not produce a verdict.
@@ -233,16 +203,15 @@ async fn poll_until(
         }
         unseen = None;
         session.check_supported(request, &answer)?;
-        let always_differences = always
-            .as_ref()
-            .map(|always| response::findings(always, &answer))
-            .unwrap_or_default();
-        if !always_differences.is_empty() {
-            return Err(session.fail(always_differences));
+        let broken = Vec::from_iter(always.iter().flat_map(|it| response::findings(it, &answer)));
+        if !broken.is_empty() {
+            return Err(session.fail(broken));
         }
         if !poll.pause(session).await? {
             let timed_out = poll.timed_out(session.fail(differences.clone()));
-            note_unexpected_rejection(session, request, &expectation, &answer);
+            if !answer.is_ok() && !expectation.wants_error() {
+                session.env.note_rejected(request, &answer);
+            }
             return Err(match timed_out {
                 Stop::Fail(_) => unmet_expectation(session, step, &answer, differences),
                 Stop::Indeterminate(_) if cannot_fail => {
@@ -270,37 +239,19 @@ async fn build_request(session: &mut Session<'_>, step: &CallStep) -> Result<Req
         Some(OtherCaller::OtherAccount) => Caller::OtherAccount,
         Some(OtherCaller::OtherRegion) => Caller::OtherRegion,
     };
-    apply_raw_overrides(session, &raw, &mut request).await?;
-    Ok(request)
-}
 
-/// Applies the step's overrides of the HTTP method, path and headers.
-async fn apply_raw_overrides(
-    session: &mut Session<'_>,
-    raw: &Raw,
-    request: &mut Request,
-) -> Result<(), Stop> {
-    match &raw.target {
-        Some(Some(target)) => request.target = Some(session.text(target).await?),
-        Some(None) => request.target = None,
-        None => {}
+    if let Some(target) = &raw.target {
+        request.target = session.optional_text(target).await?;
     }
-    if let Some(method) = &raw.method {
-        request.method = Some(session.text(method).await?);
-    }
-    if let Some(path) = &raw.path {
-        request.path = Some(session.text(path).await?);
-    }
+    request.method = session.optional_text(&raw.method).await?;
+    request.path = session.optional_text(&raw.path).await?;
     for (name, value) in &raw.headers {
-        let value = match value {
-            Some(value) => Some(session.text(value).await?),
-            None => None,
-        };
+        let value = session.optional_text(value).await?;
         if name.eq_ignore_ascii_case("x-amz-target") {
             request.target = value;
         } else {
             request.headers.push((name.clone(), value));
         }
     }
-    Ok(())
+    Ok(request)
 }

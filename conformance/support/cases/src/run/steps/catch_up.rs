@@ -17,6 +17,7 @@ use serde_json::{Value, json};
 
 use crate::case::{EXPIRY_WAIT_S_MIN, NO_LAG_WAIT_S};
 use crate::journal::Stop;
+use crate::json::{Json, body_of};
 use crate::recording::earlier_releases::Added;
 use crate::run::observe::control::end_states;
 use crate::run::observe::env::Env;
@@ -104,13 +105,7 @@ impl Timed {
         let mut times_s = Vec::new();
         for table in &self.recovering {
             let request = Request::of("DescribeContinuousBackups", &json!({ "TableName": table }));
-            if env
-                .options
-                .shared
-                .lacks
-                .reason_not_to_send(&request)
-                .is_none()
-            {
+            if env.check_offered(&request).is_ok() {
                 let answer = retry::call(env.target, &request).await.ok();
                 times_s.extend(answer.and_then(|it| it.at(pointer)?.as_f64()));
             }
@@ -139,8 +134,8 @@ impl Timed {
         if !operations.contains(&request.operation.as_str()) {
             return;
         }
-        let body: Value = serde_json::from_slice(&request.body).unwrap_or_default();
-        let text = |pointer| Some(body.pointer(pointer)?.as_str()?.to_owned());
+        let body = body_of(request);
+        let text = |pointer| Some(body.text(pointer)?.to_owned());
         let Some(table) = text("/TableName") else {
             return;
         };
@@ -228,7 +223,7 @@ async fn has_overdue_item(session: &mut Session<'_>) -> Result<bool, Stop> {
         let is_overdue = |item: &Value| {
             let expiry_s = item
                 .get(&attribute)
-                .and_then(|it| it.get("N")?.as_str()?.parse::<f64>().ok());
+                .and_then(|it| it.text("N")?.parse::<f64>().ok());
             expiry_s.is_some_and(|expiry_s| OVERDUE_DAYS.contains(&((now_s - expiry_s) / 86_400.0)))
         };
         // The case may have deleted the table.

@@ -8,6 +8,7 @@ use super::files::into_answer;
 use crate::case::Step;
 use crate::case::kinds::operation;
 use crate::finding::{Finding, Tier, reads_items};
+use crate::json::anywhere;
 use crate::run::Answer;
 use crate::target::Request;
 
@@ -98,12 +99,9 @@ pub(super) fn requested_backups((request, answer): &(Request, Option<Answer>)) -
 }
 
 fn has_transient_status(value: &Value) -> bool {
-    match value {
-        Value::String(text) => TRANSIENT_STATUSES.contains(&text.as_str()),
-        Value::Array(values) => values.iter().any(has_transient_status),
-        Value::Object(members) => members.values().any(has_transient_status),
-        _ => false,
-    }
+    anywhere(value, &|it| {
+        TRANSIENT_STATUSES.iter().any(|status| it == status)
+    })
 }
 
 /// Whether a step is read-only.

@@ -3,7 +3,7 @@
 //! Any other run does, because its expectations may hold what those writes show.
 
 use crate::case::Step;
-use crate::case::paths::{compares_data, flattened};
+use crate::case::paths::compares_data;
 use crate::journal::Stop;
 use crate::run::observe::session::Session;
 use crate::target::Request;
@@ -23,17 +23,8 @@ pub(super) fn skip_if_unsupported(session: &mut Session<'_>) -> Result<(), Stop>
     if !shared.is_beside_baseline || !case.has_generated_data() {
         return Ok(());
     }
-    let compares = |step| {
-        flattened(std::slice::from_ref(step))
-            .into_iter()
-            .any(compares_data)
-    };
-    for (index, step) in case
-        .steps
-        .iter()
-        .take_while(|it| !compares(*it))
-        .enumerate()
-    {
+    let early = case.steps.iter().take_while(|it| !compares_data(it));
+    for (index, step) in early.enumerate() {
         let Step::Call(call) = step else { continue };
         if !RECOVERY_OPERATIONS.contains(&call.call.as_str()) {
             continue;
@@ -41,9 +32,7 @@ pub(super) fn skip_if_unsupported(session: &mut Session<'_>) -> Result<(), Stop>
         let mut input = call.input.clone();
         session.omitted_indexes.remove_from(&mut input);
         let request = Request::of(&call.call, &input);
-        if let Some(why) = shared.lacks.reason_not_to_send(&request) {
-            return Err(Stop::Unsupported(why));
-        }
+        session.env.check_offered(&request)?;
         // The other build may offer it, so the refusal is the result of that very step.
         if let Some(answer) = shared.lacks.known_refusal(&request) {
             session.at.enter(format!("steps/{index}"), index);

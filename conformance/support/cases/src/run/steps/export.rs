@@ -8,13 +8,14 @@ use lookback_client::ledger::Resource;
 use serde_json::{Value, json};
 
 use super::export_files::read_export;
-use super::files::{check_s3_data, into_answer, replace_last_answer, s3_error};
+use super::files::{check_s3_data, fail_on_files, into_answer, s3_error};
 use super::generated::export::export_check;
 use crate::blame::trace::Subject;
 use crate::blame::{self, indirect};
 use crate::case::files::ExportStep;
 use crate::finding::{Finding, Got, StepId, StepKind, Wanted};
 use crate::journal::{Fact, Stop};
+use crate::json::{Json, set_field};
 use crate::judge::export_content::ExportContent;
 use crate::judge::listed::{ListedItems, compare_records};
 use crate::judge::wrong::Compared;
@@ -51,9 +52,7 @@ pub async fn run_export(session: &mut Session<'_>, step: &ExportStep) -> Result<
 }
 
 async fn check_export(session: &mut Session<'_>, step: &ExportStep, arn: &str) -> Result<(), Stop> {
-    let within_s = session
-        .quantity(step.within_s.as_ref(), EXPORT_WITHIN_S)
-        .await?;
+    let within_s = session.limit(&step.within_s, EXPORT_WITHIN_S).await?;
     let mut description = wait_until_completed(session, arn, within_s).await?;
     let asked = session.exports.get(arn).map(|it| it.input.clone());
     check_destination(session, asked.as_ref(), &mut description)?;
@@ -80,19 +79,14 @@ async fn check_export(session: &mut Session<'_>, step: &ExportStep, arn: &str) -
     let unread = export_files::unread_content(&document).filter(|_| is_listed);
     let comparisons = match content.check {
         Some(check) => {
-            let unreadable = document.pointer("/wrong/lines").and_then(Value::as_array);
-            let unreadable = unreadable.into_iter().flatten().filter_map(Value::as_str);
+            let unreadable = document.list("/wrong/lines").iter();
+            let unreadable = unreadable.filter_map(Value::as_str);
             vec![(check.finish(unreadable), generated)]
         }
         None => compare_listed_export(session, step, &document).await?,
     };
     // A resumed case no longer knows the exports that it started earlier.
-    let was_resumed = session
-        .env
-        .options
-        .keeper
-        .as_ref()
-        .is_some_and(|it| it.was_continued(&session.env.case.id));
+    let was_resumed = session.env.options.has_resumed(&session.env.case.id);
     let may_have_foreign_files = was_resumed || !session.attempt.plan.separates_exports;
     let mut differences = Vec::new();
     for (compared, items) in comparisons.iter().filter(|(it, _)| !it.wrongs.is_empty()) {
@@ -104,25 +98,15 @@ async fn check_export(session: &mut Session<'_>, step: &ExportStep, arn: &str) -
             let reads = indirect::earlier_reads(it, session.env.case, index, &session.bindings);
             indirect::beside_earlier_reads(it, arn, &reads, compared, &mut blames)
         });
-        let list = step
-            .are
-            .as_ref()
-            .or(step.changes.as_ref())
-            .and_then(Value::as_array);
+        let list = step.are.as_ref().or(step.changes.as_ref());
+        let list = list.and_then(Value::as_array).map(Vec::as_slice);
         let insight = insight::of_files(&document)
             .or(insight::of_joined(session.env.case, step).filter(|_| of_earlier_read.is_some()))
             .or(of_earlier_read)
             .or_else(|| {
                 insight::of_neighbours(&document, compared).filter(|_| may_have_foreign_files)
             })
-            .or_else(|| {
-                insight::of_story(
-                    step.note.as_deref(),
-                    list.map(Vec::as_slice),
-                    compared,
-                    &blames,
-                )
-            })
+            .or_else(|| insight::of_story(step.note.as_deref(), list, compared, &blames))
             .or_else(|| match items {
                 Some(Items::Generated(dataset)) => {
                     insight::of_generated(dataset, compared, &blames)
@@ -131,22 +115,19 @@ async fn check_export(session: &mut Session<'_>, step: &ExportStep, arn: &str) -
             });
         differences.extend(blame::findings(session.at.id(), compared, &blames, insight));
     }
+    let files = |document| Assembled::Files.marked(into_answer(document));
     if !differences.is_empty() {
-        replace_last_answer(session, &Assembled::Files.marked(into_answer(document)));
-        return Err(session.fail(differences));
+        return Err(fail_on_files(session, files(document), differences));
     }
-    let unread = unread.map(|difference| (difference, into_answer(document.clone())));
-    let mut checked = check_s3_data(session, document, step.expect.as_ref(), &step.bind).await;
+    let unread = unread.map(|difference| (difference, files(document.clone())));
+    let mut checked = check_s3_data(session, document, &step.expect, &step.bind).await;
     if let (Err(Stop::Fail(findings)), true) = (&mut checked, is_readable) {
         indirect::of_pattern(session.transcript(), arn, findings);
     }
     checked?;
     // An empty list or `lack` would otherwise hold for an export that could not be read.
     match unread {
-        Some((difference, answer)) => {
-            replace_last_answer(session, &Assembled::Files.marked(answer));
-            Err(session.fail(vec![difference]))
-        }
+        Some((difference, files)) => Err(fail_on_files(session, files, vec![difference])),
         None => Ok(()),
     }
 }
@@ -200,16 +181,10 @@ async fn compare_listed_export(
 
 /// Adds the distinct kinds of encryption that S3 reports for the manifests and data files; null stands for none.
 async fn add_encryption(session: &Session<'_>, document: &mut Value) -> Result<(), Stop> {
-    let (s3, text) = (session.env.buckets()?, |at| {
-        let value = document.pointer(at);
-        value.and_then(Value::as_str).unwrap_or_default()
-    });
+    let s3 = session.env.buckets()?;
+    let text = |at| document.text(at).unwrap_or_default();
     let (bucket, folder) = (text("/description/S3Bucket"), text("/folder"));
-    let data_files = document.get("data").and_then(Value::as_array);
-    let data_keys = data_files
-        .into_iter()
-        .flatten()
-        .filter_map(|it| it.get("key")?.as_str());
+    let data_keys = document.list("data").iter().filter_map(|it| it.text("key"));
     let manifests = ["summary", "files"].map(|name| format!("{folder}manifest-{name}.json"));
     let mut kinds = BTreeSet::new();
     for key in data_keys.chain(manifests.iter().map(String::as_str)) {
@@ -233,9 +208,7 @@ async fn add_encryption(session: &Session<'_>, document: &mut Value) -> Result<(
             )));
         }
     }
-    if let Some(members) = document.as_object_mut() {
-        members.insert("encryption".to_owned(), json!(kinds));
-    }
+    set_field(document, "encryption", json!(kinds));
     Ok(())
 }
 
@@ -254,7 +227,7 @@ pub(super) async fn wait_until_completed(
         let answer: Answer = session.send(request.clone()).await?;
         session.check_supported(&request, &answer)?;
         let description = answer.at("/ExportDescription");
-        let status = description.and_then(|it| it.get("ExportStatus")?.as_str());
+        let status = description.and_then(|it| it.text("ExportStatus"));
         let pointer = "/ExportDescription/ExportStatus";
         let got = status.map_or_else(|| (&answer).into(), |it| Got::Status(it.to_owned()));
         let difference = Finding::at(pointer, Wanted::Status("COMPLETED".to_owned()), got);

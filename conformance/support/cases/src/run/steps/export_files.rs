@@ -7,6 +7,7 @@ use super::shared_prefix::{
     Destination, export_id, has_file_manifest, list_destination, unlisted_data_files,
 };
 use crate::journal::Stop;
+use crate::json::Json;
 use crate::judge::export_content::ExportContent;
 use crate::judge::export_files::Inconsistencies;
 use crate::recording::earlier_releases::Added;
@@ -20,7 +21,7 @@ fn folder_of_manifests<'f>(
     folder: &'f str,
     listed: &[ListedObject],
 ) -> &'f str {
-    let summary_key = description.get("ExportManifest").and_then(Value::as_str);
+    let summary_key = description.text("ExportManifest");
     let named = summary_key
         .and_then(|it| it.strip_suffix("manifest-summary.json"))
         .unwrap_or(folder);
@@ -64,10 +65,10 @@ pub(super) async fn read_export(
     let entries = files
         .as_ref()
         .map(|it| Vec::from_iter(it.lines().map(parse_manifest_entry)));
-    let manifest_keys = entries
+    let listed_files = entries.as_deref().unwrap_or_default();
+    let manifest_keys = listed_files
         .iter()
-        .flatten()
-        .filter_map(|entry| entry.get("dataFileS3Key")?.as_str());
+        .filter_map(|it| it.text("dataFileS3Key"));
     let mut keys: Vec<String> = manifest_keys.map(str::to_owned).collect();
     if entries.is_none() {
         let files = unlisted_data_files(session, arn, &destination, &listed)?;
@@ -75,10 +76,7 @@ pub(super) async fn read_export(
     }
     let mut data_files = Vec::new();
     for key in keys {
-        let expected = entries
-            .iter()
-            .flatten()
-            .find(|entry| entry.get("dataFileS3Key").and_then(Value::as_str) == Some(&key));
+        let expected = listed_files.iter().find(|it| it.is("dataFileS3Key", &key));
         let object = fetch(session, bucket, &key).await?;
         data_files.extend(inconsistencies.data_file(&key, object, expected, content));
     }

@@ -4,8 +4,9 @@ use lookback_client::shortened;
 use serde_json::{Value, json};
 
 use crate::case::Step;
-use crate::case::paths::flattened;
+use crate::case::step::calls_in;
 use crate::finding::{Findings, Insight};
+use crate::json::Json;
 use crate::run::observe::session::Session;
 use crate::target::{Caller, Request};
 
@@ -43,7 +44,7 @@ async fn failure_of_import(session: &mut Session<'_>, table: &str) -> Option<[St
     let request = Request::of("DescribeImport", &input);
     let answer = session.send(request).await.ok()?;
     let description = answer.at("/ImportTableDescription")?;
-    let text = |member| description.get(member).and_then(Value::as_str);
+    let text = |member| description.text(member);
     let why = ["FailureCode", "FailureMessage"]
         .map(|it| shortened(text(it).unwrap_or_default(), REASON_CHARS_MAX));
     let has_failed = text("ImportStatus") == Some("FAILED");
@@ -52,12 +53,11 @@ async fn failure_of_import(session: &mut Session<'_>, table: &str) -> Option<[St
 
 /// Whether a step demands FAILED, with this code if it names one, of the import that `input` describes.
 fn expects_failure(session: &Session<'_>, input: &Value, code: Option<&str>) -> bool {
-    flattened(&session.env.case.steps).into_iter().any(|step| {
-        let Step::Call(call) = step else { return false };
+    calls_in(&session.env.case.steps).any(|call| {
         let bodies = call.expect.iter().chain(&call.until);
         let mut patterns = bodies.filter_map(|it| it.body.as_ref()?.get("ImportTableDescription"));
         patterns.any(|pattern| {
-            let text = |member| pattern.get(member).and_then(Value::as_str);
+            let text = |member| pattern.text(member);
             text("ImportStatus") == Some("FAILED")
                 && text("FailureCode")
                     .zip(code)

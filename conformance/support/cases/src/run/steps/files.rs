@@ -9,15 +9,17 @@ use lookback_formats::Md5;
 use lookback_traffic::machine::FLUSH;
 use serde_json::{Map, Value, json};
 
-use super::generated::source::source_objects;
+use super::generated::source::generated_objects;
 use crate::case::files::{Compress, ObjectStep, ObjectsStep, POLICY_KEY, PutStep};
 use crate::case::{Case, Expectation, generated};
+use crate::finding::Finding;
 use crate::journal::Stop;
 use crate::judge::export_files::decompress;
 use crate::judge::response;
 use crate::run::Answer;
 use crate::run::observe::assembled::Assembled;
 use crate::run::observe::session::Session;
+use crate::run::steps::generated::invalid_case;
 use crate::target::RawAnswer;
 use crate::target::buckets::{FetchedObject, S3Error};
 use crate::verdict::reason::NOT_SHOWN;
@@ -60,7 +62,8 @@ pub async fn run_put(session: &mut Session<'_>, step: &PutStep) -> Result<(), St
     let key = session.text(&step.put).await?;
     let bucket = session.text(&step.bucket).await?;
     if let Some(reference) = generated::data_reference(step.lines.as_ref()) {
-        for (name, bytes) in source_objects(session, reference, step.compress).await? {
+        let objects = generated_objects(&session.value(reference).await?, step.compress);
+        for (name, bytes) in objects.map_err(|why| invalid_case(session, &why))? {
             session.env.check_interrupted()?;
             put_object(session, &bucket, &format!("{key}{name}"), bytes).await?;
         }
@@ -116,7 +119,7 @@ pub async fn run_objects(session: &mut Session<'_>, step: &ObjectsStep) -> Resul
         .map(|object| (object.key.clone(), json!(object.size)));
     let sizes: Map<String, Value> = sizes.collect();
     let body = json!({ "keys": keys, "sizes": sizes });
-    check_s3_data(session, body, step.expect.as_ref(), &step.bind).await
+    check_s3_data(session, body, &step.expect, &step.bind).await
 }
 
 pub async fn run_object(session: &mut Session<'_>, step: &ObjectStep) -> Result<(), Stop> {
@@ -124,29 +127,21 @@ pub async fn run_object(session: &mut Session<'_>, step: &ObjectStep) -> Result<
     let bucket = session.text(&step.bucket).await?;
     let fetched = session.env.buckets()?.get(&bucket, &key).await;
     let fetched = fetched.map_err(|error| s3_error(session, error))?;
-    check_s3_data(
-        session,
-        properties(&fetched),
-        step.expect.as_ref(),
-        &step.bind,
-    )
-    .await
+    check_s3_data(session, properties(&fetched), &step.expect, &step.bind).await
 }
 
 /// Checks data from S3 as if it were the body of a response.
 pub async fn check_s3_data(
     session: &mut Session<'_>,
     body: Value,
-    expect: Option<&Expectation>,
+    expect: &Option<Expectation>,
     bind: &std::collections::BTreeMap<String, String>,
 ) -> Result<(), Stop> {
     let answer = Assembled::Files.marked(into_answer(body));
-    if let Some(expectation) = expect {
-        let expectation = session.expectation(expectation).await?;
+    if let Some(expectation) = session.expectation(expect).await? {
         let differences = response::findings(&expectation, &answer);
         if !differences.is_empty() {
-            replace_last_answer(session, &answer);
-            return Err(session.fail(differences));
+            return Err(fail_on_files(session, answer, differences));
         }
     }
     if session.env.case.unspecified.is_some() {
@@ -155,11 +150,12 @@ pub async fn check_s3_data(
     session.bind(bind, &answer, false)
 }
 
-/// Makes a failure show this data instead of the last DynamoDB response.
-pub fn replace_last_answer(session: &mut Session<'_>, answer: &Answer) {
-    if let Some((request, _)) = session.last_exchange.take() {
-        session.last_exchange = Some((request, Some(answer.clone())));
+/// A failure that shows this data instead of the last DynamoDB response.
+pub fn fail_on_files(session: &mut Session<'_>, files: Answer, findings: Vec<Finding>) -> Stop {
+    if let Some((_, last)) = &mut session.last_exchange {
+        *last = Some(files);
     }
+    session.fail(findings)
 }
 
 /// Wraps a value as a successful response.

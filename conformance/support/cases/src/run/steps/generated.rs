@@ -29,6 +29,6 @@ pub fn dataset_of(session: &Session<'_>, value: &Value) -> Result<Dataset, Stop>
 }
 
 /// A mistake in the case file says nothing about the target.
-fn invalid_case(session: &Session<'_>, why: &str) -> Stop {
+pub fn invalid_case(session: &Session<'_>, why: &str) -> Stop {
     Stop::Indeterminate(format!("{FAULTY_CASE}{}: {why}", session.at))
 }

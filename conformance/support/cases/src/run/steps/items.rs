@@ -26,23 +26,16 @@ pub const INDEX_WITHIN_S: f64 = 30.0;
 pub async fn run_items(session: &mut Session<'_>, step: &ItemsStep) -> Result<(), Stop> {
     let table = session.text(&step.items).await?;
     if let Some(reference) = generated::data_reference(step.are.as_ref()) {
-        let within_s = session
-            .quantity(step.within_s.as_ref(), INDEX_WITHIN_S)
-            .await?;
+        let within_s = session.limit(&step.within_s, INDEX_WITHIN_S).await?;
         return check_table(session, &table, reference, within_s).await;
     }
-    let index = match &step.index {
-        Some(index) => Some(session.text(index).await?),
-        None => None,
-    };
-    if index
-        .as_ref()
-        .is_some_and(|name| session.omitted_indexes.includes_name(name))
-    {
+    let index = session.optional_text(&step.index).await?;
+    let index = index.as_deref();
+    if index.is_some_and(|name| session.omitted_indexes.includes_name(name)) {
         return Ok(());
     }
     if step.is_of_itself() {
-        return check_agreement(session, step, &table, index.as_deref()).await;
+        return check_agreement(session, step, &table, index).await;
     }
     // The exact items, and partial items that must and must not occur.
     let [are, contain, lack] = [&step.are, &step.contain, &step.lack].map(|list| json!(list));
@@ -53,12 +46,11 @@ pub async fn run_items(session: &mut Session<'_>, step: &ItemsStep) -> Result<()
     };
     // A consistent Scan must be correct immediately; an index is eventually consistent.
     let default_s = if index.is_some() { INDEX_WITHIN_S } else { 0.0 };
-    let within_s = session.quantity(step.within_s.as_ref(), default_s).await?;
+    let within_s = session.limit(&step.within_s, default_s).await?;
     let items = Items::Listed(expected.expected().cloned().unwrap_or_default());
     if index.is_none() {
         note_expected(session, &table, &items);
     }
-    let index = index.as_deref();
     let compared = compare_listed(session, &table, index, &expected, within_s).await?;
     if compared.wrongs.is_empty() {
         return Ok(());
@@ -79,18 +71,10 @@ pub async fn run_items(session: &mut Session<'_>, step: &ItemsStep) -> Result<()
         session.step_back(was);
         repeated.blames(session.transcript()).concat()
     };
-    let insight = insight::of_story(
-        step.note.as_deref(),
-        step.are.as_deref(),
-        &compared,
-        &blames,
-    );
-    Err(session.fail(blame::findings(
-        session.at.id(),
-        &compared,
-        &blames,
-        insight,
-    )))
+    let (note, list) = (step.note.as_deref(), step.are.as_deref());
+    let insight = insight::of_story(note, list, &compared, &blames);
+    let findings = blame::findings(session.at.id(), &compared, &blames, insight);
+    Err(session.fail(findings))
 }
 
 /// Scans until the items are right, or the time is over.
@@ -112,14 +96,8 @@ pub(super) async fn compare_listed(
             },
             Err(stop) => return Err(stop),
         };
-        if compared.wrongs.is_empty() {
+        if compared.wrongs.is_empty() || !poll.retries(session, || compared.findings(&[])).await? {
             return Ok(compared);
-        }
-        if !poll.pause(session).await? {
-            return match poll.timed_out(session.fail(compared.findings(&[]))) {
-                Stop::Fail(_) => Ok(compared),
-                stop => Err(stop),
-            };
         }
     }
 }

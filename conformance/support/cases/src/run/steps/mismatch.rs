@@ -59,8 +59,7 @@ pub async fn handle_step_failure(
     let items_not_read =
         compares_data(step) && findings.iter().any(|it| it.is_wrong_status_or_error());
     let is_invalid = |call: &CallStep| {
-        call.expect.iter().any(|it| it.wants_error())
-            || findings.iter().any(|it| it.is_wrong_acceptance())
+        call.expects_error() || findings.iter().any(|it| it.is_wrong_acceptance())
     };
     let is_unrejected = !continues
         && matches!(step, Step::Call(it) if it.until.is_none() && it.bind.is_empty() && is_invalid(it));

@@ -5,18 +5,17 @@ use serde_json::Value;
 
 use crate::case::{Expectation, PagesStep};
 use crate::journal::Stop;
+use crate::json::set_field;
 use crate::judge::response;
 use crate::run::Answer;
 use crate::run::observe::propagation::wait_for_propagation;
 use crate::run::observe::session::Session;
 use crate::run::observe::transient::ignoring_backup_progress;
-use crate::target::{RawAnswer, Request};
+use crate::run::steps::files::into_answer;
+use crate::target::Request;
 
 pub async fn run_pages(session: &mut Session<'_>, step: &PagesStep) -> Result<(), Stop> {
-    let expectation = match &step.expect {
-        Some(expectation) => session.expectation(expectation).await?,
-        None => Expectation::default(),
-    };
+    let expectation = session.expectation(&step.expect).await?.unwrap_or_default();
     let mut propagation_poll = None;
     loop {
         match read_all_pages(session, step, &expectation).await {
@@ -38,13 +37,18 @@ async fn read_all_pages(
     let mut body = session.value(&step.input).await?;
     let mut collected = Vec::new();
     let mut cursors = Cursors::default();
-    loop {
+    let last_page = loop {
         let request = Request::of(&step.pages, &body);
         let is_expected = |it: &Answer| it.error().is_some_and(|it| expectation.allows_error(it));
         let answer = session.exchange(&request, Some(&is_expected)).await?;
         if !answer.is_ok() {
             // An error has no pages, and is checked directly.
-            return check_error_answer(session, expectation, &request, &answer);
+            let differences = response::findings(expectation, &answer);
+            if differences.is_empty() {
+                return Ok(());
+            }
+            session.check_supported(&request, &answer)?;
+            return Err(session.fail(differences));
         }
         match answer.at(&step.collect) {
             Some(Value::Array(page)) => collected.extend(page.iter().cloned()),
@@ -56,49 +60,17 @@ async fn read_all_pages(
         let next = cursors.follow(answer.at(&step.cursor), collected.len());
         let next =
             next.map_err(|got| session.fail_with("a listing that ends", &got.to_string()))?;
-        let Some(cursor) = next else {
-            return check_collected(session, step, expectation, collected, &answer);
-        };
-        if let Value::Object(members) = &mut body {
-            members.insert(step.as_input.clone(), cursor);
+        match next {
+            Some(cursor) => set_field(&mut body, &step.as_input, cursor),
+            None => break answer,
         }
-    }
-}
-
-fn check_error_answer(
-    session: &Session<'_>,
-    expectation: &Expectation,
-    request: &Request,
-    answer: &Answer,
-) -> Result<(), Stop> {
-    let differences = response::findings(expectation, answer);
-    if differences.is_empty() {
-        return Ok(());
-    }
-    session.check_supported(request, answer)?;
-    Err(session.fail(differences))
-}
-
-fn check_collected(
-    session: &mut Session<'_>,
-    step: &PagesStep,
-    expectation: &Expectation,
-    collected: Vec<Value>,
-    last_page: &Answer,
-) -> Result<(), Stop> {
-    let json = Value::Array(collected);
-    let raw = RawAnswer {
-        body: json.to_string().into_bytes(),
-        ..last_page.raw.clone()
     };
-    let combined = Answer {
-        raw,
-        json: Some(json),
-    };
+    let mut joined = into_answer(collected.into());
+    joined.raw.headers = last_page.raw.headers;
     let differences =
-        ignoring_backup_progress(&step.pages, response::findings(expectation, &combined));
+        ignoring_backup_progress(&step.pages, response::findings(expectation, &joined));
     if !differences.is_empty() {
         return Err(session.fail(differences));
     }
-    session.bind(&step.bind, &combined, false)
+    session.bind(&step.bind, &joined, false)
 }

@@ -8,12 +8,14 @@ use super::files::prepare_buckets;
 use super::table::wait_for_table_status;
 use crate::finding::{Finding, Wanted};
 use crate::journal::Stop;
+use crate::json::Json;
 use crate::recording::earlier_releases::Added;
 use crate::run::Answer;
 use crate::run::observe::detour::note_misanswered;
 use crate::run::observe::identity::bind_identity;
 use crate::run::observe::omitted_indexes::OmittedIndexes;
 use crate::run::observe::poll::Poll;
+use crate::run::observe::reads::put_item;
 use crate::run::observe::session::Session;
 use crate::target::Request;
 
@@ -52,20 +54,16 @@ pub async fn prepare(session: &mut Session<'_>) -> Result<(), Stop> {
             let value = answer.at(pointer).cloned().unwrap_or(Value::Null);
             session.bindings.set(format!("{name}.{member}"), value);
         }
-        if first_arn.is_none() {
-            first_arn = answer
-                .at("/Table/TableArn")
-                .and_then(Value::as_str)
-                .map(str::to_owned);
-        }
+        first_arn = first_arn.or(answer.text("/Table/TableArn").map(str::to_owned));
         // With `settle`, the case starts only once backups of the table can be taken.
         if spec.settle {
             wait_for_backups(session, &table_name).await?;
         }
         for item in &spec.items {
             let item = session.value(&Value::Object(item.clone())).await?;
-            let request = Request::of("PutItem", &json!({ "TableName": table_name, "Item": item }));
-            match send_for_preparation(session, request).await {
+            let request = put_item(&table_name, &item);
+            let answer = session.send(request.clone()).await?;
+            match check_preparation_succeeded(session, &request, &answer) {
                 // The control will show that the live table lacks this item.
                 Err(Stop::Fail(rejection))
                     if session.transcript().is_some() && session.env.case.unspecified.is_none() =>
@@ -78,8 +76,7 @@ pub async fn prepare(session: &mut Session<'_>) -> Result<(), Stop> {
         }
     }
     session.at.label = "preparation".to_owned();
-    let case = session.env.case;
-    bind_identity(session, first_arn.as_deref(), &case.source).await
+    bind_identity(session, first_arn.as_deref()).await
 }
 
 pub async fn create_table(session: &mut Session<'_>, definition: &Value) -> Result<(), Stop> {
@@ -99,11 +96,6 @@ pub async fn create_table(session: &mut Session<'_>, definition: &Value) -> Resu
     }
 }
 
-async fn send_for_preparation(session: &mut Session<'_>, request: Request) -> Result<(), Stop> {
-    let answer = session.send(request.clone()).await?;
-    check_preparation_succeeded(session, &request, &answer)
-}
-
 fn check_preparation_succeeded(
     session: &Session<'_>,
     request: &Request,
@@ -113,11 +105,7 @@ fn check_preparation_succeeded(
         return Ok(());
     }
     session.check_supported(request, answer)?;
-    session
-        .env
-        .shared()
-        .lacks
-        .note_rejected(session.env.case, request, answer);
+    session.env.note_rejected(request, answer);
     let wanted = Wanted::Success(request.operation.clone());
     Err(session.fail(vec![Finding::at("", wanted, answer.into())]))
 }
@@ -146,48 +134,20 @@ async fn prepare_table(session: &mut Session<'_>, definition: &Value) -> Result<
 async fn wait_for_backups(session: &mut Session<'_>, name: &str) -> Result<(), Stop> {
     let request = Request::of("DescribeContinuousBackups", &json!({ "TableName": name }));
     // Do not wait if the target is declared not to offer this request.
-    if session
-        .env
-        .shared()
-        .lacks
-        .reason_not_to_send(&request)
-        .is_some()
-    {
+    if session.env.check_offered(&request).is_err() {
         return Ok(());
     }
     let mut poll =
         Poll::new(session, BACKUPS_AVAILABLE_WITHIN_S, None).without_failure_on_timeout();
-    loop {
-        let skips = session
-            .env
-            .shared()
-            .skips_backup_wait
-            .load(Ordering::Relaxed);
-        if session.env.journal.input("skips_backup_wait", skips) {
-            return Ok(());
-        }
+    let (journal, skips) = (session.env.journal, &session.env.shared().skips_backup_wait);
+    while !journal.input("skips_backup_wait", skips.load(Ordering::Relaxed)) {
         let answer = session.send(request.clone()).await?;
-        let status = answer
-            .at("/ContinuousBackupsDescription/ContinuousBackupsStatus")
-            .and_then(Value::as_str);
-        let is_being_enabled =
-            status == Some("DISABLED") || answer.error() == Some("TableNotFoundException");
-        if !is_being_enabled {
-            if answer.not_implemented().is_some() {
-                session
-                    .env
-                    .shared()
-                    .skips_backup_wait
-                    .store(true, Ordering::Relaxed);
-            }
-            return Ok(());
+        let status = answer.text("/ContinuousBackupsDescription/ContinuousBackupsStatus");
+        if status != Some("DISABLED") && answer.error() != Some("TableNotFoundException") {
+            skips.fetch_or(answer.not_implemented().is_some(), Ordering::Relaxed);
+            break;
         }
-        if !poll.pause(session).await? {
-            session
-                .env
-                .shared()
-                .skips_backup_wait
-                .store(true, Ordering::Relaxed);
-        }
+        skips.fetch_or(!poll.pause(session).await?, Ordering::Relaxed);
     }
+    Ok(())
 }

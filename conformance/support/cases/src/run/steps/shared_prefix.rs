@@ -11,6 +11,7 @@ use serde_json::Value;
 use super::export::{EXPORT_WITHIN_S, wait_until_completed};
 use super::files::s3_error;
 use crate::journal::Stop;
+use crate::json::{Json, body_of};
 use crate::run::observe::session::Session;
 use crate::target::buckets::ListedObject;
 use crate::target::{Caller, Request};
@@ -26,7 +27,7 @@ pub(super) struct Destination {
 impl Destination {
     /// `members` is a request or a description.
     pub fn of(members: &Value) -> Self {
-        let text = |name| members.get(name).and_then(Value::as_str);
+        let text = |name| members.text(name);
         let root = match text("S3Prefix").unwrap_or_default() {
             "" => "AWSDynamoDB/".to_owned(),
             prefix if prefix.ends_with('/') => format!("{prefix}AWSDynamoDB/"),
@@ -63,7 +64,7 @@ pub struct Exports(BTreeMap<String, Started>);
 
 impl Exports {
     pub fn note(&mut self, arn: &str, request: &Request) {
-        let input = serde_json::from_slice(&request.body).unwrap_or_default();
+        let input = body_of(request);
         self.0.entry(arn.to_owned()).or_insert(Started {
             caller: request.caller,
             destination: Destination::of(&input),

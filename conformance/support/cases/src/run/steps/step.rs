@@ -25,6 +25,7 @@ use crate::judge::response;
 use crate::run::observe::control::before_step;
 use crate::run::observe::detour::past_write;
 use crate::run::observe::session::Session;
+use crate::sync::lock;
 use crate::transcript::evidence::Evidence;
 use crate::transcript::writes::writes_items;
 
@@ -38,12 +39,8 @@ pub fn run_steps<'s>(
         for (index, step) in steps.iter().enumerate().skip(first_index) {
             session.env.check_interrupted()?;
             session.at.enter(index.to_string(), index);
-            if session
-                .attempt
-                .plan
-                .omitted
-                .contains(&session.at.id().position)
-            {
+            let position = session.at.id().position;
+            if session.attempt.plan.omitted.contains(&position) {
                 session.at.leave();
                 continue;
             }
@@ -59,9 +56,7 @@ pub fn run_steps<'s>(
                 _ => session.at.label.clone(),
             };
             let (shared, id) = (session.env.shared(), &session.env.case.id);
-            shared
-                .current_steps()
-                .insert(id.clone(), (Instant::now(), description));
+            lock(&shared.current_steps).insert(id.clone(), (Instant::now(), description));
             let remaining = steps.get(index..).unwrap_or_default();
             before_step(session, remaining).await;
             session
@@ -73,7 +68,7 @@ pub fn run_steps<'s>(
                 .skip_before(session.env, step, session.controls.is_beside_job);
             let outcome = run_step(session, step).await;
             session.controls.after_step(step);
-            shared.current_steps().remove(id);
+            lock(&shared.current_steps).remove(id);
             note_outcome(session, &outcome);
             if session.env.shared().is_beside_baseline {
                 note_job(session, step);
@@ -126,7 +121,7 @@ async fn run_call_past_invariant_failure(
     step: &CallStep,
 ) -> Result<(), Stop> {
     let outcome = run_call(session, step).await;
-    let (Err(Stop::Fail(failure)), Some(always), None) =
+    let (Err(Stop::Fail(failure)), Some(_), None) =
         (&outcome, &step.always, &session.env.case.unspecified)
     else {
         return outcome;
@@ -135,19 +130,14 @@ async fn run_call_past_invariant_failure(
     if writes_items(&step.call) && session.env.case.takes_detours() {
         return outcome;
     }
-    let always = session.expectation(always).await?;
+    let always = session.expectation(&step.always).await?.unwrap_or_default();
     let answer = session.last_answer();
     // Return any failure that the invariant did not cause.
     if answer.is_none_or(|it| session.findings(response::findings(&always, it)) != *failure) {
         return outcome;
     }
     session.record_mismatch(failure.clone());
-    run_call(
-        session,
-        &CallStep {
-            always: None,
-            ..step.clone()
-        },
-    )
-    .await
+    let mut step = step.clone();
+    step.always = None;
+    run_call(session, &step).await
 }

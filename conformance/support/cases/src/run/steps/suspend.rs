@@ -4,10 +4,11 @@ use std::collections::VecDeque;
 
 use jiff::Timestamp;
 use lookback_client::ledger::Ledger;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::journal::mismatches::Mismatches;
 use crate::journal::{Fact, Stop, Suspension};
+use crate::json::Json;
 use crate::resume::state::ExistingTable;
 use crate::resume::{ResumeStore, Waiting};
 use crate::run::CreatedResources;
@@ -203,7 +204,7 @@ pub async fn table_state(
         // A case may try to create a table whose name is invalid.
         Some("ResourceNotFoundException" | "ValidationException") => Ok(TableState::Absent),
         None if answer.is_ok() => {
-            let arn = answer.at("/Table/TableArn").and_then(Value::as_str);
+            let arn = answer.text("/Table/TableArn");
             Ok(TableState::Exists {
                 arn: arn.map(str::to_owned),
             })

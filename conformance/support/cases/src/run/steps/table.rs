@@ -1,10 +1,11 @@
 //! The `table` step of a case: polls DescribeTable until the table has a status, or is gone.
 
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::case::TableStep;
 use crate::finding::{Finding, Got, Wanted};
 use crate::journal::Stop;
+use crate::json::Json;
 use crate::recording::earlier_releases::Added;
 use crate::run::Answer;
 use crate::run::observe::poll::Poll;
@@ -16,16 +17,13 @@ pub const TABLE_WITHIN_S: f64 = 60.0;
 
 pub async fn run_table(session: &mut Session<'_>, step: &TableStep) -> Result<(), Stop> {
     let name = session.text(&step.table).await?;
-    let mut within_s = session
-        .quantity(step.within_s.as_ref(), TABLE_WITHIN_S)
-        .await?;
+    let mut within_s = session.limit(&step.within_s, TABLE_WITHIN_S).await?;
     // If the table of a failed import is missing, the import's description says why.
-    let failed_import = session.last_exchange.clone().filter(|(_, answer)| {
-        let status = answer
-            .as_ref()
-            .and_then(|it| it.at("/ImportTableDescription/ImportStatus"));
-        status.is_some_and(|it| it == "FAILED")
-    });
+    let has_failed = |it: &Answer| it.is("/ImportTableDescription/ImportStatus", "FAILED");
+    let failed_import = session
+        .last_exchange
+        .clone()
+        .filter(|it| it.1.iter().any(has_failed));
     // Nothing is going to create that table any more.
     if session
         .env
@@ -59,7 +57,7 @@ pub async fn wait_for_table_status(
         let answer = session.send(request.clone()).await?;
         session.check_supported(&request, &answer)?;
         let gone = answer.error() == Some("ResourceNotFoundException");
-        let current_status = answer.at("/Table/TableStatus").and_then(Value::as_str);
+        let current_status = answer.text("/Table/TableStatus");
         if (gone && status == "GONE") || current_status == Some(status) {
             return Ok(answer);
         }

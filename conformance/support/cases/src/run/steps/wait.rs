@@ -23,7 +23,7 @@ pub async fn run_wait(session: &mut Session<'_>, step: &WaitStep) -> Result<(), 
             true => return Ok(()),
             false => LAG_WAIT_S - NO_LAG_WAIT_S,
         },
-        None => session.quantity(Some(&step.wait_s), 0.0).await?,
+        None => session.limit(&Some(step.wait_s.clone()), 0.0).await?,
     };
     if Duration::try_from_secs_f64(seconds).is_err() {
         return Err(session.fail_with("a time", &seconds.to_string()));

@@ -11,7 +11,7 @@ use lookback_reference::{Settings, Throttling};
 
 use super::*;
 use crate::corpus::Corpus;
-use crate::run::{Answer, Shared, UnsupportedCapabilities, run_many};
+use crate::run::{Answer, Shared, UnsupportedCapabilities};
 use crate::target::model::Model;
 
 static CORPUS: LazyLock<&Corpus> = LazyLock::new(|| crate::corpus::shared().unwrap());
@@ -219,9 +219,7 @@ async fn a_write_that_is_always_applied_but_returns_500_fails() {
             false => Delivery::Delivered,
         }
     });
-    let run = run_case(&network, case_by_id("restore/all-items"), 1, &options())
-        .await
-        .unwrap();
+    let run = run_with(&network, case_by_id("restore/all-items"), &options()).await;
     assert!(
         run.verdict == Verdict::Fail && run.is_server_error(),
         "{run:#?}"
@@ -238,9 +236,7 @@ async fn an_http_500_during_a_backup_does_not_hide_lost_items() {
         "Scan" => Delivery::RespondWith(Ok((200, json!({ "Items": [] })))),
         _ => Delivery::Delivered,
     });
-    let run = run_case(&network, case_by_id("restore/all-items"), 1, &options())
-        .await
-        .unwrap();
+    let run = run_with(&network, case_by_id("restore/all-items"), &options()).await;
     assert!(
         run.verdict == Verdict::Fail && !run.is_server_error(),
         "{run:#?}"
@@ -255,12 +251,10 @@ async fn a_wrong_answer_during_a_transient_status_still_fails() {
         ("DeleteBackup", "backup-delete/refused-while-a-restore-runs"),
     ] {
         let network = faulty_network(move |request| match request.operation == operation {
-            true => Delivery::RespondWith(Ok((200, json!({})))),
+            true => Delivery::RespondWith(ok()),
             false => Delivery::Delivered,
         });
-        let run = run_case(&network, case_by_id(id), 1, &options())
-            .await
-            .unwrap();
+        let run = run_with(&network, case_by_id(id), &options()).await;
         assert_eq!(run.verdict, Verdict::Fail, "{run:#?}");
     }
 }
@@ -276,7 +270,7 @@ async fn a_step_that_waits_can_be_named_until_its_case_ends() {
         Delivery::Delivered
     });
     let case = case_by_id("restore/all-items");
-    run_case(&network, case, 0, &options).await.unwrap();
+    run_with(&network, case, &options).await;
     let step = named.get().unwrap();
     assert!(
         step.starts_with(&case.id) && step.contains("DescribeBackup"),
@@ -302,9 +296,7 @@ async fn a_case_that_breaks_the_target_runs_last_and_is_reported_as_the_cause() 
         "restore/all-items",
     ]
     .map(case_by_id);
-    let runs = run_many(|| target.clone(), &cases, 1, &options(), |_| {})
-        .await
-        .unwrap();
+    let runs = run_all(target.clone(), &cases, &options()).await;
     let verdicts: Vec<_> = runs.iter().map(|run| run.verdict).collect();
     assert_eq!(
         verdicts,
@@ -334,14 +326,9 @@ async fn a_poll_cut_short_by_the_run_limit_fails_only_if_waiting_longer_cannot_h
             error(400, "ValidationException"),
             Verdict::Fail,
         ),
-        ("Query", 300, Ok((200, json!({}))), Verdict::Indeterminate),
-        ("Query", 60, Ok((200, json!({}))), Verdict::Fail),
-        (
-            "ListTagsOfResource",
-            300,
-            Ok((200, json!({}))),
-            Verdict::Fail,
-        ),
+        ("Query", 300, ok(), Verdict::Indeterminate),
+        ("Query", 60, ok(), Verdict::Fail),
+        ("ListTagsOfResource", 300, ok(), Verdict::Fail),
     ] {
         let mut scripted = ScriptedTarget::new([answer]);
         scripted.description.movable_clock = false;

@@ -14,19 +14,13 @@ use crate::target::Caller;
 #[tokio::test]
 async fn a_server_error_fails_only_if_it_repeats() {
     let case = case("", LIST_TABLES_STEPS);
-    let scripted: Arc<dyn Target> = Arc::new(ScriptedTarget::new([
-        error(500, "InternalFailure"),
-        Ok((200, json!({}))),
-    ]));
+    let scripted: Arc<dyn Target> =
+        Arc::new(ScriptedTarget::new([error(500, "InternalFailure"), ok()]));
     let options = Options::new();
-    let runs = run_many(|| scripted.clone(), &[&case], 1, &options, |_| {})
-        .await
-        .unwrap();
+    let runs = run_all(scripted.clone(), &[&case], &options).await;
     assert_eq!(runs[0].verdict, Verdict::Pass);
     let scripted: Arc<dyn Target> = Arc::new(ScriptedTarget::new([error(500, "InternalFailure")]));
-    let runs = run_many(|| scripted.clone(), &[&case], 1, &options, |_| {})
-        .await
-        .unwrap();
+    let runs = run_all(scripted.clone(), &[&case], &options).await;
     assert_eq!(runs[0].verdict, Verdict::Fail);
 }
 
@@ -72,7 +66,7 @@ lookback_client::target_from_wrapper!(Rendezvous);
 
 #[tokio::test]
 async fn long_waits_overlap_even_with_a_concurrency_of_one() {
-    let mut scripted = ScriptedTarget::new([Ok((200, json!({})))]);
+    let mut scripted = ScriptedTarget::new([ok()]);
     scripted.description.movable_clock = false;
     let barrier = tokio::sync::Barrier::new(2);
     let target: Arc<dyn Target> = Arc::new(Rendezvous { scripted, barrier });
@@ -119,7 +113,7 @@ async fn run_after_unexpected_error(next_answer: ScriptedAnswer) -> CaseRun {
 
 #[tokio::test]
 async fn an_unexpected_verdict_causes_a_rerun() {
-    let run = run_after_unexpected_error(Ok((200, json!({})))).await;
+    let run = run_after_unexpected_error(ok()).await;
     assert_eq!(run.verdict, Verdict::Pass);
     assert!(run.reason.unwrap().contains("ValidationException"));
     let run = run_after_unexpected_error(error(400, "ValidationException")).await;
@@ -194,7 +188,7 @@ async fn a_concurrency_quota_of_aws_never_fails_a_case() {
         ))
     };
     for (name, next_answer, verdict) in [
-        ("aws", Ok((200, json!({}))), Verdict::Pass),
+        ("aws", ok(), Verdict::Pass),
         ("aws", quota_error(), Verdict::Indeterminate),
         ("emulator", quota_error(), Verdict::Fail),
     ] {
@@ -207,7 +201,7 @@ async fn a_concurrency_quota_of_aws_never_fails_a_case() {
 
 #[tokio::test]
 async fn cases_that_may_be_idle_longest_start_first() {
-    let mut scripted = ScriptedTarget::new([Ok((200, json!({})))]);
+    let mut scripted = ScriptedTarget::new([ok()]);
     scripted.description.movable_clock = false;
     let scripted = Arc::new(scripted);
     let cases = [
@@ -217,15 +211,7 @@ async fn cases_that_may_be_idle_longest_start_first() {
         r#"[{"call": "ListBackups", "until": {}}, {"wait_s": 61}]"#,
     ]
     .map(|steps| case("", steps));
-    run_many(
-        || scripted.clone(),
-        &cases.each_ref(),
-        1,
-        &Options::new(),
-        |_| {},
-    )
-    .await
-    .unwrap();
+    run_all(scripted.clone(), &cases.each_ref(), &Options::new()).await;
     assert_eq!(
         scripted.operations(),
         [
@@ -239,7 +225,7 @@ async fn cases_that_may_be_idle_longest_start_first() {
 
 #[tokio::test]
 async fn no_case_moves_a_shared_clock_while_another_waits_in_real_time() {
-    let mut scripted = ScriptedTarget::new([Ok((200, json!({})))]);
+    let mut scripted = ScriptedTarget::new([ok()]);
     scripted.description.url = Some("http://127.0.0.1:1".to_owned());
     let scripted = Arc::new(scripted);
     let polls = case(

@@ -32,14 +32,14 @@ async fn a_poll_fails_if_an_intermediate_answer_violates_its_invariant() {
 async fn a_poll_ends_when_its_time_is_up() {
     let steps =
         r#"[{"call": "ListTables", "until": {"body": {"n": 3}}, "within_s": 10, "every_s": 1}]"#;
-    let scripted = ScriptedTarget::new([Ok((200, json!({})))]);
+    let scripted = ScriptedTarget::new([ok()]);
     assert_eq!(run_steps(&scripted, steps).await.verdict, Verdict::Fail);
     assert_eq!(scripted.operations().len(), 11);
 }
 
 #[tokio::test]
 async fn a_poll_shortened_by_the_run_limit_is_indeterminate() {
-    let mut scripted = ScriptedTarget::new([Ok((200, json!({})))]);
+    let mut scripted = ScriptedTarget::new([ok()]);
     scripted.description.movable_clock = false;
     let case = case(
         "",
@@ -49,7 +49,7 @@ async fn a_poll_shortened_by_the_run_limit_is_indeterminate() {
         wait_s_max: 0.0,
         ..Options::new()
     };
-    let run = run_case(&scripted, &case, 0, &options).await.unwrap();
+    let run = run_with(&scripted, &case, &options).await;
     assert_eq!(run.verdict, Verdict::Indeterminate);
     assert!(
         run.reason
@@ -60,7 +60,7 @@ async fn a_poll_shortened_by_the_run_limit_is_indeterminate() {
 
 #[tokio::test]
 async fn a_precondition_poll_that_times_out_is_unsupported_even_under_a_shorter_run_limit() {
-    let mut scripted = ScriptedTarget::new([Ok((200, json!({})))]);
+    let mut scripted = ScriptedTarget::new([ok()]);
     scripted.description.movable_clock = false;
     // `else_unspecified` makes the step a precondition: if it does not hold, the case has not reached the state that it tests.
     let steps = r#"[{"call": "ListTables", "until": {"body": {"n": 3}}, "within_s": 10, "else_unspecified": "no n"}]"#;
@@ -68,9 +68,7 @@ async fn a_precondition_poll_that_times_out_is_unsupported_even_under_a_shorter_
         wait_s_max: 0.0,
         ..Options::new()
     };
-    let run = run_case(&scripted, &case("", steps), 0, &options)
-        .await
-        .unwrap();
+    let run = run_with(&scripted, &case("", steps), &options).await;
     assert!(run.is_not_shown(), "{:?}", run.reason);
     assert_eq!(run.verdict, Verdict::Unsupported);
 }
@@ -78,7 +76,7 @@ async fn a_precondition_poll_that_times_out_is_unsupported_even_under_a_shorter_
 #[tokio::test]
 async fn a_long_wait_needs_a_movable_clock() {
     let steps = r#"[{"wait_s": 61}, {"each": {"n": [1, 2]}, "do": [{"wait_s": 20}]}, {"call": "ListTables"}]"#;
-    let mut scripted = ScriptedTarget::new([Ok((200, json!({})))]);
+    let mut scripted = ScriptedTarget::new([ok()]);
     assert_eq!(run_steps(&scripted, steps).await.verdict, Verdict::Pass);
     assert_eq!(*scripted.waited_s.lock().unwrap(), 101.0);
     scripted.description.movable_clock = false;
@@ -113,9 +111,7 @@ async fn a_slow_table_is_waited_for_and_only_one_that_never_gets_ready_fails() {
             wait_s_max: 1_000.0,
             ..Options::new()
         };
-        let run = run_case(&scripted, &case("", steps), 7, &options)
-            .await
-            .unwrap();
+        let run = run_with(&scripted, &case("", steps), &options).await;
         (
             run.verdict,
             run.reason.unwrap_or_default(),

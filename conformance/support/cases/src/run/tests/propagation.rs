@@ -5,18 +5,12 @@ use super::*;
 const ENABLE_AND_RESTORE: &str =
     r#"[{"call": "UpdateContinuousBackups"}, {"call": "RestoreTableToPointInTime"}]"#;
 
-fn ok() -> ScriptedAnswer {
-    Ok((200, json!({})))
-}
-
 #[tokio::test]
 async fn a_restore_may_be_refused_at_first_when_recovery_was_just_enabled() {
     let refused = || error(400, "InvalidRestoreTimeException");
     let scripted = ScriptedTarget::new([ok(), refused(), refused(), ok()]);
-    assert_eq!(
-        run_steps(&scripted, ENABLE_AND_RESTORE).await.verdict,
-        Verdict::Pass
-    );
+    let run = run_steps(&scripted, ENABLE_AND_RESTORE).await;
+    assert_eq!(run.verdict, Verdict::Pass);
 }
 
 #[tokio::test]
@@ -67,14 +61,10 @@ async fn a_listing_may_lack_a_new_backup_for_a_moment() {
         let steps = format!(r#"[{{"call": "CreateBackup"}}, {list}]"#);
         let eventually_listed =
             ScriptedTarget::new([ok(), listing(json!([])), listing(json!(["a"]))]);
-        assert_eq!(
-            run_steps(&eventually_listed, &steps).await.verdict,
-            Verdict::Pass
-        );
+        let run = run_steps(&eventually_listed, &steps).await;
+        assert_eq!(run.verdict, Verdict::Pass);
         let never_listed = ScriptedTarget::new([ok(), listing(json!([]))]);
-        assert_eq!(
-            run_steps(&never_listed, &steps).await.verdict,
-            Verdict::Fail
-        );
+        let run = run_steps(&never_listed, &steps).await;
+        assert_eq!(run.verdict, Verdict::Fail);
     }
 }

@@ -22,7 +22,7 @@ async fn an_observe_only_step_records_its_answer_and_binds_missing_values_to_nul
 #[tokio::test]
 async fn an_answer_without_the_value_to_bind_fails_the_case() {
     let steps = r#"[{"call": "ListTables", "bind": {"x": "/a/x"}}]"#;
-    let run = run_steps(&ScriptedTarget::new([Ok((200, json!({})))]), steps).await;
+    let run = run_steps(&ScriptedTarget::new([ok()]), steps).await;
     assert_eq!(
         run.failure.unwrap().differences[0].to_string(),
         "at /a/x: expected a value to bind as x, got nothing"
@@ -33,7 +33,7 @@ async fn an_answer_without_the_value_to_bind_fails_the_case() {
 async fn a_raw_request_overrides_body_headers_method_and_path() {
     let steps = r#"[{"call": "ListTables", "as": "other_account",
         "raw": {"body": "no json ${case}", "headers": {"Content-Type": null, "x-amz-target": "T"}, "method": "GET", "path": "/p"}}]"#;
-    let scripted = ScriptedTarget::new([Ok((200, json!({})))]);
+    let scripted = ScriptedTarget::new([ok()]);
     run_steps(&scripted, steps).await;
     let request = scripted.requests.lock().unwrap()[0].clone();
     assert_eq!(request.body, b"no json lb-r-7");
@@ -78,7 +78,7 @@ async fn an_each_step_iterates_its_lists_in_lockstep() {
 async fn let_variables_may_refer_to_each_other_and_to_the_clock() {
     let steps = r#"[{"let": {"a": {"$add": ["${b}", 1]}, "b": {"$add": ["${now}", 0]}}},
                     {"call": "ListTables", "in": {"a": "${a}"}}]"#;
-    let scripted = ScriptedTarget::new([Ok((200, json!({})))]);
+    let scripted = ScriptedTarget::new([ok()]);
     run_steps(&scripted, steps).await;
     let body: Value = serde_json::from_slice(&scripted.requests.lock().unwrap()[0].body).unwrap();
     assert_eq!(body, json!({ "a": 1_700_000_001.123 }));

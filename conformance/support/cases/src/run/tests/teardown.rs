@@ -8,10 +8,10 @@ async fn created_resources_are_deleted_and_leftovers_are_reported() {
                     {"call": "CreateBackup", "in": {"TableName": "${case}-t"}},
                     {"call": "CreateTable", "in": {"TableName": "no"}, "expect": {"error": "ValidationException"}}]"#;
     let scripted = ScriptedTarget::new([
-        Ok((200, json!({}))),
+        ok(),
         Ok((200, json!({ "BackupDetails": { "BackupArn": "arn:b" } }))),
         error(400, "ValidationException"),
-        Ok((200, json!({}))),
+        ok(),
         error(400, "AccessDeniedException"),
     ]);
     let run = run_steps(&scripted, steps).await;
@@ -26,15 +26,11 @@ async fn created_resources_are_deleted_and_leftovers_are_reported() {
 #[tokio::test]
 async fn a_started_service_has_no_leftovers_and_is_not_waited_for() {
     let steps = r#"[{"call": "CreateTable", "in": {"TableName": "${case}-t"}}]"#;
-    let mut scripted =
-        ScriptedTarget::new([Ok((200, json!({}))), error(400, "ResourceInUseException")]);
+    let mut scripted = ScriptedTarget::new([ok(), error(400, "ResourceInUseException")]);
     scripted.description.movable_clock = false;
-    let options = Options {
-        shared: crate::run::Shared::default()
-            .with_started_service(true)
-            .into(),
-        ..Options::new()
-    };
+    let mut options = Options::new();
+    let shared = std::sync::Arc::get_mut(&mut options.shared).unwrap();
+    shared.service_ends_with_run = true;
     let run = run_case(&scripted, &case("", steps), 7, &options).await;
     assert_eq!(run.unwrap().leftovers, [""; 0]);
     assert_eq!(scripted.operations()[1], "DeleteTable");
@@ -47,10 +43,10 @@ async fn clean_up_continues_after_a_reconnection() {
     let broken = || Err(Unreachable::Broken("closed".to_owned()));
     let refused = || Err(Unreachable::Refused("refused".to_owned()));
     let deleted = error(400, "ResourceNotFoundException");
-    let scripted = ScriptedTarget::new([Ok((200, json!({}))), broken(), refused(), deleted]);
+    let scripted = ScriptedTarget::new([ok(), broken(), refused(), deleted]);
     assert_eq!(run_steps(&scripted, steps).await.leftovers, [""; 0]);
 
-    let answers = std::iter::once(Ok((200, json!({})))).chain((0..6).map(|_| refused()));
+    let answers = std::iter::once(ok()).chain((0..6).map(|_| refused()));
     let run = run_steps(&ScriptedTarget::new(answers), steps).await;
     assert_eq!(run.leftovers, ["table lb-r-7-t: cannot connect: refused"]);
 }
@@ -59,7 +55,7 @@ async fn clean_up_continues_after_a_reconnection() {
 async fn clean_up_waits_only_once_for_an_unreachable_target() {
     let steps = r#"[{"call": "CreateTable", "in": {"TableName": "${case}-a"}},
         {"call": "CreateTable", "in": {"TableName": "${case}-b"}}]"#;
-    let created = || Ok((200, json!({})));
+    let created = || ok();
     let refused = Err(Unreachable::Refused("refused".to_owned()));
     let scripted = ScriptedTarget::new([created(), created(), refused]);
     assert_eq!(run_steps(&scripted, steps).await.leftovers.len(), 2);
@@ -75,13 +71,7 @@ async fn a_table_without_the_prefix_is_deleted_only_if_an_answer_said_that_the_c
         ("CreateTable", "TableName", lost(), "orders", false),
         ("CreateTable", "TableName", lost(), "lb-r-70-t", false),
         ("CreateTable", "TableName", lost(), "${case}-t", true),
-        (
-            "CreateTable",
-            "TableName",
-            Ok((200, json!({}))),
-            "orders",
-            true,
-        ),
+        ("CreateTable", "TableName", ok(), "orders", true),
         (
             "RestoreTableFromBackup",
             "TargetTableName",
@@ -98,7 +88,7 @@ async fn a_table_without_the_prefix_is_deleted_only_if_an_answer_said_that_the_c
         ),
     ] {
         let steps = json!([{ "call": operation, "in": { member: name } }]).to_string();
-        let scripted = ScriptedTarget::new([answer, Ok((200, json!({})))]);
+        let scripted = ScriptedTarget::new([answer, ok()]);
         run_steps(&scripted, &steps).await;
         let was_deleted = scripted.operations().contains(&"DeleteTable".to_owned());
         assert_eq!(was_deleted, is_deleted, "{operation} {name}");

@@ -4,24 +4,13 @@ use super::*;
 
 #[tokio::test]
 async fn success_is_a_pass() {
-    assert_eq!(
-        run_steps(
-            &ScriptedTarget::new([Ok((200, json!({})))]),
-            LIST_TABLES_STEPS
-        )
-        .await
-        .verdict,
-        Verdict::Pass
-    );
+    let run = list_tables([ok()]).await;
+    assert_eq!(run.verdict, Verdict::Pass);
 }
 
 #[tokio::test]
 async fn a_rejection_fails_and_shows_the_answer() {
-    let run = run_steps(
-        &ScriptedTarget::new([error(400, "ValidationException")]),
-        LIST_TABLES_STEPS,
-    )
-    .await;
+    let run = list_tables([error(400, "ValidationException")]).await;
     assert_eq!(run.verdict, Verdict::Fail);
     let failure = run.failure.unwrap();
     assert_eq!(failure.step, "steps/0 ListTables");
@@ -35,12 +24,8 @@ async fn an_unknown_operation_is_unsupported() {
         error(501, "X"),
         error(500, "NotImplementedError"),
     ] {
-        assert_eq!(
-            run_steps(&ScriptedTarget::new([answer]), LIST_TABLES_STEPS)
-                .await
-                .verdict,
-            Verdict::Unsupported
-        );
+        let run = list_tables([answer]).await;
+        assert_eq!(run.verdict, Verdict::Unsupported);
     }
 }
 
@@ -60,38 +45,23 @@ async fn unknown_operation_error_fails_if_the_case_overrides_the_target_header()
 
 #[tokio::test]
 async fn a_persistent_http_500_fails_the_case() {
-    assert_eq!(
-        run_steps(
-            &ScriptedTarget::new([error(500, "InternalServerError")]),
-            LIST_TABLES_STEPS
-        )
-        .await
-        .verdict,
-        Verdict::Fail
-    );
+    let run = list_tables([error(500, "InternalServerError")]).await;
+    assert_eq!(run.verdict, Verdict::Fail);
 }
 
 #[tokio::test]
 async fn a_throttled_request_is_retried_and_never_fails_the_case() {
-    let scripted = ScriptedTarget::new([error(400, "ThrottlingException"), Ok((200, json!({})))]);
-    assert_eq!(
-        run_steps(&scripted, LIST_TABLES_STEPS).await.verdict,
-        Verdict::Pass
-    );
+    let scripted = ScriptedTarget::new([error(400, "ThrottlingException"), ok()]);
+    let run = run_steps(&scripted, LIST_TABLES_STEPS).await;
+    assert_eq!(run.verdict, Verdict::Pass);
     let scripted = ScriptedTarget::new([error(400, "ThrottlingException")]);
-    assert_eq!(
-        run_steps(&scripted, LIST_TABLES_STEPS).await.verdict,
-        Verdict::Indeterminate
-    );
+    let run = run_steps(&scripted, LIST_TABLES_STEPS).await;
+    assert_eq!(run.verdict, Verdict::Indeterminate);
 }
 
 #[tokio::test]
 async fn a_time_out_is_indeterminate() {
-    let run = run_steps(
-        &ScriptedTarget::new([Err(Unreachable::Timeout(30))]),
-        LIST_TABLES_STEPS,
-    )
-    .await;
+    let run = list_tables([Err(Unreachable::Timeout(30))]).await;
     assert_eq!(run.verdict, Verdict::Indeterminate);
     assert_eq!(
         run.reason.as_deref(),
@@ -112,7 +82,7 @@ async fn an_unreachable_target_is_given_up_after_six_tries() {
 
 #[tokio::test]
 async fn a_case_with_an_unmet_prerequisite_is_unsupported() {
-    let mut scripted = ScriptedTarget::new([Ok((200, json!({})))]);
+    let mut scripted = ScriptedTarget::new([ok()]);
     scripted.description.lacks = [Need::TwoAccounts].into();
     let run = try_run(
         &scripted,
@@ -154,12 +124,10 @@ async fn a_failure_to_create_the_tables_of_a_case_is_labelled_as_preparation() {
 
 #[tokio::test]
 async fn an_interrupted_run_stops_at_the_next_step() {
-    let scripted = ScriptedTarget::new([Ok((200, json!({})))]);
+    let scripted = ScriptedTarget::new([ok()]);
     let options = Options::new();
     options.shared.interrupted.store(true, Ordering::Relaxed);
-    let run = run_case(&scripted, &case("", LIST_TABLES_STEPS), 0, &options)
-        .await
-        .unwrap();
+    let run = run_with(&scripted, &case("", LIST_TABLES_STEPS), &options).await;
     assert_eq!(
         (run.verdict, run.reason.as_deref()),
         (Verdict::Indeterminate, Some("interrupted"))

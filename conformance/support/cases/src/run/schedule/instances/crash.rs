@@ -146,11 +146,6 @@ fn failed(case: &Case, mut run: CaseResult, failure: Findings) -> CaseResult {
             )),
             ..run
         },
-        None => CaseResult {
-            verdict: Verdict::Fail,
-            reason: None,
-            failure: Some(failure),
-            ..run
-        },
+        None => run.failed(failure, None),
     }
 }

@@ -1,7 +1,5 @@
 //! Prepares the comparison of an export with a generated dataset.
 
-use serde_json::Value;
-
 use super::{dataset_of, resolve};
 use crate::case::ExportStep;
 use crate::case::generated::{ChangeData, ExportData, data_reference};
@@ -16,49 +14,34 @@ pub async fn export_check(
     session: &mut Session<'_>,
     step: &ExportStep,
 ) -> Result<Option<(ExportCheck, Items)>, Stop> {
-    let [items_reference, changes_reference] = [&step.are, &step.changes]
-        .map(|list| data_reference(list.as_ref().and_then(Value::as_array)));
-    let (mut oldest_allowed_state, mut required_attribute) = (None, None);
-    let (data, incremental) = match (items_reference, changes_reference) {
-        (Some(reference), _) => {
-            let full: ExportData = resolve(session, reference).await?;
-            (oldest_allowed_state, required_attribute) = (full.or_since, full.having);
-            (full.data, None)
+    let [items, changes] =
+        [&step.are, &step.changes].map(|list| data_reference(list.as_ref()?.as_array()));
+    let (mut period, mut allowed_versions) = (None, AllowedVersions::default());
+    let (dataset, mut contents);
+    if let Some(reference) = items {
+        let full: ExportData = resolve(session, reference).await?;
+        dataset = dataset_of(session, &full.data)?;
+        contents = session.datasets.contents(&dataset);
+        if let Some(name) = &full.having {
+            contents.retain_having(name);
         }
-        (_, Some(reference)) => {
-            let changes: ChangeData = resolve(session, reference).await?;
-            (
-                changes.data,
-                Some((
-                    dataset_of(session, &changes.since)?,
-                    !changes.new_image_only,
-                )),
-            )
+        if let Some(oldest) = &full.or_since {
+            allowed_versions = AllowedVersions::between(&dataset_of(session, oldest)?, &dataset);
         }
-        _ => return Ok(None),
-    };
-    let dataset = dataset_of(session, &data)?;
-    let mut contents = session.datasets.contents(&dataset);
-    if let Some(name) = &required_attribute {
-        contents.retain_having(name);
+    } else if let Some(reference) = changes {
+        let changes: ChangeData = resolve(session, reference).await?;
+        let start = dataset_of(session, &changes.since)?;
+        dataset = dataset_of(session, &changes.data)?;
+        contents = session.datasets.contents(&dataset);
+        let written = contents.written_since(start.round_count());
+        period = Some(ExportPeriod {
+            before: session.datasets.contents(&start),
+            written: written.map(|(key, _)| key.clone()).collect(),
+            has_old_images: !changes.new_image_only,
+        });
+    } else {
+        return Ok(None);
     }
-    let allowed_versions = match &oldest_allowed_state {
-        Some(oldest_allowed_state) => {
-            AllowedVersions::between(&dataset_of(session, oldest_allowed_state)?, &dataset)
-        }
-        None => AllowedVersions::default(),
-    };
-    let period = incremental.map(|(period_start, has_old_images)| ExportPeriod {
-        before: session.datasets.contents(&period_start),
-        written: contents
-            .written_since(period_start.round_count())
-            .map(|(key, _)| key.clone())
-            .collect(),
-        has_old_images,
-    });
-    let items = Items::Generated(dataset.clone());
-    Ok(Some((
-        ExportCheck::new(dataset.schema(), contents, period, allowed_versions),
-        items,
-    )))
+    let check = ExportCheck::new(dataset.schema(), contents, period, allowed_versions);
+    Ok(Some((check, Items::Generated(dataset))))
 }

@@ -9,22 +9,10 @@ use lookback_protocol::value::{AttributeValue, Item};
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::invalid_case;
 use crate::case::files::Compress;
-use crate::case::generated::{self, CSV_NEEDS_FLAT_DATASET, SourceData, SourceFormat};
-use crate::journal::Stop;
+use crate::case::generated::{self, SourceData, SourceFormat};
 use crate::judge::generated::escape_non_ascii;
-use crate::run::observe::session::Session;
 use crate::run::steps::files::compressed;
-
-pub async fn source_objects(
-    session: &mut Session<'_>,
-    reference: &Value,
-    compress: Option<Compress>,
-) -> Result<Vec<(String, Vec<u8>)>, Stop> {
-    let reference = session.value(reference).await?;
-    generated_objects(&reference, compress).map_err(|why| invalid_case(session, &why))
-}
 
 /// Builds the S3 objects for the `$data` of a `put` step, each with its key suffix. Every second object uses different, legal
 /// formatting: escapes in JSON, CRLF and another column order in CSV, and no final line break.
@@ -37,9 +25,7 @@ pub fn generated_objects(
 ) -> Result<Vec<(String, Vec<u8>)>, String> {
     let source = SourceData::deserialize(reference).map_err(|error| error.to_string())?;
     let dataset = generated::dataset(&source.data)?;
-    if source.format == SourceFormat::Csv && !dataset.is_flat() {
-        return Err(CSV_NEEDS_FLAT_DATASET.to_owned());
-    }
+    source.check_format(&dataset)?;
     let contents = dataset.contents();
     let items: Vec<&Item> = contents.items().map(|(_, item)| item).collect();
     let count = source
@@ -72,10 +58,7 @@ pub fn generated_objects(
         let part_count = source.members.map_or(1, |count| usize::from(count.get()));
         let rows: Vec<&[u8]> = bytes.split_inclusive(|byte| *byte == b'\n').collect();
         let parts = rows.chunks(rows.len().div_ceil(part_count).max(1));
-        let bytes = parts
-            .map(|rows| compressed(rows.concat(), compress))
-            .collect::<Vec<_>>()
-            .concat();
+        let bytes = Vec::from_iter(parts.flat_map(|rows| compressed(rows.concat(), compress)));
         // Each pair of objects has the same file name in different folders.
         Ok((
             format!(

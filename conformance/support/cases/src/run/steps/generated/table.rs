@@ -19,11 +19,12 @@ use crate::blame::trace::Subject;
 use crate::case::generated::{Indexes, TableData};
 use crate::finding::{Blamed, Place};
 use crate::journal::{Fact, Stop};
+use crate::json::Json;
 use crate::judge::allowed_versions::AllowedVersions;
 use crate::judge::generated::Comparison;
 use crate::judge::insight;
 use crate::judge::parts::key_text;
-use crate::judge::wrong::{Compared, Found, Wrong};
+use crate::judge::wrong::{Compared, Wrong};
 use crate::run::observe::control::{blames, note_expected};
 use crate::run::observe::session::Session;
 use crate::run::observe::twins::next_stand_in;
@@ -80,16 +81,8 @@ pub async fn check_table(
     if are_inherited && !expected.scan_only {
         let mut looks = VecDeque::from([Look::Keys, Look::Segments, Look::Query]);
         while let Some(look) = looks.pop_front() {
-            match read_again(
-                session,
-                table,
-                (schema, &contents),
-                &wrong_keys,
-                look,
-                index_within_s,
-            )
-            .await
-            {
+            let data = (schema, &contents);
+            match read_again(session, table, data, &wrong_keys, look, index_within_s).await {
                 Ok(found) => blamed.extend(found),
                 // A way of reading that the service does not offer says nothing about a path.
                 Err(Stop::Unsupported(_)) if session.transcript().is_some() => {}
@@ -164,18 +157,10 @@ async fn indexes<'s>(
         .collect();
     if matches!(expected, Indexes::Listed) {
         let answer = wait_for_table_status(session, table, "ACTIVE", 0.0).await?;
-        let lists = [
-            "/Table/GlobalSecondaryIndexes",
-            "/Table/LocalSecondaryIndexes",
-        ]
-        .map(|at| answer.at(at)?.as_array());
-        let names: Vec<&str> = lists
-            .into_iter()
-            .flatten()
-            .flatten()
-            .filter_map(|index| index.get("IndexName")?.as_str())
-            .collect();
-        indexes.retain(|index| names.contains(&index.name));
+        let lists =
+            ["Global", "Local"].map(|it| answer.list(&format!("/Table/{it}SecondaryIndexes")));
+        let listed = lists.concat();
+        indexes.retain(|index| listed.iter().any(|it| it.is("IndexName", index.name)));
     }
     Ok(indexes)
 }
@@ -192,12 +177,8 @@ fn adopt(wrongs: &[Wrong], schema: &Schema, contents: &mut Contents) -> bool {
         let Some(key) = key.and_then(|it| schema.key(&it)) else {
             return false;
         };
-        let item = match &wrong.found {
-            Found::Items(items) => items
-                .first()
-                .and_then(|it| AnswerItem::deserialize(it).ok()),
-            _ => None,
-        };
+        let item = wrong.found.items().first();
+        let item = item.and_then(|it| AnswerItem::deserialize(it).ok());
         contents.apply((key, item.map(|it| it.0)));
         true
     })

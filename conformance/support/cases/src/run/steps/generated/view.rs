@@ -10,11 +10,12 @@ use serde_json::{Value, json};
 use crate::finding::{Aspect, Got, Mismatch, Read, ReadBy, Wanted};
 use crate::journal::Stop;
 use crate::judge::generated::{Comparison, format_brief, key_json};
-use crate::judge::wrong::{Compared, Wrong};
+use crate::judge::wrong::Compared;
 use crate::run::Answer;
 use crate::run::observe::control::BATCH_KEYS_MAX;
 use crate::run::observe::detour::send_read;
 use crate::run::observe::poll::Poll;
+use crate::run::observe::reads::get_item;
 use crate::run::observe::session::Session;
 use crate::target::Request;
 
@@ -168,24 +169,9 @@ impl<'a> View<'a> {
         let present = |(key, item): &(_, Option<_>)| Some((*key, (*item)?));
         let mut batched = Comparison::new(self.schema, sample.iter().filter_map(present));
         for chunk in sample.chunks(BATCH_KEYS_MAX) {
-            let keys: Value = chunk
-                .iter()
-                .map(|(key, _)| key_json(self.schema, key))
-                .collect();
-            let input =
-                json!({ "RequestItems": { self.table: { "Keys": keys, "ConsistentRead": true } } });
-            let on_page = |answer: &Answer| {
-                let items = answer
-                    .at("/Responses")
-                    .and_then(|tables| tables.get(self.table)?.as_array());
-                for item in items.into_iter().flatten() {
-                    batched.add(item);
-                }
-            };
-            let request = Request::of("BatchGetItem", &input);
-            let answer = session
-                .send_batch(request.clone(), "/UnprocessedKeys", on_page)
-                .await?;
+            let keys = Vec::from_iter(chunk.iter().map(|(key, _)| key_json(self.schema, key)));
+            let on_item = |it: &Value| drop(batched.add(it));
+            let (request, answer) = session.get_items(self.table, &keys, on_item).await?;
             batched.note_request(request, chunk.iter().map(|(key, _)| *key));
             succeeded_or_abort(&answer, "BatchGetItem", &mut batched);
         }
@@ -196,8 +182,7 @@ impl<'a> View<'a> {
         let mut single =
             Comparison::new(self.schema, single_keys.iter().copied().filter_map(present));
         for (key, _) in single_keys {
-            let input = json!({ "TableName": self.table, "Key": key_json(self.schema, key), "ConsistentRead": true });
-            let request = Request::of("GetItem", &input);
+            let request = get_item(self.table, &key_json(self.schema, key));
             single.note_request(request.clone(), [*key]);
             let answer = session.send(request).await?;
             if succeeded_or_abort(&answer, "GetItem", &mut single)
@@ -224,23 +209,20 @@ impl<'a> View<'a> {
         let projected: Vec<(Key, Item)> = self.items.iter().filter_map(project).collect();
         let items = projected.iter().map(|(key, item)| (key, item)).collect();
         let view = View {
-            table: self.table,
-            schema: self.schema,
             index: Some(index),
-            selects_all: false,
             items,
+            ..*self
         };
         let mut poll = Poll::new(session, if index.is_local { 0.0 } else { within_s }, None);
         // An index that has answered one way of reading is ready, so what it rejects from then on it will always reject.
         let mut is_ready = false;
         loop {
-            // Recordings of earlier releases have no transcript, and hold the whole poll.
-            let was_ready = is_ready && session.transcript().is_some();
+            let takes_detours = session.transcript().is_some();
+            let was_ready = is_ready && takes_detours;
             let mut comparisons = view.scan(session).await?;
             is_ready |= are_right(&comparisons);
             // An index that cannot be scanned may still be queried.
             let is_rejected = |it: &Compared| it.wrongs.iter().any(|it| it.got.is_error());
-            let takes_detours = session.transcript().is_some();
             let reads_on = session.env.shared().is_beside_baseline;
             if reads_on
                 || are_right(&comparisons)
@@ -274,13 +256,9 @@ impl<'a> View<'a> {
             }) {
                 return Ok(comparisons);
             }
-            if !poll.pause(session).await? {
-                return match poll.timed_out(
-                    session.fail(comparisons.iter().flat_map(|it| it.findings(&[])).collect()),
-                ) {
-                    Stop::Fail(_) => Ok(comparisons),
-                    stop => Err(stop),
-                };
+            let findings = || comparisons.iter().flat_map(|it| it.findings(&[])).collect();
+            if !poll.retries(session, findings).await? {
+                return Ok(comparisons);
             }
         }
     }
@@ -325,9 +303,10 @@ impl<'a> View<'a> {
                     let [first, second] =
                         [first, second].map(|key| format_brief(&json!(key.value())));
                     let wanted = Wanted::Words(format!("the sort key {second} before {first}"));
-                    let wrong =
-                        Wrong::of_read(Mismatch::Misordered, wanted, Got::words("the reverse"));
-                    comparison.tally.add_keyless(wrong);
+                    let got = Got::words("the reverse");
+                    comparison
+                        .tally
+                        .add_failure(Mismatch::Misordered, wanted, got);
                 }
                 previous = current;
             }
@@ -341,7 +320,7 @@ impl<'a> View<'a> {
                     let got = Got::Words(format!("no progress at {cursor}"));
                     comparison
                         .tally
-                        .add_keyless(Wrong::of_read(Mismatch::Unreadable, wanted, got));
+                        .add_failure(Mismatch::Unreadable, wanted, got);
                     return Ok(());
                 }
             }

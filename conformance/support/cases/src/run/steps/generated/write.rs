@@ -14,6 +14,7 @@ use crate::case::CallStep;
 use crate::case::generated::WriteInput;
 use crate::finding::{Finding, Place, Wanted, WrongPart};
 use crate::journal::{Fact, Stop};
+use crate::json::Json;
 use crate::judge::generated::key_json;
 use crate::judge::parts::key_text;
 use crate::recording::earlier_releases::Added;
@@ -116,12 +117,9 @@ pub async fn run_write(session: &mut Session<'_>, step: &CallStep) -> Result<(),
 async fn arn_of_table(session: &mut Session<'_>, table: &str) -> Result<String, Stop> {
     let request = Request::of("DescribeTable", &json!({ "TableName": table }));
     let answer = session.send(request).await?;
-    match answer.at("/Table/TableArn").and_then(Value::as_str) {
+    match answer.text("/Table/TableArn") {
         Some(arn) => Ok(arn.to_owned()),
-        None => Err(Stop::Indeterminate(format!(
-            "{}: DescribeTable gives no ARN of {table}",
-            session.at
-        ))),
+        None => Err(session.give_up(format!("DescribeTable gives no ARN of {table}"))),
     }
 }
 

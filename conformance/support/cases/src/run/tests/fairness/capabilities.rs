@@ -12,10 +12,7 @@ async fn an_always_rejected_capability_fails_with_a_hint_until_it_is_declared_mi
     });
     let (case, undeclared) = (case_by_id("export-full/starts-in-progress"), options());
     assert_eq!(
-        run_case(&network, case, 0, &undeclared)
-            .await
-            .unwrap()
-            .verdict,
+        run_with(&network, case, &undeclared).await.verdict,
         Verdict::Fail
     );
     // The runner suggests declaring point-in-time recovery (`pitr`) as not offered.
@@ -71,7 +68,7 @@ async fn an_error_about_one_resource_does_not_suggest_that_a_capability_is_missi
         _ => Delivery::Delivered,
     });
     let (case, options) = (case_by_id("restore/all-items"), options());
-    let run = run_case(&network, case, 0, &options).await.unwrap();
+    let run = run_with(&network, case, &options).await;
     assert_eq!(run.verdict, Verdict::Fail);
     assert_eq!(options.shared.lacks().suggestions(1), Default::default());
 }
@@ -140,9 +137,7 @@ async fn data_cases_omit_the_kind_of_index_that_the_target_does_not_offer() {
             shared: Arc::new(Shared::with_unsupported(lacks)),
             ..options()
         };
-        let run = run_case(&network, case_by_id(id), 1, &options)
-            .await
-            .unwrap();
+        let run = run_with(&network, case_by_id(id), &options).await;
         assert_eq!(run.verdict, verdict, "{run:#?}");
     }
 }
