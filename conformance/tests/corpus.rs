@@ -430,6 +430,15 @@ fn every_bug_in_the_track_record_is_still_an_expected_failure() {
 fn the_case_of_each_real_fix_is_in_the_gate_profile() {
     let smoke = lookback_runner::check::SmokeProfile::read(&source()).unwrap();
     let (corpus, fixes) = (corpus(), page("corpus/fixes.tsv"));
+    let gate = smoke.clone().for_gate(corpus);
+    let spared = smoke
+        .cases
+        .keys()
+        .filter(|it| !gate.cases.contains_key(*it));
+    assert_eq!(
+        Vec::from_iter(spared),
+        ["data-chain/after-an-import-documents"]
+    );
     let ids = fixes
         .lines()
         .skip(1)
@@ -437,7 +446,7 @@ fn the_case_of_each_real_fix_is_in_the_gate_profile() {
     for id in ids.filter(|it| *it != "none") {
         let case = corpus.cases.iter().find(|it| it.id == id);
         assert!(
-            case.is_some_and(|it| !it.is_slow() && smoke.gate_includes(it)),
+            case.is_some_and(|it| !it.is_slow() && gate.gate_includes(it)),
             "{id}"
         );
     }

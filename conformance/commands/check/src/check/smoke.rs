@@ -9,7 +9,10 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::case::Case;
-use crate::corpus::{CorpusError, Source};
+use crate::corpus::{Corpus, CorpusError, Source};
+
+/// No gate waits longer than this on a real clock, in seconds.
+const REAL_WAIT_S_MAX: f64 = 900.0;
 
 /// The stories, and the cheapest cases that catch the data mutants which they leave. The mutation tests compute them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -41,6 +44,22 @@ impl SmokeProfile {
     /// Whether a case belongs to the profile.
     pub fn includes(&self, case: &Case) -> bool {
         self.cases.contains_key(&case.id)
+    }
+
+    /// Leaves out the cases of generated data whose mutants the stories catch, for a fraction of the cost. Unlike a shared
+    /// table, a story of one path needs no more of a service than they do, except perhaps a clock: so those stay that need none.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn for_gate(mut self, corpus: &Corpus) -> Self {
+        let case = |id: &String| corpus.cases.iter().find(|it| it.id == *id);
+        for (replaced, ids) in corpus.replacements() {
+            if case(&replaced).is_some_and(|it| it.waits_s() > REAL_WAIT_S_MAX)
+                && ids.iter().all(|id| case(id).is_some_and(Case::is_story))
+            {
+                self.cases.remove(&replaced);
+            }
+        }
+        self
     }
 
     /// Whether a case belongs to `--profile gate`. Generated data takes most of an emulator's time, so it has only what

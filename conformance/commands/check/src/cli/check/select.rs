@@ -98,7 +98,7 @@ impl CheckArgs {
             selection.smoke = Some(SmokeProfile::read(corpus_source)?);
         }
         if self.is_gate_profile() && selection.ids.is_empty() {
-            selection.gate = Some(SmokeProfile::read(corpus_source)?);
+            selection.gate = Some(SmokeProfile::read(corpus_source)?.for_gate(&corpus));
         }
         if !selection.ids.is_empty() {
             // Lint the cases that were named, which may just have been edited.
