@@ -97,7 +97,6 @@ pub fn measured(report: &Report) -> String {
 }
 
 /// A short table for a README: each service's write and read throughput, and its time to restore the largest backup.
-/// It leaves out a service whose name is marked as "no longer measured".
 pub fn headline(report: &Report) -> String {
     let rows: Vec<_> = report
         .rows
@@ -151,7 +150,6 @@ pub fn headline(report: &Report) -> String {
             .services
             .iter()
             .enumerate()
-            .filter(|(_, service)| !service.name.contains("no longer measured"))
             .map(service_row)
             .collect(),
     };

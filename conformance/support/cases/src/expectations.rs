@@ -64,6 +64,10 @@ pub struct Expectations {
     /// How the service was reached: `start-cmd` or `endpoint`. Files of earlier releases do not say.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub measured_with: String,
+    /// Whether the service is no longer measured.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub retired: bool,
     /// Free-text notes.
     #[serde(default)]
     pub notes: Vec<String>,

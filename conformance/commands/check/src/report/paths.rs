@@ -58,6 +58,7 @@ enum Answer {
 #[derive(Clone, Debug)]
 pub struct Row {
     title: String,
+    is_retired: bool,
     cells: Vec<Cell>,
     /// The cases that have kept a path from being judged, each with the name of its cell.
     blocked: Vec<(&'static str, String)>,
@@ -196,7 +197,7 @@ impl Row {
 
     /// The row for a file of expected verdicts. Unlisted cases count as passes, unless the file shows that they have not run.
     pub fn of_expectations(corpus: &Corpus, file: &Expectations) -> Self {
-        Self::new(title(&file.target, &file.versions), corpus, |case| {
+        let mut row = Self::new(title(&file.target, &file.versions), corpus, |case| {
             let listed = file.expectations.get(&case.id);
             (!file.lacks_verdict_of(&case.id)).then(|| Ending {
                 verdict: listed.map_or(Verdict::Pass, |it| it.verdict),
@@ -204,7 +205,9 @@ impl Row {
                 differences: file.differences.get(&case.id).cloned(),
                 has_evidence_of_blame: file.has_evidence_of_blame(&case.id),
             })
-        })
+        });
+        row.is_retired = file.retired;
+        row
     }
 
     /// The cases whose failures have kept a path from being judged. A time-out after a failure is not its doing.
@@ -325,6 +328,7 @@ impl Row {
         }
         Self {
             title,
+            is_retired: false,
             cells,
             blocked,
             live_ids,
@@ -464,14 +468,12 @@ pub(super) fn table(rows: impl IntoIterator<Item = (&'static str, String)>) -> S
 }
 
 /// A Markdown table with a row for each service and a column for each path. It shows today's services, so it leaves out a
-/// version that is marked as "no longer measured".
+/// service whose expectations are `retired`.
 pub fn markdown(rows: &[Row]) -> String {
     let line = |first: &str, cells: &[&str]| format!("| {first} | {} |\n", cells.join(" | "));
     let names = Vec::from_iter([LIVE_TABLE].into_iter().chain(columns().map(column_name)));
     let mut table = line("service", &names) + &line("---", &vec!["---"; names.len()]);
-    let current = rows
-        .iter()
-        .filter(|row| !row.title.contains("no longer measured"));
+    let current = rows.iter().filter(|row| !row.is_retired);
     let marked_up = |cell: &Cell| match cell.answer {
         Answer::WrongData => "**wrong data**",
         _ if !cell.unjudged.is_empty() => "right data, in part",
