@@ -157,8 +157,8 @@ async fn time_restore(
 ) -> Result<f64, Failure> {
     participant.restores += 1;
     let target = participant.table(&format!("restored-{}", participant.restores));
-    if let Some(members) = body.as_object_mut() {
-        members.insert("TargetTableName".to_owned(), target.clone().into());
+    if let Some(fields) = body.as_object_mut() {
+        fields.insert("TargetTableName".to_owned(), target.clone().into());
     }
     let started = Instant::now();
     participant.call_creating(operation, &body).await?;

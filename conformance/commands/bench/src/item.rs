@@ -43,8 +43,8 @@ pub(crate) fn indexed_table(name: &str) -> Value {
         ],
         "Projection": {"ProjectionType": "ALL"},
     });
-    if let Value::Object(members) = &mut table {
-        members.insert("GlobalSecondaryIndexes".to_owned(), json!([index]));
+    if let Value::Object(fields) = &mut table {
+        fields.insert("GlobalSecondaryIndexes".to_owned(), json!([index]));
     }
     table
 }

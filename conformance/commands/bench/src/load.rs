@@ -148,7 +148,7 @@ async fn try_request(connection: &mut Connection, request: &[u8]) -> Option<(Opt
 }
 
 /// Whether a response returns writes as `UnprocessedItems`. Only its start is searched, so that large responses cost no more
-/// than small ones: the batches sent here ask for no other member.
+/// than small ones: the batches sent here ask for no other field.
 fn has_unprocessed_items(body: &[u8]) -> bool {
     const START_BYTES: usize = 256;
     let start = String::from_utf8_lossy(body.get(..START_BYTES).unwrap_or(body));

@@ -34,7 +34,7 @@ use steps::Script;
 const USAGE: &str = "
 Run it with bash; it needs the AWS CLI 2, jq and curl. The case itself is at the end, below the functions.
 It prints each request, the answer, and after EXPECTED what the case requires. It gives no verdict: compare the two.
-An expected body lists only the members that matter; docs/cases.md describes operators such as $one_of.";
+An expected body lists only the fields that matter; docs/cases.md describes operators such as $one_of.";
 
 const TRANSIENT_STATUS_NOTE: &str = "This case needs a short-lived status, such as CREATING, to last over several requests. \
 If the status ends sooner, answers differ from EXPECTED although the service is correct. \
@@ -252,12 +252,12 @@ fn write_table(script: &mut Script, case: &Case, name: &str, spec: &TableSpec) {
         "wait_for_table \"${{{}}}\" ACTIVE 300 >/dev/null",
         variable(name)
     ));
-    for (member, pointer) in [
+    for (field, pointer) in [
         ("arn", "/Table/TableArn"),
         ("id", "/Table/TableId"),
         ("created", "/Table/CreationDateTime"),
     ] {
-        let binding = format!("{name}.{member}");
+        let binding = format!("{name}.{field}");
         if mentions(&case.source, &binding) {
             script.bind(&binding, pointer);
         }

@@ -64,7 +64,7 @@ const NEW_CASE: &str =
 pub struct Report {
     /// `lookback-report`.
     pub format: String,
-    /// The format version. It increases when a member is removed or changes its meaning.
+    /// The format version. It increases when a field is removed or changes its meaning.
     pub version: u32,
     /// The name and version of the program that wrote the file.
     pub tool: String,

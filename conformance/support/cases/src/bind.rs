@@ -3,7 +3,7 @@
 //! - [`text`]: splits a string into literal text and names;
 //! - [`compute`]: `$add`, `$replace`, `$last`, `$first`; [`records`]: `$apply`, `$compose`.
 //!
-//! Names are also replaced in the names of members. A `${` without an end is ordinary text, and a string that consists of one
+//! Names are also replaced in the names of fields. A `${` without an end is ordinary text, and a string that consists of one
 //! `${name}` takes the type of its value. On a real clock, `${now}` is the time of this machine, corrected by a `Date` header
 //! that is more than a second off.
 
@@ -136,7 +136,7 @@ impl Bindings {
         match value {
             Value::String(text) => self.text(text),
             Value::Array(values) => values.iter().map(|it| self.value(it)).collect(),
-            Value::Object(members) => members.iter().map(field).collect(),
+            Value::Object(fields) => fields.iter().map(field).collect(),
             other => Ok(other.clone()),
         }
     }
@@ -156,7 +156,7 @@ pub(crate) fn without_unique_names(text: &str) -> String {
 pub fn mentions(value: &Value, name: &str) -> bool {
     let in_text = |text: &str| text.contains('$') && pieces(text).contains(&Piece::Name(name));
     anywhere(value, &|it| match it {
-        Value::Object(members) => members.keys().any(|key| in_text(key)),
+        Value::Object(fields) => fields.keys().any(|key| in_text(key)),
         other => other.as_str().is_some_and(in_text),
     })
 }

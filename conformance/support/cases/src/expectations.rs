@@ -2,7 +2,7 @@
 //!
 //! An unexpected pass fails a run too: an expectation that is no longer true hides the next regression.
 //!
-//! A file has these members:
+//! A file has these fields:
 //!
 //! - `target`: the service's name in reports: at first that of `--target` or of the file, and yours to edit.
 //! - `expectations`: each case that fails, weakly too, or is unsupported or undecided, with a reason that you may replace by
@@ -299,7 +299,7 @@ impl Expectations {
             .get(id)
             .filter(|_| listed.verdict == Verdict::Fail)?;
         let excuses = match self.ran.contains_key(id) {
-            true => Excuses::ItsMember,
+            true => Excuses::ItsField,
             false => Excuses::ItsResponse,
         };
         Some(known.compare_by(excuses, failure, tier))

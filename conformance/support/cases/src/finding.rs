@@ -22,7 +22,7 @@ pub(crate) use sides::KEPT_CHARS_MAX;
 pub use sides::{Got, Reply, Shown, Wanted};
 pub use step::{StepId, StepKind};
 pub use tier::Tier;
-pub(crate) use tier::{EXPORT_MEMBERS, ITEM_MEMBERS, json_mentions_any, reads_items};
+pub(crate) use tier::{EXPORT_FIELDS, ITEM_FIELDS, json_mentions_any, reads_items};
 
 /// One difference from what a case expects, or one check that could not be made.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -409,7 +409,7 @@ impl Finding {
         )
     }
 
-    /// Whether a relation between the members of calls has led to it, and no step.
+    /// Whether a relation between the fields of calls has led to it, and no step.
     pub fn is_broken_relation(&self) -> bool {
         self.step.index.is_none() && self.clause.is_some() && self.pointer().is_some()
     }

@@ -1,7 +1,7 @@
 //! Matches responses against patterns, and locates each difference.
 //!
-//! A pattern is JSON. Scalars must be equal, an object asks for at least its members, an array for the same
-//! length and order; an object with one member that starts with `$` is an operator (`docs/cases.md`).
+//! A pattern is JSON. Scalars must be equal, an object asks for at least its fields, an array for the same
+//! length and order; an object with one field that starts with `$` is an operator (`docs/cases.md`).
 
 pub mod check;
 pub mod difference;
@@ -36,8 +36,8 @@ fn is_operator(name: &str) -> bool {
 
 /// The name and the argument, if the pattern is an operator.
 fn operator(pattern: &Value) -> Option<(&str, &Value)> {
-    let members = pattern.as_object().filter(|members| members.len() == 1)?;
-    members
+    let fields = pattern.as_object().filter(|fields| fields.len() == 1)?;
+    fields
         .iter()
         .next()
         .filter(|(name, _)| is_operator(name))

@@ -83,7 +83,7 @@ pub struct Table {
     /// For an imported table, the ARN of its import.
     pub import_arn: Option<String>,
     /// Whether its items may change without a write to it: they expire, or the service may confuse it with a namesake.
-    pub is_unsteady: bool,
+    pub is_volatile: bool,
     writes: Writes,
     /// Grows with everything that a twin has to repeat.
     revision: usize,
@@ -192,7 +192,7 @@ impl Transcript {
 
     /// Whether the items of a table change only by writes to it.
     pub fn is_stable(&self, state: State) -> bool {
-        self.table(state).is_some_and(|it| !it.is_unsteady)
+        self.table(state).is_some_and(|it| !it.is_volatile)
     }
 
     pub fn write_count(&self, state: State) -> usize {

@@ -86,6 +86,7 @@ pub fn wanted(finding: &Finding) -> String {
             "an element".to_owned()
         }
         Wanted::Operator(name, argument) => operator(name, argument),
+        Wanted::NoSuchMember => "no such field".to_owned(),
         Wanted::Binding(_) => "a value, which later steps need".to_owned(),
         Wanted::Success(operation) => format!("{operation} to succeed"),
         Wanted::ReadableFiles if finding.got == Got::OtherFormat => "lines of Ion".to_owned(),
@@ -95,9 +96,9 @@ pub fn wanted(finding: &Finding) -> String {
 }
 
 fn pattern_words(pattern: &Shown) -> String {
-    let members = pattern.value().and_then(|it| it.as_object().cloned());
-    let mut members = members.filter(|it| it.len() == 1).into_iter().flatten();
-    match members.next() {
+    let fields = pattern.value().and_then(|it| it.as_object().cloned());
+    let mut fields = fields.filter(|it| it.len() == 1).into_iter().flatten();
+    match fields.next() {
         Some((name, argument)) if name.starts_with('$') => operator(&name, &Shown::of(&argument)),
         _ => pattern.json.clone(),
     }
@@ -106,6 +107,7 @@ fn pattern_words(pattern: &Shown) -> String {
 fn operator(name: &str, argument: &Shown) -> String {
     let (json, value) = (&argument.json, argument.value().unwrap_or_default());
     match name {
+        "$members" => format!("exactly the fields {json}"),
         "$all" => format!("all of {json}"),
         "$not" if value.get("$length") == Some(&Value::from(0)) => {
             "something that is not empty".to_owned()
@@ -298,7 +300,7 @@ pub fn has_no_known_cause(finding: &Finding) -> bool {
 /// Describes a finding without names, times or messages, so that cases with the same cause get the same text.
 pub fn cause(finding: &Finding) -> String {
     let operation = finding.operation();
-    let member = finding.wildcard_pointer().unwrap_or_else(|| place(finding));
+    let field = finding.wildcard_pointer().unwrap_or_else(|| place(finding));
     let got = finding.got.reply().map_or_else(|| got(finding), outcome);
     let culprit = finding.blamed.culprit();
     let is_data = finding.tier() == Some(Tier::Data);
@@ -353,6 +355,6 @@ pub fn cause(finding: &Finding) -> String {
         (Wanted::FailedCondition(_), _) if finding.is_wrong_acceptance() => {
             format!("{operation} succeeds, but has to fail its condition")
         }
-        _ => phrases::cause(finding, operation, &member, [&wanted(finding), &got]),
+        _ => phrases::cause(finding, operation, &field, [&wanted(finding), &got]),
     }
 }

@@ -3,7 +3,7 @@
 //! Expectations hold one sample of such a loss. So a case that differs from them only in how much it loses runs again, and the
 //! difference counts if it is the same each time, or is far beyond the spread of the runs.
 //!
-//! It runs up to five more times, and passes as unsteady if its loss varies and has grown by no more than twice the spread.
+//! It runs up to five more times, and passes as flaky if its loss varies and has grown by no more than twice the spread.
 
 use crate::expectations::changes::Change;
 use crate::expectations::{Policy, Standing};

@@ -328,11 +328,11 @@ impl<'a> Check<'a> {
             true => self.update_expectations(&results.runs, &results.options)?,
             false => String::new(),
         };
-        let unsteady = self.recount(setup, &mut results).await?;
+        let flaky = self.recount(setup, &mut results).await?;
         own_cases::note_doubts(self.corpus, &mut results.runs).await;
         let report = self.report_of(&results.runs, Some(setup), results.took_s);
         let mut report = report.edited(|it| {
-            let cases = it.cases.iter_mut().filter(|it| unsteady.contains(&it.id));
+            let cases = it.cases.iter_mut().filter(|it| flaky.contains(&it.id));
             cases.for_each(|it| it.standing = Standing::Expected);
         });
         // Some conformance levels also require a passing soak.
@@ -384,7 +384,7 @@ impl<'a> Check<'a> {
             );
         }
         self.output.print(&report, &outcome, self.corpus);
-        for id in unsteady {
+        for id in flaky {
             print(&format!(
                 "unsteady    {id}: its known loss varies from run to run\n"
             ));

@@ -10,7 +10,7 @@ pub fn path(pointer: &str, variables: &Variables) -> String {
     let parts = pointer.split('/').skip(1);
     parts.fold(".".to_owned(), |path, part| match part.parse::<usize>() {
         Ok(index) => format!("{path}[{index}]"),
-        Err(_) => member(
+        Err(_) => field(
             &path,
             &part.replace("~1", "/").replace("~0", "~"),
             variables,
@@ -18,7 +18,7 @@ pub fn path(pointer: &str, variables: &Variables) -> String {
     })
 }
 
-fn member(path: &str, name: &str, variables: &Variables) -> String {
+fn field(path: &str, name: &str, variables: &Variables) -> String {
     let is_identifier = name.starts_with(|letter: char| !letter.is_ascii_digit())
         && name
             .bytes()
@@ -65,14 +65,14 @@ fn alternative(expectation: &Expectation, is_error: bool, variables: &Variables)
 
 fn for_pattern(pattern: &Value, at: &str, variables: &Variables) -> String {
     match pattern {
-        Value::Object(members) => {
-            match members.iter().next() {
+        Value::Object(fields) => {
+            match fields.iter().next() {
                 None => format!("{at} != null"),
-                Some((name, argument)) if members.len() == 1 && is_operator(name) => {
+                Some((name, argument)) if fields.len() == 1 && is_operator(name) => {
                     for_operator(name, argument, at, variables)
                 }
-                Some(_) => all_of(members.iter().map(|(name, inner)| {
-                    for_pattern(inner, &member(at, name, variables), variables)
+                Some(_) => all_of(fields.iter().map(|(name, inner)| {
+                    for_pattern(inner, &field(at, name, variables), variables)
                 })),
             }
         }

@@ -34,11 +34,11 @@ pub fn command(
     let arguments = format!("{} {}", quote(operation), variables.json_word(input));
     // The AWS CLI silently repairs invalid base64, and with it a request that is meant to be rejected.
     let may_be_repaired =
-        expectation.is_some_and(Expectation::wants_error) && has_member(input, is_binary);
+        expectation.is_some_and(Expectation::wants_error) && has_field(input, is_binary);
     if expectation.is_some_and(Expectation::looks_at_http) {
         format!("call_with_curl {arguments} --dump-header -")
     } else if may_be_repaired
-        || has_member(input, is_time)
+        || has_field(input, is_time)
         || expectation.is_some_and(is_hidden_by_cli)
     {
         format!("call_with_curl {arguments}")
@@ -47,12 +47,12 @@ pub fn command(
     }
 }
 
-fn has_member(value: &Value, test: fn(&str, &Value) -> bool) -> bool {
+fn has_field(value: &Value, test: fn(&str, &Value) -> bool) -> bool {
     match value {
-        Value::Object(members) => members
+        Value::Object(fields) => fields
             .iter()
-            .any(|(name, inner)| test(name, inner) || has_member(inner, test)),
-        Value::Array(values) => values.iter().any(|inner| has_member(inner, test)),
+            .any(|(name, inner)| test(name, inner) || has_field(inner, test)),
+        Value::Array(values) => values.iter().any(|inner| has_field(inner, test)),
         _ => false,
     }
 }
@@ -70,9 +70,9 @@ fn is_time(name: &str, value: &Value) -> bool {
 
 /// Whether an expectation is about a part of the response that the AWS CLI does not print.
 fn is_hidden_by_cli(expectation: &Expectation) -> bool {
-    let has_members = expectation.body.is_some() || !expectation.absent.is_empty();
+    let has_fields = expectation.body.is_some() || !expectation.absent.is_empty();
     expectation.empty.is_some()
-        || (expectation.wants_error() && (has_members || expectation.status.is_some()))
+        || (expectation.wants_error() && (has_fields || expectation.status.is_some()))
         || expectation.any_of.iter().any(is_hidden_by_cli)
 }
 

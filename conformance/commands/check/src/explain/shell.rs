@@ -96,12 +96,12 @@ impl Variables {
                 let values: Vec<String> = values.iter().map(|value| self.json(value)).collect();
                 format!("[{}]", values.join(","))
             }
-            Value::Object(members) => {
-                let members: Vec<String> = members
+            Value::Object(fields) => {
+                let fields: Vec<String> = fields
                     .iter()
                     .map(|(name, value)| format!("{}:{}", self.json_string(name), self.json(value)))
                     .collect();
-                format!("{{{}}}", members.join(","))
+                format!("{{{}}}", fields.join(","))
             }
             scalar => scalar.to_string(),
         }

@@ -19,8 +19,8 @@ use crate::run;
 const PLAIN_ENDINGS: [&str; 9] = [
     "Arn", "Id", "Name", "Status", "Token", "S3Key", "Manifest", "/__type", "/folder",
 ];
-/// The members of an export that the function `show_export` provides.
-const EXPORT_MEMBERS: [&str; 4] = ["description", "folder", "summary", "files"];
+/// The fields of an export that the function `show_export` provides.
+const EXPORT_FIELDS: [&str; 4] = ["description", "folder", "summary", "files"];
 
 /// A script under construction.
 #[derive(Default)]
@@ -143,7 +143,7 @@ impl Script {
         if let Some(always) = &step.always {
             self.expected("of each earlier answer of the poll: ", Some(always));
         }
-        // These members mark a precondition of the test, and behaviour that AWS does not guarantee.
+        // These fields mark a precondition of the test, and behaviour that AWS does not guarantee.
         if let Some(reason) = step
             .else_unspecified
             .as_ref()
@@ -202,13 +202,13 @@ impl Script {
                 None => "GetItem has to return each of these items, and no other.",
             });
         }
-        for (member, list) in [
+        for (field, list) in [
             ("are", &step.are),
             ("contain", &step.contain),
             ("lack", &step.lack),
         ] {
             if let Some(list) = list {
-                self.expected_value(list_label(member), &Value::Array(list.clone()));
+                self.expected_value(list_label(field), &Value::Array(list.clone()));
             }
         }
     }
@@ -248,19 +248,19 @@ impl Script {
             seconds_word(step.within_s.as_ref(), run::EXPORT_WITHIN_S)
         ));
         for (name, pointer) in &step.bind {
-            let member = pointer.split('/').nth(1).unwrap_or_default();
-            if EXPORT_MEMBERS.contains(&member) {
+            let field = pointer.split('/').nth(1).unwrap_or_default();
+            if EXPORT_FIELDS.contains(&field) {
                 self.bind(name, pointer);
             } else {
                 self.bind_placeholder(name, pointer);
             }
         }
-        for (member, list) in step.lists() {
-            self.expected_value(list_label(member), list);
+        for (field, list) in step.lists() {
+            self.expected_value(list_label(field), list);
         }
         if let Some(expectation) = &step.expect {
             self.expected("of the whole export: ", Some(expectation));
-            let computed = Vec::from_iter(computed_export_members(expectation));
+            let computed = Vec::from_iter(computed_export_fields(expectation));
             if !computed.is_empty() {
                 self.print_note(&format!(
                     "Lookback computes `{}` from the files of the export, as docs/cases.md describes; this script does not.",
@@ -310,8 +310,8 @@ impl Script {
     fn computed(&self, value: &Value) -> (String, Kind) {
         let call = value
             .as_object()
-            .filter(|members| members.len() == 1)
-            .and_then(|members| members.iter().next());
+            .filter(|fields| fields.len() == 1)
+            .and_then(|fields| fields.iter().next());
         let Some((name, Value::Array(arguments))) = call.filter(|(name, _)| name.starts_with('$'))
         else {
             let text = self.variables.value_word(value);
@@ -367,15 +367,15 @@ fn note(step: &Step) -> Option<&str> {
     }
 }
 
-/// The members of an export that an expectation names, and that `show_export` does not provide.
-fn computed_export_members(expectation: &Expectation) -> BTreeSet<&str> {
+/// The fields of an export that an expectation names, and that `show_export` does not provide.
+fn computed_export_fields(expectation: &Expectation) -> BTreeSet<&str> {
     let body = expectation.body.as_ref().and_then(Value::as_object);
     let in_body = body.into_iter().flatten().map(|(name, _)| name.as_str());
     let absent = expectation.absent.iter();
     in_body
         .chain(absent.filter_map(|pointer| pointer.split('/').nth(1)))
-        .chain(expectation.any_of.iter().flat_map(computed_export_members))
-        .filter(|name| !name.starts_with('$') && !EXPORT_MEMBERS.contains(name))
+        .chain(expectation.any_of.iter().flat_map(computed_export_fields))
+        .filter(|name| !name.starts_with('$') && !EXPORT_FIELDS.contains(name))
         .collect()
 }
 
@@ -394,9 +394,9 @@ fn kind_at(pointer: &str) -> Kind {
     }
 }
 
-/// What a list of expected items means, by the name of its member in the step.
-fn list_label(member: &str) -> &'static str {
-    match member {
+/// What a list of expected items means, by the name of its field in the step.
+fn list_label(field: &str) -> &'static str {
+    match field {
         "are" => "exactly these items, in any order: ",
         "contain" => "an item with the attributes of each of: ",
         "lack" => "no item with the attributes of any of: ",

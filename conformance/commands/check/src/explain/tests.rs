@@ -182,7 +182,7 @@ fn a_script_prints_that_a_precondition_cannot_fail() {
 }
 
 #[test]
-fn a_script_names_the_members_of_an_export_that_it_does_not_compute() {
+fn a_script_names_the_fields_of_an_export_that_it_does_not_compute() {
     let notes_of = |body: &str| {
         notes(&format!(
             r#"{{ "export": "arn", "expect": {{ "body": {body} }} }}"#

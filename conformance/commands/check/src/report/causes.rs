@@ -182,10 +182,10 @@ pub fn for_triage<'a>(cases: &[&'a JudgedCase]) -> VecDeque<(String, Vec<&'a Jud
     let mut groups = VecDeque::new();
     let causes = group_by(cases.iter().copied(), JudgedCase::new_findings);
     for cause in &causes {
-        let members = cause.cases.iter().filter_map(|id| ungrouped.remove(id));
+        let fields = cause.cases.iter().filter_map(|id| ungrouped.remove(id));
         groups.push_back((
             format!("{}: {}", cause.tier.word(), cause.title),
-            members.collect(),
+            fields.collect(),
         ));
     }
     let mut groups_by_verdict: BTreeMap<String, Vec<&JudgedCase>> = BTreeMap::new();

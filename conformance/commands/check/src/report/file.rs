@@ -44,12 +44,12 @@ impl ReportFile {
     pub fn read(path: &Path) -> Result<Self, ReportFileError> {
         let invalid = |reason: String| ReportFileError::Invalid(path.to_owned(), reason);
         let text = lookback_command::read(path).map_err(|error| invalid(error.to_string()))?;
-        let members: serde_json::Value = text.parse().unwrap_or_default();
+        let fields: serde_json::Value = text.parse().unwrap_or_default();
         // Each kind of file counts its own versions, so the kind is checked first.
-        match members.get("format").and_then(|it| it.as_str()) {
+        match fields.get("format").and_then(|it| it.as_str()) {
             Some("lookback-report") => {}
             Some(format) => return Err(invalid(format!("this is {format}, not lookback-report"))),
-            None if members.get("version").is_some() => {
+            None if fields.get("version").is_some() => {
                 return Err(invalid("this is the file of another command".to_owned()));
             }
             None => {}
@@ -57,13 +57,13 @@ impl ReportFile {
         let report: Report =
             lookback_files::read(&text, 1).map_err(|error| invalid(error.to_string()))?;
         // Findings of a kind that only a later release knows are read from their `failure`.
-        let found = members
+        let found = fields
             .get("found")
             .and_then(|it| serde::Deserialize::deserialize(it).ok());
         Ok(Self {
             report,
-            // Only releases that list every difference write an `outcome` member.
-            is_complete: members.get("outcome").is_some(),
+            // Only releases that list every difference write an `outcome` field.
+            is_complete: fields.get("outcome").is_some(),
             found: found.unwrap_or_default(),
         })
     }

@@ -1,6 +1,6 @@
 //! The functions of the released API, which take a [`Report`] and so read its findings back from their released wording.
 //!
-//! The members of [`CaseReport`] are fixed, so its `reason` holds the changes of a known failure, one on each line.
+//! The fields of [`CaseReport`] are fixed, so its `reason` holds the changes of a known failure, one on each line.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -260,7 +260,7 @@ pub mod causes {
         let original = |case: &JudgedCase| cases.iter().copied().find(|it| it.id == case.id);
         let groups = view::for_triage(&Vec::from_iter(&judged)).into_iter();
         groups
-            .map(|(title, members)| (title, members.into_iter().filter_map(original).collect()))
+            .map(|(title, fields)| (title, fields.into_iter().filter_map(original).collect()))
             .collect()
     }
 }

@@ -18,9 +18,9 @@ pub(super) fn corpus() -> Corpus {
         (id.to_owned(), serde_json::from_str(&text).unwrap())
     };
     let record = r#"{"id": "1.4", "class": "L", "fact": "CREATING appears once"}"#;
-    let case = |id: &str, clause: &str, extra_members: &str| {
+    let case = |id: &str, clause: &str, extra_fields: &str| {
         let text = format!(
-            r#"{{"title": "Title of {id}", "clauses": ["{clause}"]{extra_members}, "steps": [{{"call": "ListTables"}}]}}"#
+            r#"{{"title": "Title of {id}", "clauses": ["{clause}"]{extra_fields}, "steps": [{{"call": "ListTables"}}]}}"#
         );
         load::parse(id, id, &text).unwrap()
     };

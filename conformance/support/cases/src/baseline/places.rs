@@ -119,7 +119,7 @@ fn counts_its_items(exchange: &Exchange) -> bool {
 fn address(finding: &Finding) -> Address {
     // Each build has table names of its own.
     let pointer = mask_volatile(&finding.wildcard_pointer().unwrap_or_default());
-    let members = pointer.split('/').skip(1);
+    let fields = pointer.split('/').skip(1);
     let lacks_element = matches!(finding.wanted, Wanted::Element(_));
     // Another error is right in that it rejects. After a server error, the request may have taken effect.
     let is_rejection = |it: &Reply| it.error.is_some() && it.status < 500;
@@ -135,7 +135,7 @@ fn address(finding: &Finding) -> Address {
             let element = lacks_element.then_some(ELEMENT);
             [RESPONSE, "body"]
                 .into_iter()
-                .chain(members)
+                .chain(fields)
                 .chain(element)
                 .collect()
         }

@@ -196,7 +196,7 @@ fn a_job_that_completes_without_its_items_is_no_better_than_one_that_fails() {
     let failed = job(json!({ "Status": "FAILED" }), None);
     assert!(!is_worse(&completed(""), &failed) && !is_worse(&failed, &completed("")));
     assert!(is_worse(&completed("a1"), &failed));
-    // Its other members are still responses.
+    // Its other fields are still responses.
     assert!(is_worse(
         &completed(""),
         &job(json!({ "Status": "COMPLETED" }), Some(""))
@@ -235,7 +235,7 @@ fn a_job_that_admits_its_loss_is_no_worse_than_one_that_completes_with_it() {
 }
 
 #[test]
-fn no_repaired_member_pays_for_a_lost_item_and_each_element_is_a_place() {
+fn no_repaired_field_pays_for_a_lost_item_and_each_element_is_a_place() {
     let expectation = json!({ "body": { "A": 1, "B": 1, "Items": { "$unordered": [1, 2] } } });
     let steps_down = [
         json!({ "Items": [1, 2] }),
@@ -252,7 +252,7 @@ fn no_repaired_member_pays_for_a_lost_item_and_each_element_is_a_place() {
 }
 
 #[test]
-fn responses_are_compared_member_by_member() {
+fn responses_are_compared_field_by_field() {
     let expectation = json!({ "body": { "A": { "B": 1, "C": 1 } } });
     for (baseline, change, is_expected_worse) in [
         (

@@ -31,10 +31,10 @@ pub fn check(value: &Value) -> Result<(), (String, String)> {
 pub fn value(bindings: &Bindings, expression: &Value) -> Result<Value, BindError> {
     match expression {
         Value::Array(values) => values.iter().map(|it| value(bindings, it)).collect(),
-        Value::Object(members) => match as_function_call(members) {
+        Value::Object(fields) => match as_function_call(fields) {
             Some((name, arguments)) => apply(name, &value(bindings, arguments)?),
             None => {
-                let inner = members
+                let inner = fields
                     .iter()
                     .map(|(name, inner)| Ok((bindings.string(name)?, value(bindings, inner)?)));
                 Ok(Value::Object(inner.collect::<Result<_, BindError>>()?))
@@ -45,8 +45,8 @@ pub fn value(bindings: &Bindings, expression: &Value) -> Result<Value, BindError
 }
 
 /// The name and the arguments, if the object is a function call such as `{"$add": [1, 2]}`.
-fn as_function_call(members: &Map<String, Value>) -> Option<(&str, &Value)> {
-    let (name, arguments) = members.iter().next().filter(|_| members.len() == 1)?;
+fn as_function_call(fields: &Map<String, Value>) -> Option<(&str, &Value)> {
+    let (name, arguments) = fields.iter().next().filter(|_| fields.len() == 1)?;
     name.starts_with('$').then_some((name.as_str(), arguments))
 }
 

@@ -92,10 +92,10 @@ fn effective_records(records: Option<&Value>) -> Vec<Value> {
 }
 
 fn records_equal(left: &Value, right: &Value) -> bool {
-    let member = |record: &Value, name: &str| record.get(name).cloned().unwrap_or(json!(false));
+    let field = |record: &Value, name: &str| record.get(name).cloned().unwrap_or(json!(false));
     ["keys", "old", "new"]
         .iter()
-        .all(|name| items_equal(&member(left, name), &member(right, name)))
+        .all(|name| items_equal(&field(left, name), &field(right, name)))
 }
 
 #[cfg(test)]
@@ -109,8 +109,8 @@ mod tests {
     fn record(key: &str, old: Option<&str>, new: Option<&str>) -> Value {
         let mut record = json!({ "keys": { "pk": { "S": key } }, "at_us": 1 });
         for (name, n) in [("old", old), ("new", new)] {
-            if let (Some(n), Value::Object(members)) = (n, &mut record) {
-                members.insert(name.to_owned(), item(key, n));
+            if let (Some(n), Value::Object(fields)) = (n, &mut record) {
+                fields.insert(name.to_owned(), item(key, n));
             }
         }
         record

@@ -1,4 +1,4 @@
-//! Expands a case file with a `datasets` member into one case per dataset.
+//! Expands a case file with a `datasets` field into one case per dataset.
 
 use std::collections::BTreeSet;
 
@@ -12,11 +12,11 @@ use super::walk::{Problem, deserialize_at};
 use super::{expressions, programs, stories};
 use crate::json::Json;
 
-const DATASETS_MEMBER: &str = "datasets";
-/// The JSON member that, if false, leaves a slow dataset out of runs with `--profile quick`. It is copied into the source of
+const DATASETS_FIELD: &str = "datasets";
+/// The JSON field that, if false, leaves a slow dataset out of runs with `--profile quick`. It is copied into the source of
 /// the expanded case.
 pub(super) const QUICK: &str = "quick";
-/// The JSON member that is replaced by the key schema and the indexes of the dataset.
+/// The JSON field that is replaced by the key schema and the indexes of the dataset.
 const DEFINITION: &str = "$definition";
 
 /// The cases that a file expands to, each with the suffix of its id. Those whose suffix is not wanted may be left out.
@@ -24,19 +24,19 @@ pub(super) fn expand(
     mut file: Value,
     is_wanted: &dyn Fn(&str) -> bool,
 ) -> Result<Vec<(String, Value)>, Problem> {
-    let Value::Object(members) = &mut file else {
+    let Value::Object(fields) = &mut file else {
         return Ok(vec![(String::new(), file)]);
     };
-    if let Some(name) = members.remove(stories::MEMBER) {
-        return Ok(vec![(String::new(), stories::expand(&name, members)?)]);
+    if let Some(name) = fields.remove(stories::FIELD) {
+        return Ok(vec![(String::new(), stories::expand(&name, fields)?)]);
     }
-    if let Some(listed) = members.remove(programs::MEMBER) {
-        return programs::expand(listed, members, is_wanted);
+    if let Some(listed) = fields.remove(programs::FIELD) {
+        return programs::expand(listed, fields, is_wanted);
     }
-    if let Some(kind) = members.remove(expressions::MEMBER) {
-        return expressions::expand(&kind, members);
+    if let Some(kind) = fields.remove(expressions::FIELD) {
+        return expressions::expand(&kind, fields);
     }
-    let Some(listed) = members.remove(DATASETS_MEMBER) else {
+    let Some(listed) = fields.remove(DATASETS_FIELD) else {
         return Ok(vec![(String::new(), file)]);
     };
     let Some(listed) = listed.as_array().filter(|list| !list.is_empty()) else {
@@ -77,18 +77,18 @@ pub(super) fn expand(
         if let Some(Value::String(title)) = case.get_mut("title") {
             *title = format!("{title}: {}", dataset.kind().description());
         }
-        if let (false, Some(members)) = (is_quick, case.as_object_mut()) {
-            members.insert(QUICK.to_owned(), json!(false));
+        if let (false, Some(fields)) = (is_quick, case.as_object_mut()) {
+            fields.insert(QUICK.to_owned(), json!(false));
         }
-        if let Some((ids, members)) = replaced.zip(case.as_object_mut()) {
-            members.insert(REPLACES.to_owned(), ids);
+        if let Some((ids, fields)) = replaced.zip(case.as_object_mut()) {
+            fields.insert(REPLACES.to_owned(), ids);
         }
         cases.push((format!("-{kind}"), case));
     }
     Ok(cases)
 }
 
-/// Replaces the `${data...}` placeholders and `$definition` members in `value`, which is at the JSON pointer `at`.
+/// Replaces the `${data...}` placeholders and `$definition` fields in `value`, which is at the JSON pointer `at`.
 ///
 /// `${data}` is the dataset, `${data.loaded}` is its state after the first batch of writes, and `${data.other}` is the
 /// same kind of data from another seed.
@@ -105,14 +105,14 @@ fn substitute(at: &str, value: &mut Value, dataset: &Dataset) -> Result<(), Prob
                 substitute(&format!("{at}/{position}"), value, dataset)?;
             }
         }
-        Value::Object(members) => {
-            for (name, value) in members.iter_mut() {
+        Value::Object(fields) => {
+            for (name, value) in fields.iter_mut() {
                 substitute(&format!("{at}/{name}"), value, dataset)?;
             }
-            if let Some(indexes) = members.remove(DEFINITION) {
+            if let Some(indexes) = fields.remove(DEFINITION) {
                 let indexes: Indexes = deserialize_at(&format!("{at}/{DEFINITION}"), indexes)?;
                 for (name, value) in dataset.schema().definition(|index| indexes.includes(index)) {
-                    members.entry(name).or_insert(value);
+                    fields.entry(name).or_insert(value);
                 }
             }
         }
@@ -121,9 +121,9 @@ fn substitute(at: &str, value: &mut Value, dataset: &Dataset) -> Result<(), Prob
     Ok(())
 }
 
-/// Adds the `datasets` member to the JSON Schema of a case.
+/// Adds the `datasets` field to the JSON Schema of a case.
 pub(super) fn add_to_schema(schema: &mut schemars::Schema) {
-    let member = json!({
+    let field = json!({
         "description": "Generated data. The file stands for one case for each dataset, with the kind at the end of its id.",
         "type": "array",
         "minItems": 1,
@@ -142,7 +142,7 @@ pub(super) fn add_to_schema(schema: &mut schemars::Schema) {
             },
         },
     });
-    add_field(schema, DATASETS_MEMBER, member);
+    add_field(schema, DATASETS_FIELD, field);
     let quick = json!({ "type": "boolean", "description": "false: the case is too slow for the quick profile." });
     add_field(schema, QUICK, quick);
 }

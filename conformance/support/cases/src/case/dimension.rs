@@ -14,9 +14,9 @@ use crate::corpus::Corpus;
 use crate::finding::RecoveryPath;
 use crate::json::{Json, anywhere};
 
-/// The JSON member with the ids of the replaced cases.
+/// The JSON field with the ids of the replaced cases.
 pub(super) const REPLACES: &str = "replaces";
-/// The JSON member with the [`Dimension`] of a case.
+/// The JSON field with the [`Dimension`] of a case.
 pub(super) const DIMENSION: &str = "dimension";
 /// So many items fill more than any page, batch or buffer.
 const MANY_ITEMS_MIN: u64 = 10_000;
@@ -106,11 +106,11 @@ impl Case {
     /// What the case says that it varies. A story about one option of a path, such as a filter, says nothing.
     #[doc(hidden)]
     pub fn dimension(&self) -> Option<Dimension> {
-        let member = self
+        let field = self
             .source
             .get(DIMENSION)
             .filter(|_| is_data_case_id(&self.id));
-        Dimension::deserialize(member?).ok()
+        Dimension::deserialize(field?).ok()
     }
 
     /// The ids of the cases that show nothing more, once this one and all others that name them have found every item right.
@@ -147,14 +147,14 @@ impl Corpus {
     }
 }
 
-/// Adds the members `dimension` and `replaces` to the JSON Schema of a case.
+/// Adds the fields `dimension` and `replaces` to the JSON Schema of a case.
 pub(super) fn add_to_schema(schema: &mut schemars::Schema) {
-    let member = json!({
+    let field = json!({
         "description": "Only in the catalogue: the cases that smoke leaves out once this one has found every item right.",
         "type": "array",
         "items": { "type": "string" },
     });
-    add_field(schema, REPLACES, member);
+    add_field(schema, REPLACES, field);
     let names = schemars::schema_for!(Dimension).get("enum").cloned();
     let description = "Only in the catalogue: what the table of paths names as not judged if the case shows nothing.";
     let field = json!({ "description": description, "enum": names });

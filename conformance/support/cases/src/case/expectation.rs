@@ -34,7 +34,7 @@ pub struct Expectation {
     /// `true`: the raw body has no bytes; `false`: it has some.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub empty: Option<bool>,
-    /// Documented alternatives: one of them must hold, in addition to the other members.
+    /// Documented alternatives: one of them must hold, in addition to the other fields.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub any_of: Vec<Expectation>,
 }

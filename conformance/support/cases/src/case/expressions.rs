@@ -1,18 +1,18 @@
-//! Expands a case file with an `expressions` member into one case for each place that takes that kind of expression.
+//! Expands a case file with an `expressions` field into one case for each place that takes that kind of expression.
 
 use lookback_traffic::expressions;
 use serde_json::{Map, Value, json};
 
-use super::walk::{Problem, reject_generated_members};
+use super::walk::{Problem, reject_generated_fields};
 
-pub(super) const MEMBER: &str = "expressions";
+pub(super) const FIELD: &str = "expressions";
 
-/// The cases of a file, each with the suffix of its id. `file` has the other members.
+/// The cases of a file, each with the suffix of its id. `file` has the other fields.
 pub(super) fn expand(
     kind: &Value,
     file: &Map<String, Value>,
 ) -> Result<Vec<(String, Value)>, Problem> {
-    reject_generated_members(MEMBER, &["steps", "tables", "datasets"], file)?;
+    reject_generated_fields(FIELD, &["steps", "tables", "datasets"], file)?;
     let places = kind.as_str().and_then(expressions::places).ok_or_else(|| {
         let help = format!("the kinds are {}", expressions::kinds().join(", "));
         let message = format!("there are no expressions of the kind {kind}");
@@ -31,13 +31,13 @@ pub(super) fn expand(
     Ok(places.into_iter().map(case).collect())
 }
 
-/// Adds the `expressions` member to the JSON Schema of a case, as a further alternative to `steps`.
+/// Adds the `expressions` field to the JSON Schema of a case, as a further alternative to `steps`.
 pub(super) fn add_to_schema(schema: &mut schemars::Schema) {
-    let member = json!({
+    let field = json!({
         "description": "Generated steps that send each production of a grammar, and each pair of nested or neighbouring ones; or with `faults`, invalid expressions. The file stands for one case for each place that takes this kind of expression.",
         "enum": expressions::kinds(),
     });
-    super::schema::add_alternative_to_steps(schema, MEMBER, member);
+    super::schema::add_alternative_to_steps(schema, FIELD, field);
 }
 
 #[cfg(test)]
@@ -46,11 +46,11 @@ mod tests {
 
     #[test]
     fn errors_name_their_line() {
-        for (members, message) in [
+        for (fields, message) in [
             (r#""expressions": "sql""#, "of the kind \"sql\""),
             (r#""expressions": "updates", "steps": []"#, "no `steps`"),
         ] {
-            let text = format!("{{\"title\": \"t\", \"clauses\": [\"ITEM-001\"],\n{members}}}");
+            let text = format!("{{\"title\": \"t\", \"clauses\": [\"ITEM-001\"],\n{fields}}}");
             let error = parse_all("g/n", "n.json", &text).unwrap_err().to_string();
             assert!(
                 error.starts_with("n.json:2:") && error.contains(message),

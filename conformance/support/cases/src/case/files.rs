@@ -1,6 +1,6 @@
 //! The steps of a test case that use S3: they write the source objects of imports and read the files of exports.
 //!
-//! A step's `bind` member defines variables for later steps, each from a JSON pointer into the step's result.
+//! A step's `bind` field defines variables for later steps, each from a JSON pointer into the step's result.
 
 use std::collections::BTreeMap;
 
@@ -106,7 +106,7 @@ pub struct ExportStep {
     ///
     /// `$data` also takes `new_image_only`, and `since`, the dataset at the start of the period.
     pub changes: Option<Value>,
-    /// What the export must look like: `body` has these members, in which anything missing is null.
+    /// What the export must look like: `body` has these fields, in which anything missing is null.
     ///
     /// - `description`: the response of DescribeExport.
     /// - `id`, `root`, `folder`: the last part of the ARN, the prefix followed by `AWSDynamoDB/`, and the export's folder below
@@ -131,7 +131,7 @@ pub struct ExportStep {
 }
 
 impl ExportStep {
-    /// The lists of expected items or records that the step has, each with the name of its JSON member.
+    /// The lists of expected items or records that the step has, each with the name of its JSON field.
     pub fn lists(&self) -> impl Iterator<Item = (&'static str, &Value)> {
         let lists = [
             ("are", &self.are),

@@ -165,8 +165,8 @@ pub(super) fn check_data_use(pointer: &str, step: &Step) -> Result<(), Problem> 
             [&it.are, &it.contain, &it.lack, &None].map(Option::as_ref),
         ),
         Step::Export(it) => {
-            let members = [&it.are, &it.changes, &it.contain, &it.lack];
-            let lists @ [are, changes, ..] = members.map(|list| list.as_ref()?.as_array());
+            let fields = [&it.are, &it.changes, &it.contain, &it.lack];
+            let lists @ [are, changes, ..] = fields.map(|list| list.as_ref()?.as_array());
             (are.or(changes).filter(|_| it.lists().count() == 1), lists)
         }
         _ => Default::default(),
@@ -194,7 +194,7 @@ pub(super) fn check_data_use(pointer: &str, step: &Step) -> Result<(), Problem> 
 }
 
 fn check_write(pointer: &str, step: &CallStep) -> Result<(), Problem> {
-    let unsupported_members = [
+    let unsupported_fields = [
         step.expect.is_some(),
         step.until.is_some(),
         step.caller.is_some(),
@@ -203,7 +203,7 @@ fn check_write(pointer: &str, step: &CallStep) -> Result<(), Problem> {
         step.else_unspecified.is_some(),
         step.not_promised.is_some(),
     ];
-    if unsupported_members.contains(&true) {
+    if unsupported_fields.contains(&true) {
         return Err(Problem::new(
             pointer,
             "`$write` takes only `in`, `bind` and `note`",
@@ -231,14 +231,14 @@ fn check_write(pointer: &str, step: &CallStep) -> Result<(), Problem> {
 /// If `list` has a `{"$data": ...}` element, checks that it is the only element, parses it as `T` and passes it to `check`.
 fn check_list<T: DeserializeOwned>(
     pointer: &str,
-    member: &str,
+    field: &str,
     list: Option<&Vec<Value>>,
     check: impl FnOnce(T) -> Result<(), String>,
 ) -> Result<(), Problem> {
     let Some(element) = data_reference(list) else {
         return Ok(());
     };
-    let at = format!("{pointer}/{member}/0");
+    let at = format!("{pointer}/{field}/0");
     if list.is_some_and(|list| list.len() > 1) {
         return Err(Problem::new(at, "`$data` must be alone in its list", HELP));
     }

@@ -70,12 +70,12 @@ pub(crate) fn read(
     {
         return Err(to_case_error(Problem::new(
             pointer,
-            "this member is written twice in one object",
-            "keep one; to send a body with a doubled member, write it as text in raw.body",
+            "this field is written twice in one object",
+            "keep one; to send a body with a doubled field, write it as text in raw.body",
         )));
     }
-    if let Value::Object(members) = &mut value {
-        members.remove("version");
+    if let Value::Object(fields) = &mut value {
+        fields.remove("version");
     }
     let is_wanted = |suffix: &str| is_wanted(&format!("{id}{suffix}"));
     let expanded = datasets::expand(value, &is_wanted).map_err(to_case_error)?;
@@ -102,21 +102,21 @@ fn validated_case(id: String, value: Value, validation: Validation) -> Result<Ca
 }
 
 fn deserialize_case(value: &Value) -> Result<Case, Problem> {
-    let Value::Object(members) = value else {
+    let Value::Object(fields) = value else {
         return Err(Problem::new(
             "",
             "a case is an object",
             "start from the example in docs/cases.md",
         ));
     };
-    if let Some(dimension) = members.get(DIMENSION) {
+    if let Some(dimension) = fields.get(DIMENSION) {
         deserialize_at::<Option<Dimension>>(&format!("/{DIMENSION}"), dimension)?;
     }
-    if let Some(found) = members.get(FOUND) {
+    if let Some(found) = fields.get(FOUND) {
         deserialize_at::<Found>(&format!("/{FOUND}"), found)?;
     }
-    super::stories::check_fields(members)?;
-    let steps = match members.get("steps") {
+    super::stories::check_fields(fields)?;
+    let steps = match fields.get("steps") {
         Some(Value::Array(steps)) => steps,
         Some(_) => {
             return Err(Problem::new(
@@ -133,13 +133,13 @@ fn deserialize_case(value: &Value) -> Result<Case, Problem> {
             ));
         }
     };
-    // Steps are read one by one, so that an error can point into them. The other members are read from the source.
+    // Steps are read one by one, so that an error can point into them. The other fields are read from the source.
     let others = [
         &["steps", datasets::QUICK, REPLACES, DIMENSION, FOUND][..],
         &super::stories::FIELDS,
     ]
     .concat();
-    let fields = members
+    let fields = fields
         .iter()
         .filter(|(name, _)| !others.contains(&name.as_str()));
     let fields = fields.map(|(name, value)| (name.clone(), value.clone()));
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn a_misspelt_member_is_reported_with_its_position() {
+    fn a_misspelt_field_is_reported_with_its_position() {
         let text =
             format!("{FILE_START}{{\"call\": \"ListTables\",\n \"expect\": {{\"bodyy\": 1}} }}]}}");
         assert!(
@@ -242,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn a_duplicate_member_is_rejected() {
+    fn a_duplicate_field_is_rejected() {
         let text = format!("{FILE_START}{{\"call\": \"ListTables\", \"call\": \"ListTables\"}}]}}");
         assert!(error(&text).contains("written twice"));
     }

@@ -1,4 +1,4 @@
-//! Finds the source spans of JSON values, and duplicate members, for error messages.
+//! Finds the source spans of JSON values, and duplicate fields, for error messages.
 //!
 //! serde_json locates only syntax errors, but a validation error must also point to a line.
 
@@ -18,7 +18,7 @@ pub use crate::compat::Places;
 pub struct JsonSpans {
     /// The JSON pointer, byte offset and length of each value.
     entries: Vec<(String, (usize, usize))>,
-    /// Pointers of members that the same object holds more than once.
+    /// Pointers of fields that the same object holds more than once.
     pub duplicates: Vec<String>,
 }
 
@@ -48,7 +48,7 @@ impl JsonSpans {
         }
     }
 
-    /// Offset and length of the value at `pointer`. `a//b` means the first member `b` anywhere below `a`.
+    /// Offset and length of the value at `pointer`. `a//b` means the first field `b` anywhere below `a`.
     /// Any other pointer to a missing value falls back to its nearest ancestor.
     pub fn find(&self, pointer: &str) -> Option<(usize, usize)> {
         let mut entries = self.entries.iter();
@@ -62,26 +62,26 @@ impl JsonSpans {
     }
 }
 
-/// Whether any object has a duplicate member. `value` was parsed from `text`; parsing drops duplicates, so `text`
-/// then has more members than `value`.
+/// Whether any object has a duplicate field. `value` was parsed from `text`; parsing drops duplicates, so `text`
+/// then has more fields than `value`.
 pub(super) fn has_duplicates(text: &str, value: &Value) -> bool {
-    fn count_members(value: &Value) -> usize {
+    fn count_fields(value: &Value) -> usize {
         match value {
             Value::Object(children) => {
-                children.len() + children.values().map(count_members).sum::<usize>()
+                children.len() + children.values().map(count_fields).sum::<usize>()
             }
-            Value::Array(children) => children.iter().map(count_members).sum(),
+            Value::Array(children) => children.iter().map(count_fields).sum(),
             _ => 0,
         }
     }
-    // Each member has one colon outside strings, that is, in every second piece between unescaped quotes.
+    // Each field has one colon outside strings, that is, in every second piece between unescaped quotes.
     let without_escapes = text.replace(r"\\", "").replace(r#"\""#, "");
     let outside_strings = without_escapes.split('"').step_by(2);
     let colons = outside_strings.map(|piece| piece.bytes().filter(|byte| *byte == b':').count());
-    colons.sum::<usize>() > count_members(value)
+    colons.sum::<usize>() > count_fields(value)
 }
 
-/// The members of an object or the elements of a list, as they are written.
+/// The fields of an object or the elements of a list, as they are written.
 #[derive(Default)]
 struct Children<'t>(Vec<(String, &'t RawValue)>);
 
@@ -100,9 +100,9 @@ impl<'t> Visitor<'t> for ChildrenVisitor {
         f.write_str("an object or a list")
     }
 
-    fn visit_map<A: MapAccess<'t>>(self, mut members: A) -> Result<Children<'t>, A::Error> {
-        let members = iter::from_fn(|| members.next_entry().transpose());
-        members.collect::<Result<_, _>>().map(Children)
+    fn visit_map<A: MapAccess<'t>>(self, mut fields: A) -> Result<Children<'t>, A::Error> {
+        let fields = iter::from_fn(|| fields.next_entry().transpose());
+        fields.collect::<Result<_, _>>().map(Children)
     }
 
     fn visit_seq<A: SeqAccess<'t>>(self, mut list: A) -> Result<Children<'t>, A::Error> {
@@ -131,14 +131,14 @@ mod tests {
     }
 
     #[test]
-    fn a_descendant_member_is_found_by_name() {
+    fn a_descendant_field_is_found_by_name() {
         let text = r#"{"a": {"b": {"deep": 7}}}"#;
         let (offset, length) = JsonSpans::of(text).find("/a//deep").unwrap();
         assert_eq!(&text[offset..offset + length], "7");
     }
 
     #[test]
-    fn a_duplicate_member_is_detected() {
+    fn a_duplicate_field_is_detected() {
         let doubled = r#"{"a": {"b": 1, "b": 2}}"#;
         assert_eq!(JsonSpans::of(doubled).duplicates, ["/a/b"]);
         for (text, expected) in [

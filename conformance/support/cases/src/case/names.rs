@@ -23,8 +23,8 @@ pub const ALWAYS: [&str; 7] = [
 /// Each table that is created before the first step also defines these variables, as in `${music.arn}`.
 pub const TABLE_MEMBERS: [&str; 3] = ["arn", "id", "created"];
 
-/// The JSON members of a step in which `${name}` is not substituted. `do`, the body of a loop, is visited separately.
-const LITERAL_MEMBERS: [&str; 10] = [
+/// The JSON fields of a step in which `${name}` is not substituted. `do`, the body of a loop, is visited separately.
+const LITERAL_FIELDS: [&str; 10] = [
     "as_input",
     "becomes",
     "bind",
@@ -45,16 +45,16 @@ pub fn unbound(case: &Case) -> Vec<Problem> {
     };
     let tables = case.source.get("tables").and_then(Value::as_object);
     for (table, spec) in tables.into_iter().flatten() {
-        for member in ["with", "items"] {
-            let value = spec.get(member).unwrap_or(&Value::Null);
-            checker.visit_value(format_args!("/tables/{table}/{member}"), value);
+        for field in ["with", "items"] {
+            let value = spec.get(field).unwrap_or(&Value::Null);
+            checker.visit_value(format_args!("/tables/{table}/{field}"), value);
         }
     }
     for table in case.tables.keys() {
-        let members = TABLE_MEMBERS.map(|member| format!("{table}.{member}"));
+        let fields = TABLE_MEMBERS.map(|field| format!("{table}.{field}"));
         checker
             .bound
-            .extend(members.into_iter().chain([table.clone()]));
+            .extend(fields.into_iter().chain([table.clone()]));
     }
     checker.bound.extend(case.buckets.iter().cloned());
     checker.visit_steps("/steps", case.source.get("steps"));
@@ -74,9 +74,9 @@ impl BindingChecker {
             let step_pointer = format!("{pointer}/{index}");
             // Declared first, because the values of one `let` step may refer to each other.
             self.declare(step.get("let"));
-            for (member, value) in step.as_object().into_iter().flatten() {
-                if !LITERAL_MEMBERS.contains(&member.as_str()) {
-                    self.visit_value(format_args!("{step_pointer}/{member}"), value);
+            for (field, value) in step.as_object().into_iter().flatten() {
+                if !LITERAL_FIELDS.contains(&field.as_str()) {
+                    self.visit_value(format_args!("{step_pointer}/{field}"), value);
                 }
             }
             self.declare(step.get("bind"));
@@ -99,8 +99,8 @@ impl BindingChecker {
                     self.visit_value(format_args!("{pointer}/{index}"), value);
                 }
             }
-            Value::Object(members) => {
-                for (name, value) in members {
+            Value::Object(fields) => {
+                for (name, value) in fields {
                     self.visit_text(pointer, name);
                     let name =
                         fmt::from_fn(|f| f.write_str(&name.replace('~', "~0").replace('/', "~1")));

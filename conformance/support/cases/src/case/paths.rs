@@ -12,7 +12,7 @@ use crate::case::step::calls_in;
 pub use crate::case::step::flattened;
 use crate::case::{Case, Expectation, Step};
 pub use crate::finding::RecoveryPath;
-use crate::finding::{EXPORT_MEMBERS, ITEM_MEMBERS, StepId, Tier, json_mentions_any, reads_items};
+use crate::finding::{EXPORT_FIELDS, ITEM_FIELDS, StepId, Tier, json_mentions_any, reads_items};
 use crate::json::Json;
 
 /// Whether a case belongs to a `data-*` group of cases, which send edge-case data through a recovery path.
@@ -129,9 +129,9 @@ impl Tier {
 
 /// Whether a step checks which items a table or an export holds.
 pub(crate) fn compares_data(step: &Step) -> bool {
-    let mentions_any = |expectation: &Expectation, members: &[&str]| {
+    let mentions_any = |expectation: &Expectation, fields: &[&str]| {
         let json = serde_json::to_string(expectation).unwrap_or_default();
-        !expectation.wants_error() && json_mentions_any(&json, members)
+        !expectation.wants_error() && json_mentions_any(&json, fields)
     };
     match step {
         Step::Items(_) => true,
@@ -140,11 +140,11 @@ pub(crate) fn compares_data(step: &Step) -> bool {
                 || step
                     .expect
                     .iter()
-                    .any(|it| mentions_any(it, &EXPORT_MEMBERS))
+                    .any(|it| mentions_any(it, &EXPORT_FIELDS))
         }
         Step::Call(step) => {
             let mut expectations = step.expect.iter().chain(&step.until);
-            reads_items(&step.call) && expectations.any(|it| mentions_any(it, &ITEM_MEMBERS))
+            reads_items(&step.call) && expectations.any(|it| mentions_any(it, &ITEM_FIELDS))
         }
         Step::Pages(step) => {
             reads_items(&step.pages) && step.expect.iter().any(|it| it.body.is_some())

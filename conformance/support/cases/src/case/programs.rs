@@ -1,4 +1,4 @@
-//! Expands a case file with a `programs` member into one case per topic of situations (corpus/situations.md). The steps of each
+//! Expands a case file with a `programs` field into one case per topic of situations (corpus/situations.md). The steps of each
 //! are a recovery program from a fixed seed.
 //!
 //! The situations of a topic need the same features, such as client tokens or a second region, and their case is unsupported if
@@ -12,9 +12,9 @@ use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
 use super::datasets::QUICK;
-use super::walk::{Problem, deserialize_at, reject_generated_members};
+use super::walk::{Problem, deserialize_at, reject_generated_fields};
 
-pub(super) const MEMBER: &str = "programs";
+pub(super) const FIELD: &str = "programs";
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -26,7 +26,7 @@ struct Programs {
     quick: Vec<String>,
 }
 
-/// The wanted cases of a file, each with the suffix of its id. `file` has the other members.
+/// The wanted cases of a file, each with the suffix of its id. `file` has the other fields.
 pub(super) fn expand(
     programs: Value,
     file: &Map<String, Value>,
@@ -42,8 +42,8 @@ pub(super) fn expand(
             help,
         ));
     }
-    let generated_members = ["steps", "tables", "buckets", "needs", "datasets", "why"];
-    reject_generated_members(MEMBER, &generated_members, file)?;
+    let generated_fields = ["steps", "tables", "buckets", "needs", "datasets", "why"];
+    reject_generated_fields(FIELD, &generated_fields, file)?;
     let case = |(topic, situations): &(&str, &[Situation])| {
         let script = Program::crossing(path, situations, seed).catalogue_script();
         let ends = script.origins().iter().enumerate();
@@ -70,10 +70,10 @@ pub(super) fn expand(
     Ok(wanted.map(case).collect())
 }
 
-/// Adds the `programs` member to the JSON Schema of a case, as the alternative to `steps`.
+/// Adds the `programs` field to the JSON Schema of a case, as the alternative to `steps`.
 pub(super) fn add_to_schema(schema: &mut schemars::Schema) {
     let topics = Vec::from_iter(Situation::TOPICS.iter().map(|(topic, _)| topic));
-    let member = json!({
+    let field = json!({
         "description": "Generated steps. The file stands for one case for each topic of situations, with the topic at the end of its id.",
         "type": "object",
         "required": ["path", "seed"],
@@ -84,7 +84,7 @@ pub(super) fn add_to_schema(schema: &mut schemars::Schema) {
             "quick": { "type": "array", "items": { "enum": topics }, "description": "The topics of the quick profile." },
         },
     });
-    super::schema::add_alternative_to_steps(schema, MEMBER, member);
+    super::schema::add_alternative_to_steps(schema, FIELD, field);
 }
 
 #[cfg(test)]
@@ -93,7 +93,7 @@ mod tests {
 
     #[test]
     fn errors_name_their_line() {
-        for (members, message) in [
+        for (fields, message) in [
             (
                 r#""programs": {"path": "journal", "seed": 1}"#,
                 "unknown variant `journal`",
@@ -107,7 +107,7 @@ mod tests {
                 "no `steps`",
             ),
         ] {
-            let text = format!("{{\"title\": \"t\", \"clauses\": [\"ITEM-001\"],\n{members}}}");
+            let text = format!("{{\"title\": \"t\", \"clauses\": [\"ITEM-001\"],\n{fields}}}");
             let error = parse_all("g/n", "n.json", &text).unwrap_err().to_string();
             assert!(
                 error.starts_with("n.json:2:") && error.contains(message),

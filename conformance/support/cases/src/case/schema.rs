@@ -18,7 +18,7 @@ pub fn text() -> String {
     super::programs::add_to_schema(&mut schema);
     super::stories::add_to_schema(&mut schema);
     super::expressions::add_to_schema(&mut schema);
-    // Adds the `version` member of the file format.
+    // Adds the `version` field of the file format.
     lookback_files::describe(schema.ensure_object(), load::VERSION);
     let mut text = serde_json::to_string_pretty(&schema).unwrap_or_default();
     text.push('\n');
@@ -31,9 +31,9 @@ pub(super) fn add_field(schema: &mut schemars::Schema, name: &str, field: Value)
     }
 }
 
-/// Adds a member that a file may have instead of `steps`.
-pub(super) fn add_alternative_to_steps(schema: &mut schemars::Schema, name: &str, member: Value) {
-    add_field(schema, name, member);
+/// Adds a field that a file may have instead of `steps`.
+pub(super) fn add_alternative_to_steps(schema: &mut schemars::Schema, name: &str, field: Value) {
+    add_field(schema, name, field);
     if let Some(Value::Array(alternatives)) = schema.get_mut("oneOf") {
         alternatives.push(json!({ "required": [name] }));
     }

@@ -1,4 +1,4 @@
-//! The steps of a case: each has exactly one *verb*, the JSON member (such as `call` or `wait_s`) that determines its kind.
+//! The steps of a case: each has exactly one *verb*, the JSON field (such as `call` or `wait_s`) that determines its kind.
 
 pub(crate) mod kinds;
 
@@ -47,7 +47,7 @@ pub struct CallStep {
     ///
     /// Or `$write`, which sends the next round of the dataset `data` to `table`, and offers the resulting dataset at `/data`.
     /// `${data}` is the case's dataset before its first round, `${data.loaded}` the same after it, and `${data.other}` that of
-    /// the next seed. These members of `in` change the round:
+    /// the next seed. These fields of `in` change the round:
     ///
     /// - `"expiring_at": SECONDS` puts items whose attribute `expires_s` expires then, and `/expired` is the dataset after
     ///   their deletion. If the case waits for that, the round also puts items that expired over five years ago, which DynamoDB
@@ -70,7 +70,7 @@ pub struct CallStep {
     pub caller: Option<OtherCaller>,
     /// Replaces parts of the HTTP request.
     ///
-    /// Without it, members are sent in alphabetical order. A case that sets or judges a method, a path or a header is
+    /// Without it, fields are sent in alphabetical order. A case that sets or judges a method, a path or a header is
     /// unsupported with `--in-process`.
     pub raw: Option<Raw>,
     /// Like `expect`, but the call is repeated until it holds.
@@ -141,7 +141,7 @@ pub struct Raw {
     pub target: Option<Option<String>>,
 }
 
-/// Distinguishes `null` from an absent member.
+/// Distinguishes `null` from an absent field.
 fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Option<String>>, D::Error> {
     Option::deserialize(deserializer).map(Some)
 }
@@ -226,7 +226,7 @@ pub struct PagesStep {
     pub collect: String,
     /// JSON pointer to the cursor of a page.
     pub cursor: String,
-    /// The member of the next request that takes the cursor.
+    /// The field of the next request that takes the cursor.
     pub as_input: String,
     /// What the concatenated array must look like, as `body`.
     pub expect: Option<Expectation>,
@@ -276,14 +276,14 @@ impl EachStep {
     }
 }
 
-/// The JSON members that determine the kind of a step, in the order in which an error message lists them.
+/// The JSON fields that determine the kind of a step, in the order in which an error message lists them.
 pub const VERBS: [&str; 11] = [
     "call", "wait_s", "table", "items", "pages", "put", "objects", "object", "export", "let",
     "each",
 ];
 
 impl Step {
-    /// The JSON member that determines the kind of this step, such as `call`.
+    /// The JSON field that determines the kind of this step, such as `call`.
     pub fn verb(&self) -> &'static str {
         match self {
             Self::Call(_) => "call",

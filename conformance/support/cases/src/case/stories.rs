@@ -1,4 +1,4 @@
-//! Expands a case file with a `story` member: its tables and steps are generated (docs/generated-data.md).
+//! Expands a case file with a `story` field: its tables and steps are generated (docs/generated-data.md).
 
 use std::collections::BTreeMap;
 
@@ -10,20 +10,20 @@ use lookback_traffic::story::{self, MEANWHILE};
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-use super::walk::{Problem, deserialize_at, reject_generated_members};
+use super::walk::{Problem, deserialize_at, reject_generated_fields};
 
-pub(super) const MEMBER: &str = "story";
+pub(super) const FIELD: &str = "story";
 
-/// The case of a file. `file` has the other members.
+/// The case of a file. `file` has the other fields.
 pub(super) fn expand(name: &Value, file: &Map<String, Value>) -> Result<Value, Problem> {
-    let generated_members = [
+    let generated_fields = [
         "steps", "tables", "buckets", "needs", "datasets", "programs",
     ];
-    reject_generated_members(MEMBER, &generated_members, file)?;
-    let members = name
+    reject_generated_fields(FIELD, &generated_fields, file)?;
+    let fields = name
         .as_str()
         .and_then(|it| story::case_members(it, ion_line));
-    let mut case = members.ok_or_else(|| {
+    let mut case = fields.ok_or_else(|| {
         let help = format!(
             "the stories are {}",
             Vec::from_iter(story::names()).join(", ")
@@ -70,13 +70,13 @@ pub fn ion_line(item: &Value) -> String {
     String::from_utf8_lossy(line.trim_ascii_end()).into_owned()
 }
 
-/// Adds the `story` member to the JSON Schema of a case, as a further alternative to `steps`.
+/// Adds the `story` field to the JSON Schema of a case, as a further alternative to `steps`.
 pub(super) fn add_to_schema(schema: &mut schemars::Schema) {
-    let member = json!({
+    let field = json!({
         "description": "Generated tables and steps, in which every key stands for how and when it was written, and what it holds.",
         "enum": Vec::from_iter(story::names()),
     });
-    super::schema::add_alternative_to_steps(schema, MEMBER, member);
+    super::schema::add_alternative_to_steps(schema, FIELD, field);
     let counts = |how| {
         let description =
             format!("Position of a call, from 0 -> how many of the writes after it {how}.");
@@ -100,12 +100,12 @@ mod tests {
 
     #[test]
     fn errors_name_their_line() {
-        for (members, message) in [
+        for (fields, message) in [
             (r#""story": "journal""#, "no story \"journal\""),
             (r#""story": 1"#, "no story 1"),
             (r#""story": "backup-short", "steps": []"#, "no `steps`"),
         ] {
-            let text = format!("{{\"title\": \"t\", \"clauses\": [\"ITEM-001\"],\n{members}}}");
+            let text = format!("{{\"title\": \"t\", \"clauses\": [\"ITEM-001\"],\n{fields}}}");
             let error = parse_all("g/n", "n.json", &text).unwrap_err().to_string();
             assert!(
                 error.starts_with("n.json:2:") && error.contains(message),

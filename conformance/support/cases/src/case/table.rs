@@ -18,7 +18,7 @@ pub struct TableSpec {
     /// Range key and type. Default: none.
     #[schemars(regex(pattern = "^.+:[SNB]$"))]
     pub range: Option<String>,
-    /// Further members of CreateTable, merged over the rest.
+    /// Further fields of CreateTable, merged over the rest.
     ///
     /// Billing is on demand by default, and `AttributeDefinitions` replace the default ones. `$definition` adds the keys, the
     /// billing mode and the indexes (`all`, `global` or `none`) of the case's dataset.
@@ -59,8 +59,8 @@ impl TableSpec {
         body.insert("AttributeDefinitions".to_owned(), json!(definitions));
         body.insert("KeySchema".to_owned(), json!(schema));
         body.insert("BillingMode".to_owned(), json!("PAY_PER_REQUEST"));
-        for (member, value) in &self.with {
-            body.insert(member.clone(), value.clone());
+        for (field, value) in &self.with {
+            body.insert(field.clone(), value.clone());
         }
         Value::Object(body)
     }

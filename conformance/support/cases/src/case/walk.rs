@@ -35,12 +35,12 @@ impl Problem {
 
 /// Deserialises the step at `pointer`.
 pub fn step_at(pointer: &str, value: &Value) -> Result<Step, Problem> {
-    let Value::Object(members) = value else {
+    let Value::Object(fields) = value else {
         return Err(Problem::new(pointer, "a step is an object", verb_help()));
     };
     let verbs: Vec<&str> = VERBS
         .into_iter()
-        .filter(|verb| members.contains_key(*verb))
+        .filter(|verb| fields.contains_key(*verb))
         .collect();
     match verbs.as_slice() {
         ["call"] => Ok(Step::Call(Box::new(deserialize_at(pointer, value)?))),
@@ -91,22 +91,22 @@ pub fn steps_at(pointer: &str, values: &[Value]) -> Result<Vec<Step>, Problem> {
         .collect()
 }
 
-/// Deserialises a value. An error is located at `pointer`, or at the unknown member that serde names.
+/// Deserialises a value. An error is located at `pointer`, or at the unknown field that serde names.
 pub fn deserialize_at<T: DeserializeOwned>(
     pointer: &str,
     value: impl Borrow<Value>,
 ) -> Result<T, Problem> {
     T::deserialize(value.borrow()).map_err(|error| {
         let text = error.to_string();
-        // Serde gives no path to the unknown member. The pointer `a//b` means the first member `b` anywhere below `a`.
-        let member = text
+        // Serde gives no path to the unknown field. The pointer `a//b` means the first field `b` anywhere below `a`.
+        let field = text
             .strip_prefix("unknown field `")
             .and_then(|rest| rest.split('`').next())
             .map(|name| format!("{pointer}//{name}"));
         Problem::new(
-            member.unwrap_or_else(|| pointer.to_owned()),
+            field.unwrap_or_else(|| pointer.to_owned()),
             text,
-            "see docs/cases.md for the members and their types",
+            "see docs/cases.md for the fields and their types",
         )
     })
 }
@@ -115,16 +115,16 @@ fn verb_help() -> String {
     format!("give it exactly one of: {}", VERBS.join(", "))
 }
 
-/// Rejects a file that has one of the members that its `generator` provides.
-pub(super) fn reject_generated_members(
+/// Rejects a file that has one of the fields that its `generator` provides.
+pub(super) fn reject_generated_fields(
     generator: &str,
     generated: &[&str],
     file: &serde_json::Map<String, Value>,
 ) -> Result<(), Problem> {
     match generated.iter().find(|it| file.contains_key(**it)) {
-        Some(member) => Err(Problem::new(
-            format!("/{member}"),
-            format!("a file with `{generator}` has no `{member}`"),
+        Some(field) => Err(Problem::new(
+            format!("/{field}"),
+            format!("a file with `{generator}` has no `{field}`"),
             "remove one of the two",
         )),
         None => Ok(()),

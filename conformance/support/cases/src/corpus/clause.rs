@@ -16,7 +16,7 @@ pub struct Clause {
     pub group: String,
     /// What a conforming service does.
     pub statement: String,
-    /// Exact details that accompany the statement: numbers, JSON member names and message texts.
+    /// Exact details that accompany the statement: numbers, JSON field names and message texts.
     #[serde(default)]
     pub facts: Option<String>,
     /// How well the sources support it.

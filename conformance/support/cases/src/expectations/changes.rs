@@ -8,8 +8,8 @@ use super::known::{Entry, KnownDifferences};
 use crate::finding::{Finding, Findings, Kind, Place, Tier};
 use crate::verdict::Verdict;
 
-/// The members of an export's or import's description that depend on how far the job is.
-const PROGRESS_MEMBERS: [&str; 12] = [
+/// The fields of an export's or import's description that depend on how far the job is.
+const PROGRESS_FIELDS: [&str; 12] = [
     "ExportStatus",
     "ImportStatus",
     "EndTime",
@@ -28,7 +28,7 @@ const PROGRESS_MEMBERS: [&str; 12] = [
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Excuses {
     /// Only itself, and what is known to vary with it.
-    ItsMember,
+    ItsField,
     /// Every other difference in that body. Files that do not say what ran were written for this rule.
     ItsResponse,
 }
@@ -158,13 +158,13 @@ impl KnownDifferences {
             .iter()
             .any(|it| it.wanted.is_string("IN_PROGRESS") && it.step == entry.step);
         let pointer = &entry.pointer;
-        let member = pointer.rsplit('/').next().unwrap_or_default();
+        let field = pointer.rsplit('/').next().unwrap_or_default();
         match excuses {
             _ if !entry.is_in_body() => false,
             Excuses::ItsResponse => is_job_over || known.any(|known| known.tier <= entry.tier),
-            Excuses::ItsMember if is_job_over && PROGRESS_MEMBERS.contains(&member) => true,
-            Excuses::ItsMember => known.any(|known| {
-                // A member that was absent and is now present, though wrong, is no step down.
+            Excuses::ItsField if is_job_over && PROGRESS_FIELDS.contains(&field) => true,
+            Excuses::ItsField => known.any(|known| {
+                // A field that was absent and is now present, though wrong, is no step down.
                 let was_absent = known.is_absent()
                     && !known.is_like(entry)
                     && format!("{pointer}/").starts_with(&format!("{}/", known.pointer));

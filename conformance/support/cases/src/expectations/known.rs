@@ -1,6 +1,6 @@
 //! The known differences of a failing case, in a form that is the same in every run.
 //!
-//! Responses are compared member by member, and a wrong member that goes missing is a new difference. Names, times and messages
+//! Responses are compared field by field, and a wrong field that goes missing is a new difference. Names, times and messages
 //! are left out, and so is whatever else varies between runs:
 //!
 //! - Items that a step lists are identified by a checksum, which ignores the order of items and of set elements.
@@ -55,20 +55,20 @@ impl PartialEq for KnownDifferences {
 impl Eq for KnownDifferences {}
 
 impl Entry {
-    /// Whether a member of a response differs that holds no items.
+    /// Whether a field of a response differs that holds no items.
     pub(super) fn is_in_body(&self) -> bool {
         self.tier > Some(Tier::Data) && self.pointer.starts_with('/')
     }
 
-    /// Whether a listing has other entries than expected, as opposed to an entry with a wrong member. That shows in the list as a
+    /// Whether a listing has other entries than expected, as opposed to an entry with a wrong field. That shows in the list as a
     /// whole, in the cursor, or in the ARN of an entry.
     pub(super) fn is_about_choice_of_entries(&self) -> bool {
         let is_cursor = |name: &str| name == "NextToken" || name.starts_with("LastEvaluated");
         is_listing(self.step.operation())
             && match Vec::from_iter(self.pointer.split('/').skip(1)).as_slice() {
-                [member] => !self.is_absent() || is_cursor(member),
+                [field] => !self.is_absent() || is_cursor(field),
                 [_, "*"] => true,
-                [_, "*", member] => !self.is_absent() && member.ends_with("Arn"),
+                [_, "*", field] => !self.is_absent() && field.ends_with("Arn"),
                 _ => false,
             }
     }
@@ -113,11 +113,11 @@ impl KnownDifferences {
             {
                 continue;
             }
-            // The same member may differ in several elements of an array. The length of a listing is not the case's to decide.
+            // The same field may differ in several elements of an array. The length of a listing is not the case's to decide.
             let is_call = matches!(&finding.step.kind, StepKind::Call(it) | StepKind::Pages(it) if !is_listing(it));
-            let member = finding.pointer().filter(|it| !it.is_empty());
+            let field = finding.pointer().filter(|it| !it.is_empty());
             let is_further_element =
-                is_call && member.is_some_and(|it| seen.insert((finding.step.name(), it)));
+                is_call && field.is_some_and(|it| seen.insert((finding.step.name(), it)));
             for entry in Entry::all_of(finding) {
                 let (_, count) = entries.entry(entry.text()).or_insert((entry, 0_u64));
                 *count = match finding.tier() {

@@ -8,7 +8,7 @@ use crate::case::Case;
 use crate::released;
 use crate::verdict::{CaseResult, Verdict};
 
-/// The members of a case file that do not decide which responses it accepts.
+/// The fields of a case file that do not decide which responses it accepts.
 const REMARKS: [&str; 8] = [
     "$schema",
     "title",
@@ -90,12 +90,12 @@ fn case_checksum(case: &Case) -> u32 {
 
 /// Removes the remarks of a case or of a step, and those of its steps.
 fn remove_remarks(value: &mut Value) {
-    let Value::Object(members) = value else {
+    let Value::Object(fields) = value else {
         return;
     };
-    members.retain(|name, _| !REMARKS.contains(&name.as_str()));
+    fields.retain(|name, _| !REMARKS.contains(&name.as_str()));
     for list in ["steps", "do"] {
-        if let Some(Value::Array(steps)) = members.get_mut(list) {
+        if let Some(Value::Array(steps)) = fields.get_mut(list) {
             steps.iter_mut().for_each(remove_remarks);
         }
     }

@@ -124,7 +124,7 @@ pub fn outcome(finding: &Finding) -> String {
 }
 
 /// The cause of a finding that is not about items, given the words for its parts.
-pub fn cause(finding: &Finding, operation: &str, member: &str, sides: [&str; 2]) -> String {
+pub fn cause(finding: &Finding, operation: &str, field: &str, sides: [&str; 2]) -> String {
     let [expected, got] = sides;
     match &finding.wanted {
         Wanted::NoSecondEffect => "TransactWriteItems ignores its ClientRequestToken".to_owned(),
@@ -139,10 +139,10 @@ pub fn cause(finding: &Finding, operation: &str, member: &str, sides: [&str; 2])
             format!("{operation} is throttled below its documented rate")
         }
         _ if finding.place == Place::Message => format!("{operation} returns another message"),
-        _ if member.is_empty() => format!("{operation} has another result"),
-        _ if finding.got == Got::Nothing => format!("{operation} lacks {member}"),
-        _ if member.ends_with("Status") => format!("{operation} reports {got} at {member}"),
-        Wanted::Absent | Wanted::NoSuchMember => format!("{operation} has an extra {member}"),
-        _ => format!("{operation} differs at {member}"),
+        _ if field.is_empty() => format!("{operation} has another result"),
+        _ if finding.got == Got::Nothing => format!("{operation} lacks {field}"),
+        _ if field.ends_with("Status") => format!("{operation} reports {got} at {field}"),
+        Wanted::Absent | Wanted::NoSuchMember => format!("{operation} has an extra {field}"),
+        _ => format!("{operation} differs at {field}"),
     }
 }

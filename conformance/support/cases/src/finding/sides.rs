@@ -53,7 +53,7 @@ pub enum Wanted {
     /// What an operator of patterns, such as `$regex`, says with this argument.
     Operator(String, Shown),
     Absent,
-    /// No member beyond those that the pattern lists.
+    /// No field beyond those that the pattern lists.
     NoSuchMember,
     /// A value for the variable of this name.
     Binding(String),

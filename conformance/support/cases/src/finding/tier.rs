@@ -15,10 +15,10 @@ const ITEM_READS: [&str; 5] = [
     "Query",
     "Scan",
 ];
-/// The members of those operations' responses that hold or count the items.
-pub(crate) const ITEM_MEMBERS: [&str; 4] = ["Item", "Items", "Responses", "Count"];
-/// The members that hold the items in the JSON document that an `export` step builds from the exported files.
-pub(crate) const EXPORT_MEMBERS: [&str; 3] = ["Items", "items", "records"];
+/// The fields of those operations' responses that hold or count the items.
+pub(crate) const ITEM_FIELDS: [&str; 4] = ["Item", "Items", "Responses", "Count"];
+/// The fields that hold the items in the JSON document that an `export` step builds from the exported files.
+pub(crate) const EXPORT_FIELDS: [&str; 3] = ["Items", "items", "records"];
 
 /// What an expectation compares, the most important first.
 #[derive(
@@ -31,7 +31,7 @@ pub enum Tier {
     Data,
     /// Accepted or rejected, error type, statuses, settings.
     Behaviour,
-    /// Message text and unknown members.
+    /// Message text and unknown fields.
     #[default]
     Wording,
 }
@@ -66,14 +66,14 @@ impl Finding {
         let pointer = self.pointer().unwrap_or_default();
         let is_message =
             self.place == Place::Message || pointer.to_lowercase().ends_with("message");
-        // The members of UnprocessedItems and UnprocessedKeys are table names.
-        let is_unknown_member =
+        // The fields of UnprocessedItems and UnprocessedKeys are table names.
+        let is_unknown_field =
             self.wanted == Wanted::NoSuchMember && !pointer.contains("/Unprocessed");
         match self.kind {
             Kind::NotReturned => Some(Tier::Data),
             Kind::NotCompared | Kind::EarlyEnd(_) => None,
             _ if self.is_about_items() => Some(Tier::Data),
-            _ if is_message || is_unknown_member => Some(Tier::Wording),
+            _ if is_message || is_unknown_field => Some(Tier::Wording),
             _ => Some(Tier::Behaviour),
         }
     }
@@ -89,18 +89,18 @@ impl Finding {
             (Place::Member(pointer), _) => pointer,
             _ => return false,
         };
-        let top_level_member = pointer.split('/').nth(1).unwrap_or_default();
+        let top_level_field = pointer.split('/').nth(1).unwrap_or_default();
         match &self.step.kind {
             StepKind::Export => {
                 let is_time = pointer.ends_with("/at_s") || pointer.ends_with("/at_us");
-                pointer.is_empty() || (EXPORT_MEMBERS.contains(&top_level_member) && !is_time)
+                pointer.is_empty() || (EXPORT_FIELDS.contains(&top_level_field) && !is_time)
             }
             StepKind::Pages(operation) => reads_items(operation),
             StepKind::Call(operation) if reads_items(operation) => match &self.wanted {
                 Wanted::Pattern(it) | Wanted::Operator(_, it) if pointer.is_empty() => {
-                    json_mentions_any(&it.json, &ITEM_MEMBERS)
+                    json_mentions_any(&it.json, &ITEM_FIELDS)
                 }
-                _ => ITEM_MEMBERS.contains(&top_level_member),
+                _ => ITEM_FIELDS.contains(&top_level_field),
             },
             _ => false,
         }
@@ -111,10 +111,10 @@ pub(crate) fn reads_items(operation: &str) -> bool {
     ITEM_READS.contains(&operation)
 }
 
-/// Whether a JSON text has one of these members as a name or at the start of a pointer.
-pub(crate) fn json_mentions_any(json: &str, members: &[&str]) -> bool {
+/// Whether a JSON text has one of these fields as a name or at the start of a pointer.
+pub(crate) fn json_mentions_any(json: &str, fields: &[&str]) -> bool {
     json.split('"').any(|text| {
-        let top_level_member = text.trim_start_matches('/').split('/').next();
-        top_level_member.is_some_and(|name| members.contains(&name))
+        let top_level_field = text.trim_start_matches('/').split('/').next();
+        top_level_field.is_some_and(|name| fields.contains(&name))
     })
 }

@@ -52,8 +52,8 @@ pub fn parse_line(key: &str, line: &str, content: &mut ExportContent) -> Result<
     let at_us = timestamp.and_then(|it| it.parse::<i64>().ok());
     let mut change =
         json!({ "keys": keys, "at_us": at_us, "at_s": at_us.map(|it| it as f64 / 1e6) });
-    for (name, member) in [("old", "OldImage"), ("new", "NewImage")] {
-        if let Some(image) = record.get(member) {
+    for (name, field) in [("old", "OldImage"), ("new", "NewImage")] {
+        if let Some(image) = record.get(field) {
             set_field(&mut change, name, image.clone());
         }
     }

@@ -74,8 +74,7 @@ impl Inconsistencies {
             Err(error) => self.lines.push(format!("{key}: {error}")),
         }
         if let Some(expected) = expected {
-            let manifest_value =
-                |member: &str| expected.get(member).cloned().unwrap_or(Value::Null);
+            let manifest_value = |field: &str| expected.get(field).cloned().unwrap_or(Value::Null);
             if manifest_value("md5Checksum") != json!(md5) {
                 self.md5s.push(key.to_owned());
             }
@@ -114,17 +113,17 @@ pub fn other_format(asked: Option<&Value>) -> Finding {
 /// Returns where it has named others.
 pub fn correct_destination(asked: Option<&Value>, description: &mut Value) -> Vec<Finding> {
     let mut differences = Vec::new();
-    for member in ["S3Bucket", "S3Prefix"] {
-        let text = |value: &Value| Some(value.text(member)?.to_owned());
+    for field in ["S3Bucket", "S3Prefix"] {
+        let text = |value: &Value| Some(value.text(field)?.to_owned());
         let folder = |text: &str| text.trim_end_matches('/').to_owned();
         let Some(asked) = asked.and_then(text) else {
             continue;
         };
         if folder(&text(description).unwrap_or_default()) != folder(&asked) {
             let expected = Wanted::Words(format!("{asked:?}, as in the request"));
-            let at = format!("/ExportDescription/{member}");
-            differences.push(Finding::at(&at, expected, Got::of(description.get(member))));
-            set_field(description, member, asked);
+            let at = format!("/ExportDescription/{field}");
+            differences.push(Finding::at(&at, expected, Got::of(description.get(field))));
+            set_field(description, field, asked);
         }
     }
     // A resumed case no longer has its request.

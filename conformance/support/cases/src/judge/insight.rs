@@ -44,7 +44,7 @@ pub fn of_files(export: &Value) -> Option<Insight> {
 /// The service's own reason, if a finding is about an export or an import that it reports as FAILED.
 pub fn of_failure(finding: &Finding, answer: &Answer) -> Option<Insight> {
     let job = finding.pointer()?.split('/').nth(1)?;
-    let text = |member| answer.json.as_ref()?.get(job)?.text(member);
+    let text = |field| answer.json.as_ref()?.get(job)?.text(field);
     let has_failed = text("ExportStatus").or(text("ImportStatus")) == Some("FAILED");
     let [code, message] = ["FailureCode", "FailureMessage"]
         .map(|it| shortened(text(it).unwrap_or_default(), KEPT_CHARS_MAX));
@@ -96,7 +96,7 @@ pub fn of_story(
     )?;
     let last = explanation.calls.iter().rev().take(WRITES_MAX).rev();
     let writes = last.map(|(when, step)| {
-        let text = |member| step.text(member);
+        let text = |field| step.text(field);
         let write = match (text("call"), step.get("in").or(step.get("lines"))) {
             (Some(call), Some(input)) => format!("{call} {input}"),
             (_, lines) => format!(

@@ -269,9 +269,9 @@ fn item_change(expected: &Value, found: &Value, item_label: &str) -> (String, St
 
 /// Describes the first image that differs: its expected and its actual value.
 fn record_change(expected: &Value, found: &Value, item_label: &str) -> (String, String) {
-    let change = |member: &str, image: &str| {
+    let change = |field: &str, image: &str| {
         let item_label = format!("the {image} of {item_label}");
-        match (expected.get(member), found.get(member)) {
+        match (expected.get(field), found.get(field)) {
             (Some(expected), Some(found)) if !item::items_equal(expected, found) => {
                 Some(item_change(expected, found, &item_label))
             }

@@ -87,7 +87,7 @@ pub fn statement_errors(answer: &Answer) -> Vec<Option<Reply>> {
     let responses = answer.at("/Responses").and_then(Value::as_array);
     let errors = responses.into_iter().flatten().map(|response| {
         let error = response.get("Error").filter(|it| it.is_object())?;
-        let text = |member| Some(shortened(error.text(member)?, KEPT_CHARS_MAX));
+        let text = |field| Some(shortened(error.text(field)?, KEPT_CHARS_MAX));
         Some(Reply {
             status: answer.raw.status,
             error: text("Code").or(Some("Error".to_owned())),
@@ -179,7 +179,7 @@ fn compare_crc(mode: Crc, answer: &Answer, mismatches: &mut Vec<Finding>) {
     mismatches.push(Finding::new(place, Wanted::Words(actual), got));
 }
 
-/// Ranks how far a response is from one alternative of `any_of`. A difference only in message text or extra members is the
+/// Ranks how far a response is from one alternative of `any_of`. A difference only in message text or extra fields is the
 /// closest, and a wrong status or error type the farthest.
 fn mismatch_distance(findings: &[Finding]) -> (bool, usize, usize) {
     let is_beyond_wording = |it: &&Finding| it.tier() != Some(Tier::Wording);

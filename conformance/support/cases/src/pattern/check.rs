@@ -18,7 +18,7 @@ pub fn check(pattern: &Value) -> Result<(), (String, String)> {
     }
     let mut names = pattern.as_object().into_iter().flat_map(|it| it.keys());
     if let Some(name) = names.find(|name| super::is_operator(name)) {
-        let message = format!("the operator {name} must be the only member of its object");
+        let message = format!("the operator {name} must be the only field of its object");
         return Err((format!("/{name}"), message));
     }
     check_each(pattern, check)

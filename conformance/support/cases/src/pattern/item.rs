@@ -27,19 +27,17 @@ pub(crate) enum Canonical {
 
 /// Describes the first difference between two items; `None` if they are equal.
 pub fn differs(expected: &Value, actual: &Value) -> Option<String> {
-    let (Some(expected), Some(members)) = (expected.as_object(), actual.as_object()) else {
+    let (Some(expected), Some(fields)) = (expected.as_object(), actual.as_object()) else {
         return (expected != actual).then(|| shown(actual));
     };
     let first_mismatch = expected
         .iter()
-        .find(|(name, value)| !members.get(*name).is_some_and(|other| equal(value, other)));
+        .find(|(name, value)| !fields.get(*name).is_some_and(|other| equal(value, other)));
     if let Some((name, _)) = first_mismatch {
-        let got = members
-            .get(name)
-            .map_or_else(|| "nothing".to_owned(), shown);
+        let got = fields.get(name).map_or_else(|| "nothing".to_owned(), shown);
         return Some(format!("{got} for {name}"));
     }
-    members
+    fields
         .keys()
         .find(|name| !expected.contains_key(*name))
         .map(|name| format!("also {name}: {}", shown(actual)))
@@ -141,8 +139,8 @@ pub fn has(expected: &Value, item: &Value) -> bool {
 /// A form in which equal items are the same.
 pub(crate) fn canonical_item(item: &Value) -> Canonical {
     match item.as_object() {
-        Some(members) => Canonical::Map(
-            members
+        Some(fields) => Canonical::Map(
+            fields
                 .iter()
                 .map(|(name, it)| (name.clone(), canonical(it)))
                 .collect(),
@@ -163,11 +161,11 @@ pub(crate) fn canonical_key(names: &[String], item: &Value) -> Option<Canonical>
 }
 
 fn canonical(value: &Value) -> Canonical {
-    let only_member = value
+    let only_field = value
         .as_object()
-        .filter(|members| members.len() == 1)
-        .and_then(|members| members.iter().next());
-    let parsed = only_member.and_then(|(descriptor, inner)| match (descriptor.as_str(), inner) {
+        .filter(|fields| fields.len() == 1)
+        .and_then(|fields| fields.iter().next());
+    let parsed = only_field.and_then(|(descriptor, inner)| match (descriptor.as_str(), inner) {
         ("S", Value::String(text)) => Some(Canonical::Text(text.clone())),
         ("N", Value::String(text)) => Number::parse(text).ok().map(Canonical::Number),
         ("B", Value::String(text)) => STANDARD.decode(text).ok().map(Canonical::Bytes),

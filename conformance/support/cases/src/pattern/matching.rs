@@ -11,9 +11,9 @@ pub(super) fn compare(pattern: &Value, actual: Option<&Value>, at: &str, found: 
         return operators::compare(name, argument, actual, at, found);
     }
     match (pattern, actual) {
-        (Value::Object(expected), Some(Value::Object(members))) => {
+        (Value::Object(expected), Some(Value::Object(fields))) => {
             for (name, pattern) in expected {
-                compare(pattern, members.get(name), &child_pointer(at, name), found);
+                compare(pattern, fields.get(name), &child_pointer(at, name), found);
             }
         }
         (Value::Array(expected), Some(value @ Value::Array(values))) => {
@@ -47,7 +47,7 @@ pub(super) fn scalars_equal(left: &Value, right: &Value) -> bool {
     }
 }
 
-/// The pointer to the member `name` of the value at `at`.
+/// The pointer to the field `name` of the value at `at`.
 pub(super) fn child_pointer(at: &str, name: &str) -> String {
     format!("{at}/{}", name.replace('~', "~0").replace('/', "~1"))
 }

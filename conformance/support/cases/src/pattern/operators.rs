@@ -111,14 +111,14 @@ fn regex_holds(argument: &Value, value: &Value) -> bool {
 }
 
 fn compare_exactly(argument: &Value, value: &Value, at: &str, found: &mut Vec<Finding>) {
-    let (Some(expected), Some(members)) = (argument.as_object(), value.as_object()) else {
+    let (Some(expected), Some(fields)) = (argument.as_object(), value.as_object()) else {
         let wanted = Wanted::Operator("$exactly".to_owned(), Shown::of(argument));
         return found.push(Finding::at(at, wanted, Got::of(Some(value))));
     };
     for (name, pattern) in expected {
-        compare_pattern(pattern, members.get(name), &child_pointer(at, name), found);
+        compare_pattern(pattern, fields.get(name), &child_pointer(at, name), found);
     }
-    for (name, value) in members.iter().filter(|it| !expected.contains_key(it.0)) {
+    for (name, value) in fields.iter().filter(|it| !expected.contains_key(it.0)) {
         let at = child_pointer(at, name);
         found.push(Finding::at(&at, Wanted::NoSuchMember, Got::of(Some(value))));
     }

@@ -20,7 +20,7 @@ fn a_difference_has_a_json_pointer() {
 }
 
 #[test]
-fn an_object_pattern_allows_extra_members() {
+fn an_object_pattern_allows_extra_fields() {
     assert!(matches(
         &json!({ "a": 1 }),
         Some(&json!({ "a": 1.0, "b": 2 }))
@@ -109,7 +109,7 @@ fn logical_operators_combine_patterns() {
 }
 
 #[test]
-fn the_exactly_operator_rejects_an_extra_member() {
+fn the_exactly_operator_rejects_an_extra_field() {
     assert_eq!(
         messages(json!({ "$exactly": { "a": 1 } }), json!({ "a": 1, "b": 2 })),
         ["at /b: expected no such member, got 2"]
@@ -194,7 +194,7 @@ fn an_invalid_operator_is_reported_with_its_json_pointer() {
         check(&json!({ "$any": true, "b": 1 }))
             .unwrap_err()
             .1
-            .contains("must be the only member of its object")
+            .contains("must be the only field of its object")
     );
     assert!(check(&json!({ "$near": ["${now}", 60] })).is_ok());
     assert!(check(&json!({ "$at_least": "${created}" })).is_ok());

@@ -24,8 +24,8 @@ use crate::target::model::Model;
 const DISPLAYED_CHARS_MAX: usize = 240;
 /// The largest response body that is compared with the model's. Larger ones hold generated data, which the case itself compares.
 const COMPARED_BYTES_MAX: usize = 16 << 10;
-/// Name suffixes of the JSON members whose values differ between two runs on one service.
-const VOLATILE_MEMBER_SUFFIXES: [&str; 9] = [
+/// Name suffixes of the JSON fields whose values differ between two runs on one service.
+const VOLATILE_FIELD_SUFFIXES: [&str; 9] = [
     "Time",
     "Bytes",
     "ItemCount",
@@ -148,7 +148,7 @@ fn last_answers(events: &[Event]) -> BTreeMap<(&str, &str), (&Sent, &Received)> 
 type ValuesByPath = BTreeMap<String, BTreeSet<String>>;
 
 /// Collects the leaf values of `value` by path. Resource names in a path become `~`, and volatile values are masked.
-fn flatten(path: &str, value: &Value, members: &mut ValuesByPath) {
+fn flatten(path: &str, value: &Value, fields: &mut ValuesByPath) {
     match value {
         Value::Object(object) if !object.is_empty() || path.is_empty() => {
             object.iter().for_each(|(name, value)| {
@@ -157,15 +157,15 @@ fn flatten(path: &str, value: &Value, members: &mut ValuesByPath) {
                 } else {
                     name
                 };
-                flatten(&format!("{path}/{name}"), value, members);
+                flatten(&format!("{path}/{name}"), value, fields);
             })
         }
-        Value::Array(values) if !values.is_empty() => values
-            .iter()
-            .for_each(|value| flatten(path, value, members)),
+        Value::Array(values) if !values.is_empty() => {
+            values.iter().for_each(|value| flatten(path, value, fields))
+        }
         _ => {
-            let is_volatile = VOLATILE_MEMBER_SUFFIXES.iter().any(|it| path.ends_with(it));
-            members
+            let is_volatile = VOLATILE_FIELD_SUFFIXES.iter().any(|it| path.ends_with(it));
+            fields
                 .entry(path.to_owned())
                 .or_default()
                 .insert(if is_volatile {
@@ -202,22 +202,22 @@ fn differences(request: &Sent, service: &Received, model: &Received) -> Vec<Stri
     };
     let is_large = |answer: &Received| answer.body.bytes().len() > COMPARED_BYTES_MAX;
     let [found, expected] = [service, model].map(|answer| {
-        let mut members = ValuesByPath::new();
+        let mut fields = ValuesByPath::new();
         if !is_large(answer) {
             flatten(
                 "",
                 &serde_json::from_slice(answer.body.bytes()).unwrap_or_default(),
-                &mut members,
+                &mut fields,
             );
         }
-        members
+        fields
     });
     if service.status != model.status {
-        let status_and_error = |answer: &Received, members: &ValuesByPath| {
+        let status_and_error = |answer: &Received, fields: &ValuesByPath| {
             format!(
                 "HTTP {}{}",
                 answer.status,
-                members
+                fields
                     .get("/__type")
                     .map_or_else(String::new, |it| format!(" {}", format_masked(Some(it))))
             )
@@ -242,7 +242,7 @@ fn differences(request: &Sent, service: &Received, model: &Received) -> Vec<Stri
         .chain(expected.keys())
         .filter(|path| found.get(*path) != expected.get(*path))
         .collect();
-    // If a member such as `TableStatus` differs, report only that: the other differences follow from it.
+    // If a field such as `TableStatus` differs, report only that: the other differences follow from it.
     let is_status = |path: &&String| {
         path.ends_with("Status") && found.contains_key(*path) && expected.contains_key(*path)
     };

@@ -102,7 +102,7 @@ fn without_late_controls(events: Vec<Event>) -> VecDeque<Event> {
                 && first
                     .as_ref()
                     .is_some_and(|it| is_of_other_table(request, it)));
-        let has_next_page = |it: &[u8]| !member(it, "LastEvaluatedKey").is_null();
+        let has_next_page = |it: &[u8]| !field(it, "LastEvaluatedKey").is_null();
         is_flagged = is_flagged_scan
             && answer
                 .as_ref()
@@ -125,11 +125,11 @@ fn without_late_controls(events: Vec<Event>) -> VecDeque<Event> {
 
 /// Whether a request is about a twin, or reads another table or index than the `first` request of its step does.
 fn is_of_other_table(request: &Sent, first: &Sent) -> bool {
-    let table = |it: &Sent| match member(it.body.bytes(), "RequestItems") {
+    let table = |it: &Sent| match field(it.body.bytes(), "RequestItems") {
         Value::Object(tables) => Value::from(tables.keys().next().cloned()),
-        _ => member(it.body.bytes(), "TableName"),
+        _ => field(it.body.bytes(), "TableName"),
     };
-    let has_index = |it: &Sent| !member(it.body.bytes(), "IndexName").is_null();
+    let has_index = |it: &Sent| !field(it.body.bytes(), "IndexName").is_null();
     let is_other = || table(request) != table(first) || (has_index(first) && !has_index(request));
     let compares = reads_items(&first.operation) || first.operation == "DescribeExport";
     let body = String::from_utf8_lossy(request.body.bytes());
@@ -140,7 +140,7 @@ fn is_of_other_table(request: &Sent, first: &Sent) -> bool {
     compares && (names_twin || (reads_items(&request.operation) && is_other()))
 }
 
-fn member(body: &[u8], name: &str) -> Value {
+fn field(body: &[u8], name: &str) -> Value {
     let mut body = serde_json::from_slice::<Value>(body).unwrap_or_default();
     body.get_mut(name).map(Value::take).unwrap_or_default()
 }

@@ -79,7 +79,7 @@ fn map_strings<T: Serialize + DeserializeOwned>(
         match value {
             Value::String(text) => *text = change(text),
             Value::Array(values) => values.iter_mut().for_each(|it| walk(it, change)),
-            Value::Object(members) => members.values_mut().for_each(|it| walk(it, change)),
+            Value::Object(fields) => fields.values_mut().for_each(|it| walk(it, change)),
             _ => {}
         }
     }

@@ -2,7 +2,7 @@
 //!
 //! The step ends with who is blamed. For a wrong HTTP status, the location ends with the returned error type. For wrong items, it
 //! ends with a checksum of the difference, so that a new loss of data in the same step makes a new entry, or with `all`. Any other
-//! member that is missing is marked as `absent`.
+//! field that is missing is marked as `absent`.
 
 use super::reading::{finding_of, origin_of};
 use super::wording;
@@ -38,7 +38,7 @@ impl Entry {
     /// A listed item that is changed has two: one for the missing, and one for the extra item.
     pub fn all_of(finding: &Finding) -> Vec<Self> {
         let is_data = finding.tier() == Some(Tier::Data);
-        let is_in_member = finding.pointer().is_some_and(|it| !it.is_empty());
+        let is_in_field = finding.pointer().is_some_and(|it| !it.is_empty());
         let mut pointer = wording::wildcard_place(finding);
         let details = match &finding.kind {
             Kind::Listed { checksums, .. } => checksums.clone(),
@@ -56,7 +56,7 @@ impl Entry {
                 vec![ALL.to_owned()]
             }
             Kind::Differs if is_data => vec![wording::checksum(finding)],
-            Kind::Differs if is_in_member && finding.got == Got::Nothing => vec![ABSENT.to_owned()],
+            Kind::Differs if is_in_field && finding.got == Got::Nothing => vec![ABSENT.to_owned()],
             _ => vec![String::new()],
         };
         let is_unreadable = finding.kind.mismatch() == Some(Mismatch::Unreadable);

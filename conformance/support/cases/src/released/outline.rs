@@ -57,7 +57,7 @@ fn cause(finding: &Finding) -> String {
         };
         return format!("{mismatch:?}").to_lowercase() + " items" + &read;
     }
-    let (operation, member) = (finding.step.operation(), wording::wildcard_place(finding));
+    let (operation, field) = (finding.step.operation(), wording::wildcard_place(finding));
     let (expected, got) = (wording::expected(finding), wording::outcome(finding));
     let path = finding.blamed.culprit();
     let is_data = finding.tier() == Some(Tier::Data);
@@ -67,6 +67,6 @@ fn cause(finding: &Finding) -> String {
         }
         _ if is_data => format!("{path}: wrong items from {operation}"),
 
-        _ => phrases::cause(finding, operation, &member, [&expected, &got]),
+        _ => phrases::cause(finding, operation, &field, [&expected, &got]),
     }
 }

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use super::error::ResumeError;
 use super::state::State;
 
-/// The format version. It increases when a member is removed or changes its meaning.
+/// The format version. It increases when a field is removed or changes its meaning.
 pub const VERSION: u64 = 3;
 /// The first bytes of every state file.
 const HEADER: &[u8] = b"{\n  \"format\": \"lookback-resume\",\n";

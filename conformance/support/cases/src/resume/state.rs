@@ -121,14 +121,14 @@ pub struct ExistingTable {
     pub arn: String,
 }
 
-/// The descriptive members of a case, which may be edited during a run.
-const DESCRIPTIVE_MEMBERS: [&str; 5] = ["$schema", "title", "clauses", "records", "why"];
+/// The descriptive fields of a case, which may be edited during a run.
+const DESCRIPTIVE_FIELDS: [&str; 5] = ["$schema", "title", "clauses", "records", "why"];
 
 /// A checksum of the executable parts of a case, in eight hexadecimal digits.
 pub fn hash(case: &Case) -> String {
     let mut executed = case.source.clone();
-    if let Value::Object(members) = &mut executed {
-        members.retain(|name, _| !DESCRIPTIVE_MEMBERS.contains(&name.as_str()));
+    if let Value::Object(fields) = &mut executed {
+        fields.retain(|name, _| !DESCRIPTIVE_FIELDS.contains(&name.as_str()));
     }
     checksum(&executed)
 }

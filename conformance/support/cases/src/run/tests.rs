@@ -95,10 +95,10 @@ impl Target for ScriptedTarget {
     }
 }
 
-/// Parses a case with these steps. `extra_members` is empty, or further JSON members that start with a comma.
-fn case(extra_members: &str, steps: &str) -> Case {
+/// Parses a case with these steps. `extra_fields` is empty, or further JSON fields that start with a comma.
+fn case(extra_fields: &str, steps: &str) -> Case {
     let text =
-        format!(r#"{{"title": "t", "clauses": ["WIRE-001"]{extra_members}, "steps": {steps}}}"#);
+        format!(r#"{{"title": "t", "clauses": ["WIRE-001"]{extra_fields}, "steps": {steps}}}"#);
     load::parse("g/n", "g/n.json", &text).unwrap()
 }
 

@@ -23,16 +23,15 @@ impl Transcript {
 
     /// The bystanders of a request that deletes a backup or a table.
     pub fn bystanders_of_removal(&self, request: &Request) -> Vec<Bystander> {
-        let member = |name| body_of(request).text(name).map(str::to_owned);
+        let field = |name| body_of(request).text(name).map(str::to_owned);
         match request.operation.as_str() {
             "DeleteBackup" => {
-                let of = member("BackupArn").and_then(|it| self.backups.get(&it)?.last());
+                let of = field("BackupArn").and_then(|it| self.backups.get(&it)?.last());
                 let table = of.and_then(|it| self.current(*it));
                 self.steady(table.map(|it| (it, Blamed::Path(RecoveryPath::Backup))))
             }
             "DeleteTable" => {
-                let deleted =
-                    member("TableName").and_then(|it| self.state_for(request.caller, &it));
+                let deleted = field("TableName").and_then(|it| self.state_for(request.caller, &it));
                 // A copy may share its items with its source.
                 let source = deleted.and_then(|it| self.source_of(it));
                 let source = source.and_then(|it| {
@@ -95,7 +94,7 @@ impl Transcript {
     }
 
     fn steady(&self, bystanders: impl IntoIterator<Item = Bystander>) -> Vec<Bystander> {
-        let is_steady = |it: &Bystander| self.readable(it.0).is_some_and(|it| !it.is_unsteady);
+        let is_steady = |it: &Bystander| self.readable(it.0).is_some_and(|it| !it.is_volatile);
         let is_watched = self.reads_first && !self.omits.bystanders;
         let bystanders = bystanders.into_iter();
         bystanders

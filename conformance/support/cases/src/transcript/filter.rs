@@ -26,7 +26,7 @@ impl Filter {
     /// Whether the item is selected, and the attributes of it that are exported.
     fn apply(&self, item: &Value) -> Option<(bool, Value)> {
         let specification = self.0.as_ref()?;
-        let text = |member| specification.text(member);
+        let text = |field| specification.text(field);
         let field = |name| specification.get(name).unwrap_or(&Value::Null);
         let names = Option::deserialize(field("ExpressionAttributeNames")).ok()?;
         let values = Option::<AnswerItem>::deserialize(field("ExpressionAttributeValues")).ok()?;

@@ -76,7 +76,7 @@ impl Transcript {
     pub fn is_unsettled(&self, state: State) -> bool {
         let last = self.readings(state).last();
         last.is_some_and(|it| it.is_handed() || it.is_unconfirmed)
-            && self.readable(state).is_some_and(|it| !it.is_unsteady)
+            && self.readable(state).is_some_and(|it| !it.is_volatile)
     }
 
     /// Whether the last reading says what a table holds now.

@@ -84,8 +84,8 @@ impl Transcript {
     }
 
     fn state_named(&self, caller: Caller, input: &Value) -> Option<State> {
-        let members = ["TableName", "TableArn", "SourceTableName", "SourceTableArn"];
-        let name = members.iter().find_map(|it| input.get(it)?.as_str())?;
+        let fields = ["TableName", "TableArn", "SourceTableName", "SourceTableArn"];
+        let name = fields.iter().find_map(|it| input.get(it)?.as_str())?;
         self.state_for(caller, name)
     }
 
@@ -103,7 +103,7 @@ impl Transcript {
         for table in &mut self.tables {
             match (table.is_touched_by(request), table.caller == request.caller) {
                 (true, true) => table.note_write(request, is_accepted),
-                (is_namesake, _) => table.is_unsteady |= is_namesake,
+                (is_namesake, _) => table.is_volatile |= is_namesake,
             }
         }
     }
@@ -319,7 +319,7 @@ impl Table {
             "UpdateTimeToLive" if is_on("/TimeToLiveSpecification/Enabled") => {
                 let name = input.pointer("/TimeToLiveSpecification/AttributeName");
                 let name = name.and_then(Value::as_str).unwrap_or_default();
-                (self.expiry_attribute, self.is_unsteady) = (Some(name.to_owned()), true);
+                (self.expiry_attribute, self.is_volatile) = (Some(name.to_owned()), true);
                 self.expiring_from.get_or_insert(self.spans.len() - 1);
             }
             "UpdateTable" => {

@@ -16,7 +16,7 @@ use crate::judge::generated::item_json;
 /// How many items a sample has: one batch (ITEM-016).
 pub const BATCH_ITEMS_MAX: usize = 25;
 
-/// The lists of indexes in a table's definition, and the members of a restore that replace them.
+/// The lists of indexes in a table's definition, and the fields of a restore that replace them.
 const INDEX_LISTS: [(&str, &str); 2] = [
     ("GlobalSecondaryIndexes", "GlobalSecondaryIndexOverride"),
     ("LocalSecondaryIndexes", "LocalSecondaryIndexOverride"),
@@ -233,8 +233,8 @@ pub fn renamed(json: &Value, name: &str, new_name: &str) -> Value {
 fn addressed_to(write: &Request, name: &str, twin: &str, is_shared: bool) -> Option<Request> {
     let mut body: Value = serde_json::from_slice(&write.body).ok()?;
     let is_own = |it: &Value| text_names(&it.to_string(), name);
-    for (member, value) in body.as_object_mut()? {
-        match (member.as_str(), value) {
+    for (field, value) in body.as_object_mut()? {
+        match (field.as_str(), value) {
             ("RequestItems", Value::Object(tables)) => tables.retain(|it, _| is_own(&json!(it))),
             (_, Value::Array(actions)) if is_shared => actions.retain(is_own),
             // A token belongs to the whole account.
@@ -252,21 +252,21 @@ fn addressed_to(write: &Request, name: &str, twin: &str, is_shared: bool) -> Opt
 pub fn definition_of(table: &Value, restore: Option<&Value>) -> Option<Value> {
     let key_schema = table.get("KeySchema")?;
     let mut keys = elements(key_schema).to_vec();
-    let mut members = vec![
+    let mut fields = vec![
         ("KeySchema", key_schema.clone()),
         ("BillingMode", json!("PAY_PER_REQUEST")),
     ];
-    for (member, override_member) in INDEX_LISTS {
+    for (field, override_field) in INDEX_LISTS {
         let indexes = restore
-            .and_then(|it| it.get(override_member))
-            .or(table.get(member));
+            .and_then(|it| it.get(override_field))
+            .or(table.get(field));
         let indexes = Vec::from_iter(indexes.into_iter().flat_map(elements).map(|index| {
             keys.extend_from_slice(index.get("KeySchema").map_or(&[], elements));
             let kept = ["IndexName", "KeySchema", "Projection"].into_iter();
             Value::from_iter(kept.filter_map(|it| Some((it, index.get(it)?.clone()))))
         }));
         if !indexes.is_empty() {
-            members.push((member, indexes.into()));
+            fields.push((field, indexes.into()));
         }
     }
     // DynamoDB rejects an attribute that no key uses, or that is defined twice.
@@ -277,13 +277,13 @@ pub fn definition_of(table: &Value, restore: Option<&Value>) -> Option<Value> {
             attributes.push(attribute.clone());
         }
     }
-    members.push(("AttributeDefinitions", attributes.into()));
-    Some(members.into_iter().collect())
+    fields.push(("AttributeDefinitions", attributes.into()));
+    Some(fields.into_iter().collect())
 }
 
 /// A definition after the request UpdateTable.
 pub(super) fn with_index_updates(mut definition: Value, update: &Value) -> Option<Value> {
-    let list = |of: &Value, member| of.list(member).to_vec();
+    let list = |of: &Value, field| of.list(field).to_vec();
     let mut indexes = list(&definition, "GlobalSecondaryIndexes");
     for change in list(update, "GlobalSecondaryIndexUpdates") {
         indexes.retain(|it| it.get("IndexName") != change.pointer("/Delete/IndexName"));

@@ -244,11 +244,11 @@ pub fn actions<'v>(operation: &'v str, input: &'v Value) -> Vec<Action<'v>> {
     let unwrapped = |list: &'v Value| {
         let wrappers = elements(list).iter();
         let actions = wrappers.filter_map(|it| it.as_object()?.iter().next());
-        actions.map(|(kind, members)| (kind.as_str(), members))
+        actions.map(|(kind, fields)| (kind.as_str(), fields))
     };
-    let action = |table: Option<&'v str>, (kind, members): (&'v str, &'v Value)| {
-        let item = members.get("Item").or(members.get("Key"))?;
-        let table = table.or_else(|| members.text("TableName"))?;
+    let action = |table: Option<&'v str>, (kind, fields): (&'v str, &'v Value)| {
+        let item = fields.get("Item").or(fields.get("Key"))?;
+        let table = table.or_else(|| fields.text("TableName"))?;
         Some(Action { kind, table, item })
     };
     let batches = input.get("RequestItems").and_then(Value::as_object);

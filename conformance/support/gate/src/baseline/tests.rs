@@ -43,9 +43,8 @@ fn every_report_begins_with_what_got_worse() {
         comparison.summary("check"),
     ];
     for report in others.iter().chain([&junit]) {
-        let [worse, unsteady] =
-            ["cause Worse", "cause Unsteady"].map(|it| report.find(it).unwrap());
-        assert!(worse < unsteady, "{report}");
+        let [worse, flaky] = ["cause Worse", "cause Unsteady"].map(|it| report.find(it).unwrap());
+        assert!(worse < flaky, "{report}");
     }
     for report in others {
         let verdict = report.find("WORSE: 1 worse, 0 better").unwrap();

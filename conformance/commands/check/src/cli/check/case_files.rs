@@ -91,7 +91,7 @@ fn is_other_json(path: &Path) -> bool {
     }
 }
 
-/// Whether it has the members of a case, as JSON or YAML. A page or a program that only quotes one begins otherwise.
+/// Whether it has the fields of a case, as JSON or YAML. A page or a program that only quotes one begins otherwise.
 fn is_misnamed_case(path: &Path) -> bool {
     let mut sample = Vec::new();
     let read =
@@ -103,9 +103,9 @@ fn is_misnamed_case(path: &Path) -> bool {
     let first = lines()
         .map(str::trim)
         .find(|it| !it.is_empty() && !it.starts_with("//"));
-    let has = |member: &&str| match first.is_some_and(|it| it.starts_with('{')) {
-        true => text.contains(member),
-        false => lines().any(|it| it.split_once(':').is_some_and(|(name, _)| name == *member)),
+    let has = |field: &&str| match first.is_some_and(|it| it.starts_with('{')) {
+        true => text.contains(field),
+        false => lines().any(|it| it.split_once(':').is_some_and(|(name, _)| name == *field)),
     };
     read.is_ok() && has(&"steps") && ["title", "clauses"].iter().any(has)
 }

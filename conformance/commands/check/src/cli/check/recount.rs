@@ -18,14 +18,14 @@ impl Check<'_> {
         setup: &TargetSetup,
         results: &mut Results,
     ) -> Result<BTreeSet<String>, CommandError> {
-        let (args, mut unsteady) = (self.args, BTreeSet::new());
+        let (args, mut flaky) = (self.args, BTreeSet::new());
         let policy = args.policy(self.corpus, &self.expectation_file, Some(setup));
         let (mut suspects, others): (Vec<_>, Vec<_>) = (results.runs.iter())
             .filter(|it| policy.standing_of(it) == Standing::Unexpected)
             .partition(|it| needs_recount(&policy, it));
         // More runs would cost money or days, or could not keep the job from failing.
         if args.aws.aws || args.resume.is_some() || !others.is_empty() {
-            return Ok(unsteady);
+            return Ok(flaky);
         }
         suspects.sort_by(|a, b| a.took_s.total_cmp(&b.took_s));
         for first in suspects {
@@ -54,8 +54,8 @@ impl Check<'_> {
             if !is_of_chance(&runs) {
                 break;
             }
-            unsteady.insert(case.id.clone());
+            flaky.insert(case.id.clone());
         }
-        Ok(unsteady)
+        Ok(flaky)
     }
 }

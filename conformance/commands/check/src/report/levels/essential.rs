@@ -58,7 +58,7 @@ impl Level {
             .as_ref()
             .is_some_and(|it| ReasonKind::parse(it).is_state_not_reached());
         match verdict {
-            _ if case.unspecified.is_some() || has_member(&case.source, needs_kms) => None,
+            _ if case.unspecified.is_some() || has_field(&case.source, needs_kms) => None,
             Verdict::Pass => Some(verdict),
             // Ignore a case that failed on weak evidence, never reached the state under test, or has no known right response. A
             // `data-*` case is not ignored for these reasons: it counts even if it could not compare its items.
@@ -83,22 +83,22 @@ impl Level {
         let is_demanding = !case.needs.is_empty() || case.is_slow() || case.waits_s() > wait_s_max;
         (self.name == "restores" && is_demanding)
             || (self.name == "exports" && case.needs.contains(&Need::TwoRegions))
-            || has_member(&case.source, |name, _| name.starts_with("SSESpecification"))
+            || has_field(&case.source, |name, _| name.starts_with("SSESpecification"))
     }
 }
 
-/// Whether only a service with a KMS can serve a request with this member. No level requires one.
+/// Whether only a service with a KMS can serve a request with this field. No level requires one.
 fn needs_kms(name: &str, value: &Value) -> bool {
     name == "KMSMasterKeyId" || (name == "S3SseAlgorithm" && value == "KMS")
 }
 
-/// Whether an object at any depth has such a member.
-fn has_member(value: &Value, is_it: fn(&str, &Value) -> bool) -> bool {
+/// Whether an object at any depth has such a field.
+fn has_field(value: &Value, is_it: fn(&str, &Value) -> bool) -> bool {
     match value {
-        Value::Object(members) => members
+        Value::Object(fields) => fields
             .iter()
-            .any(|(name, it)| is_it(name, it) || has_member(it, is_it)),
-        Value::Array(values) => values.iter().any(|it| has_member(it, is_it)),
+            .any(|(name, it)| is_it(name, it) || has_field(it, is_it)),
+        Value::Array(values) => values.iter().any(|it| has_field(it, is_it)),
         _ => false,
     }
 }

@@ -24,20 +24,20 @@ fn render_value(value: &Value, pointer: &str, marked_pointers: &[&str], depth: u
     let closing_indent = "  ".repeat(depth);
     let content = html! {
         @match value {
-            Value::Object(members) if !members.is_empty() => {
+            Value::Object(fields) if !fields.is_empty() => {
                 "{\n"
-                @for (index, (name, value)) in members.iter().enumerate() {
+                @for (index, (name, value)) in fields.iter().enumerate() {
                     (indent) (Value::from(name.as_str()).to_string()) ": "
                     (render_value(value, &child_pointer(pointer, name), marked_pointers, depth + 1))
-                    @if index + 1 < members.len() { "," } "\n"
+                    @if index + 1 < fields.len() { "," } "\n"
                 }
                 (closing_indent) "}"
             }
-            Value::Array(members) if !members.is_empty() => {
+            Value::Array(fields) if !fields.is_empty() => {
                 "[\n"
-                @for (index, value) in members.iter().enumerate() {
+                @for (index, value) in fields.iter().enumerate() {
                     (indent) (render_value(value, &child_pointer(pointer, &index.to_string()), marked_pointers, depth + 1))
-                    @if index + 1 < members.len() { "," } "\n"
+                    @if index + 1 < fields.len() { "," } "\n"
                 }
                 (closing_indent) "]"
             }
@@ -47,7 +47,7 @@ fn render_value(value: &Value, pointer: &str, marked_pointers: &[&str], depth: u
     html! { @if !pointer.is_empty() && marked_pointers.contains(&pointer) { mark { (content) } } @else { (content) } }
 }
 
-/// Appends a member name or an array index to a JSON pointer.
+/// Appends a field name or an array index to a JSON pointer.
 fn child_pointer(pointer: &str, name: &str) -> String {
     format!("{pointer}/{}", name.replace('~', "~0").replace('/', "~1"))
 }
@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_member_that_differs_is_marked_and_nothing_else() {
+    fn the_field_that_differs_is_marked_and_nothing_else() {
         let differences = ["/a/b~1c"];
         let page = marked(r#"HTTP 200 {"a":{"b/c":2,"d":2}}"#, &differences).into_string();
         assert!(page.contains("&quot;b/c&quot;: <mark>2</mark>"), "{page}");

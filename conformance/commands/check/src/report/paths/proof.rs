@@ -60,9 +60,9 @@ fn restores_after_a_change(case: &Case) -> bool {
     has_in_order(case, [&backs_up, &changes_items, &restores])
 }
 
-/// Whether a case notes the time, writes, and then asks for a time by this member.
-fn asks_for_the_past(case: &Case, member: &str) -> bool {
+/// Whether a case notes the time, writes, and then asks for a time by this field.
+fn asks_for_the_past(case: &Case, field: &str) -> bool {
     let notes_time = |step: &Step| matches!(step, Step::Let(it) if it.values.values().any(|it| it.to_string().contains("${now}")));
-    let asks = |step: &Step| is_call(step, |it| it.input.get(member).is_some());
+    let asks = |step: &Step| is_call(step, |it| it.input.get(field).is_some());
     has_in_order(case, [&notes_time, &changes_items, &asks])
 }

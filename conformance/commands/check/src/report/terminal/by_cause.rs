@@ -40,7 +40,7 @@ pub(super) fn render(
     let mut text = String::new();
     let mut remaining = causes.as_slice();
     while let Some((cause, later)) = remaining.split_first() {
-        let members = cases.iter().filter(|case| cause.cases.contains(&case.id));
+        let fields = cases.iter().filter(|case| cause.cases.contains(&case.id));
         let title = format!(
             "{}. {} ({}; {})",
             causes.len() - later.len(),
@@ -48,7 +48,7 @@ pub(super) fn render(
             cause.tier.word(),
             cause.count_summary()
         );
-        let block = block(&title, &Vec::from_iter(members.copied()), columns);
+        let block = block(&title, &Vec::from_iter(fields.copied()), columns);
         let parts = [&text, &block, &left_out(later, cases, columns), &others];
         let line_count: usize = parts.iter().map(|it| it.lines().count()).sum();
         if line_count > lines_max && !text.is_empty() {

@@ -44,7 +44,7 @@ fn the_same_wrong_items_are_new_only_if_a_path_is_newly_blamed() {
 
 #[test]
 fn a_known_difference_excuses_only_what_varies_with_it() {
-    // The operation, what is known, what is found, and whether that is excused by member and by response.
+    // The operation, what is known, what is found, and whether that is excused by field and by response.
     type Differences = &'static [&'static str];
     let rows: [(&str, Differences, Differences, bool, bool); 14] = [
         ("Restore", &["/T/A=2"], &["/T/A=3"], true, true),
@@ -92,7 +92,7 @@ fn a_known_difference_excuses_only_what_varies_with_it() {
             true,
         ),
     ];
-    for (operation, known, found, by_member, by_response) in rows {
+    for (operation, known, found, by_field, by_response) in rows {
         let step = format!("steps/1 {operation}");
         let known = KnownDifferences::of(&failure(&step, known));
         let is_excused = |excuses, step: &str| {
@@ -100,8 +100,8 @@ fn a_known_difference_excuses_only_what_varies_with_it() {
             compared.0 == Standing::Expected
         };
         assert_eq!(
-            [Excuses::ItsMember, Excuses::ItsResponse].map(|it| is_excused(it, &step)),
-            [by_member, by_response],
+            [Excuses::ItsField, Excuses::ItsResponse].map(|it| is_excused(it, &step)),
+            [by_field, by_response],
             "{known:?} {found:?}"
         );
         assert!(operation == "Import" || !is_excused(Excuses::ItsResponse, "steps/2 Scan"));

@@ -76,7 +76,7 @@ fn an_error_implies_status_400() {
 }
 
 #[test]
-fn message_is_read_from_lowercase_or_capitalised_member() {
+fn message_is_read_from_lowercase_or_capitalised_field() {
     assert!(
         messages(
             json!({ "error": "BackupNotFoundException", "message": "not found" }),
@@ -99,7 +99,7 @@ fn message_is_read_from_lowercase_or_capitalised_member() {
 }
 
 #[test]
-fn a_member_that_must_be_absent_is_reported() {
+fn a_field_that_must_be_absent_is_reported() {
     assert_eq!(
         messages(
             json!({ "absent": ["/a/b"] }),

@@ -18,7 +18,7 @@ fn folder(name: &str) -> PathBuf {
 }
 
 #[test]
-fn the_file_format_keeps_the_members_of_the_first_release() {
+fn the_file_format_keeps_the_fields_of_the_first_release() {
     let mut expected: Value = serde_json::from_str(FIRST_RELEASE_FILE).unwrap();
     expected["version"] = VERSION.into();
     expected["tool"] = concat!("lookback ", env!("CARGO_PKG_VERSION")).into();

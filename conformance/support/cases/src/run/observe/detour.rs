@@ -44,7 +44,7 @@ pub struct Detours {
     reported: BTreeSet<(String, Option<String>)>,
     /// Why a write that the case lists was not sent.
     pub unsupported: Option<String>,
-    /// Whether the service has rejected a consistent Scan or Query, and accepted it without that member.
+    /// Whether the service has rejected a consistent Scan or Query, and accepted it without that field.
     omits_consistent_read: bool,
     /// Whether a request has met a table that calls itself busy, and whether one has waited for it in vain.
     has_met_busy_table: bool,

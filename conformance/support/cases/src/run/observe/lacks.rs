@@ -33,7 +33,7 @@ struct ObservedUsage {
 }
 
 impl UnsupportedCapabilities {
-    /// Parses `--lacks`. A name is a feature, a [`Need`], an operation, a request member (`CreateTable.TableClass`), or the
+    /// Parses `--lacks`. A name is a feature, a [`Need`], an operation, a request field (`CreateTable.TableClass`), or the
     /// group name or id of one of `cases`.
     ///
     /// # Errors
@@ -112,8 +112,8 @@ impl UnsupportedCapabilities {
     /// The reason not to send a request, if it uses a capability that is declared missing.
     pub fn reason_not_to_send(&self, request: &Request) -> Option<String> {
         let declared = self.declared.iter().map(String::as_str);
-        let members = declared.filter(|name| capability::is_member_of(name, request));
-        self.reason(capabilities_used(request).chain(members))
+        let fields = declared.filter(|name| capability::is_member_of(name, request));
+        self.reason(capabilities_used(request).chain(fields))
     }
 
     /// Records that the target supports the capabilities that this request uses.

@@ -15,21 +15,21 @@ use crate::run::UnsupportedCapabilities;
 #[derive(PartialEq)]
 struct IndexKind {
     feature: &'static str,
-    /// The member of a table definition.
-    member: &'static str,
-    /// The member of a restore request.
-    override_member: &'static str,
+    /// The field of a table definition.
+    field: &'static str,
+    /// The field of a restore request.
+    override_field: &'static str,
 }
 
 const GLOBAL: IndexKind = IndexKind {
     feature: "global-indexes",
-    member: "GlobalSecondaryIndexes",
-    override_member: "GlobalSecondaryIndexOverride",
+    field: "GlobalSecondaryIndexes",
+    override_field: "GlobalSecondaryIndexOverride",
 };
 const LOCAL: IndexKind = IndexKind {
     feature: "local-indexes",
-    member: "LocalSecondaryIndexes",
-    override_member: "LocalSecondaryIndexOverride",
+    field: "LocalSecondaryIndexes",
+    override_field: "LocalSecondaryIndexOverride",
 };
 
 /// The indexes that one case runs without.
@@ -44,7 +44,7 @@ impl OmittedIndexes {
     pub fn of(case: &Case, unsupported: &UnsupportedCapabilities) -> Self {
         Self::without(case, |kind| {
             unsupported.is_declared(kind.feature)
-                || unsupported.is_declared(&format!("CreateTable.{}", kind.member))
+                || unsupported.is_declared(&format!("CreateTable.{}", kind.field))
         })
     }
 
@@ -52,7 +52,7 @@ impl OmittedIndexes {
     pub fn to_try(case: &Case, definition: &Value) -> Vec<Self> {
         let choices: [&[IndexKind]; 3] = [&[LOCAL], &[GLOBAL], &[GLOBAL, LOCAL]];
         let choices = choices.into_iter().filter_map(|kinds| {
-            let is_defined = |kind: &IndexKind| definition.get(kind.member).is_some();
+            let is_defined = |kind: &IndexKind| definition.get(kind.field).is_some();
             let omitted = Self::without(case, |it| kinds.contains(it) && is_defined(it));
             (omitted.kinds.len() == kinds.len()).then_some(omitted)
         });
@@ -65,7 +65,7 @@ impl OmittedIndexes {
             if is_lacking(&kind) && can_run_without(case, &kind) {
                 for definition in case.table_definitions() {
                     let names = definition
-                        .list(kind.member)
+                        .list(kind.field)
                         .iter()
                         .filter_map(|index| index.get("IndexName"));
                     omitted.names.extend(names.cloned());
@@ -111,11 +111,11 @@ impl OmittedIndexes {
             self.remove_from(definition);
         }
         for kind in &self.kinds {
-            let Some(members) = body.as_object_mut() else {
+            let Some(fields) = body.as_object_mut() else {
                 return;
             };
-            members.remove(kind.override_member);
-            if members.remove(kind.member).is_some() {
+            fields.remove(kind.override_field);
+            if fields.remove(kind.field).is_some() {
                 remove_unused_attributes(body);
             }
         }
@@ -137,9 +137,9 @@ fn can_run_without(case: &Case, kind: &IndexKind) -> bool {
         };
         let checked = json!([expectation, bind]).to_string();
         input.get("IndexName").is_some()
-            || input.list(kind.override_member).iter().next().is_some()
+            || input.list(kind.override_field).iter().next().is_some()
             // The index may be the reason why a request is invalid.
-            || [kind.member, "AttributeDefinitions", "ValidationException"].iter().any(|it| checked.contains(it))
+            || [kind.field, "AttributeDefinitions", "ValidationException"].iter().any(|it| checked.contains(it))
     };
     (is_data_case_id(&case.id) || case.has_generated_data())
         && steps.iter().any(compares_table)
@@ -149,9 +149,9 @@ fn can_run_without(case: &Case, kind: &IndexKind) -> bool {
 /// Removes the attribute definitions that no key uses, because DynamoDB rejects them.
 fn remove_unused_attributes(definition: &mut Value) {
     let indexes = definition
-        .list(GLOBAL.member)
+        .list(GLOBAL.field)
         .iter()
-        .chain(definition.list(LOCAL.member).iter());
+        .chain(definition.list(LOCAL.field).iter());
     let keys = indexes
         .chain([&*definition])
         .flat_map(|it| it.list("KeySchema").iter());

@@ -38,7 +38,7 @@ pub(super) fn work_in_progress<'a>(operation: &str, answer: &'a Answer) -> Optio
 fn pending_status(value: &Value) -> Option<&str> {
     match value {
         Value::Array(elements) => elements.iter().find_map(pending_status),
-        Value::Object(members) => members
+        Value::Object(fields) => fields
             .iter()
             .find_map(|(name, value)| match value.as_str() {
                 Some(text) if name.ends_with("Status") => {

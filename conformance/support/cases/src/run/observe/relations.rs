@@ -1,4 +1,4 @@
-//! Passes the calls of a case through the relations between the members of requests and responses.
+//! Passes the calls of a case through the relations between the fields of requests and responses.
 //!
 //! A relation counts only in the cases that cite its clause, and only once the case is over. One wrong echo therefore fails a
 //! few cases and stops none.

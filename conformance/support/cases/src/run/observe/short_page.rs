@@ -11,7 +11,7 @@ use crate::recording::earlier_releases::Added;
 use crate::run::Answer;
 use crate::target::Request;
 
-/// A List operation: the members with its entries, the cursor of a response, that of a request, and the limit; and the default
+/// A List operation: the fields with its entries, the cursor of a response, that of a request, and the limit; and the default
 /// limit.
 #[rustfmt::skip]
 const LISTINGS: [(&str, [&str; 4], usize); 5] = [

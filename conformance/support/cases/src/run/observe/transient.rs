@@ -65,7 +65,7 @@ fn requires_status(pattern: &Value, status: &str) -> bool {
         Value::Array(patterns) => patterns
             .iter()
             .any(|pattern| requires_status(pattern, status)),
-        Value::Object(members) => members.iter().any(|(name, pattern)| {
+        Value::Object(fields) => fields.iter().any(|(name, pattern)| {
             !matches!(name.as_str(), "$one_of" | "$not" | "$lacks")
                 && requires_status(pattern, status)
         }),

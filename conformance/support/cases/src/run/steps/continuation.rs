@@ -85,10 +85,10 @@ pub(super) fn requested_backups((request, answer): &(Request, Option<Answer>)) -
     let since_s = input.get("TimeRangeLowerBound").and_then(Value::as_f64);
     let created_s = |it: &Value| it.get("BackupCreationDateTime")?.as_f64();
     summaries.retain(|it| {
-        let matches = |member| {
+        let matches = |field| {
             input
-                .get(member)
-                .is_none_or(|asked| it.get(member) == Some(asked))
+                .get(field)
+                .is_none_or(|asked| it.get(field) == Some(asked))
         };
         let is_recent = created_s(it)
             .zip(since_s)

@@ -81,9 +81,9 @@ pub(super) async fn read_export(
         data_files.extend(inconsistencies.data_file(&key, object, expected, content));
     }
     let normalise_key = |key: &str| key.replace(root, "").replace(id, "ID");
-    let sum = |list: &[Value], member: &str| -> Value {
+    let sum = |list: &[Value], field: &str| -> Value {
         list.iter()
-            .filter_map(|entry| entry.get(member)?.as_u64())
+            .filter_map(|entry| entry.get(field)?.as_u64())
             .sum::<u64>()
             .into()
     };

@@ -44,7 +44,7 @@ async fn failure_of_import(session: &mut Session<'_>, table: &str) -> Option<[St
     let request = Request::of("DescribeImport", &input);
     let answer = session.send(request).await.ok()?;
     let description = answer.at("/ImportTableDescription")?;
-    let text = |member| description.text(member);
+    let text = |field| description.text(field);
     let why = ["FailureCode", "FailureMessage"]
         .map(|it| shortened(text(it).unwrap_or_default(), REASON_CHARS_MAX));
     let has_failed = text("ImportStatus") == Some("FAILED");
@@ -57,7 +57,7 @@ fn expects_failure(session: &Session<'_>, input: &Value, code: Option<&str>) -> 
         let bodies = call.expect.iter().chain(&call.until);
         let mut patterns = bodies.filter_map(|it| it.body.as_ref()?.get("ImportTableDescription"));
         patterns.any(|pattern| {
-            let text = |member| pattern.text(member);
+            let text = |field| pattern.text(field);
             text("ImportStatus") == Some("FAILED")
                 && text("FailureCode")
                     .zip(code)

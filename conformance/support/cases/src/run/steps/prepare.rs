@@ -46,13 +46,13 @@ pub async fn prepare(session: &mut Session<'_>) -> Result<(), Stop> {
         session.at.label = format!("preparation of table {name}");
         let table_name = format!("{}-{name}", session.prefix);
         let answer = wait_for_table_status(session, &table_name, "ACTIVE", ACTIVE_WITHIN_S).await?;
-        for (member, pointer) in [
+        for (field, pointer) in [
             ("arn", "/Table/TableArn"),
             ("id", "/Table/TableId"),
             ("created", "/Table/CreationDateTime"),
         ] {
             let value = answer.at(pointer).cloned().unwrap_or(Value::Null);
-            session.bindings.set(format!("{name}.{member}"), value);
+            session.bindings.set(format!("{name}.{field}"), value);
         }
         first_arn = first_arn.or(answer.text("/Table/TableArn").map(str::to_owned));
         // With `settle`, the case starts only once backups of the table can be taken.

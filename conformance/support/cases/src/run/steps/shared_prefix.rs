@@ -25,9 +25,9 @@ pub(super) struct Destination {
 }
 
 impl Destination {
-    /// `members` is a request or a description.
-    pub fn of(members: &Value) -> Self {
-        let text = |name| members.text(name);
+    /// `fields` is a request or a description.
+    pub fn of(fields: &Value) -> Self {
+        let text = |name| fields.text(name);
         let root = match text("S3Prefix").unwrap_or_default() {
             "" => "AWSDynamoDB/".to_owned(),
             prefix if prefix.ends_with('/') => format!("{prefix}AWSDynamoDB/"),

@@ -67,7 +67,7 @@ async fn clean_up_waits_only_once_for_an_unreachable_target() {
 async fn a_table_without_the_prefix_is_deleted_only_if_an_answer_said_that_the_case_created_it() {
     let lost = || Err(Unreachable::Broken("closed".to_owned()));
     let in_use = || error(400, "TableInUseException");
-    for (operation, member, answer, name, is_deleted) in [
+    for (operation, field, answer, name, is_deleted) in [
         ("CreateTable", "TableName", lost(), "orders", false),
         ("CreateTable", "TableName", lost(), "lb-r-70-t", false),
         ("CreateTable", "TableName", lost(), "${case}-t", true),
@@ -87,7 +87,7 @@ async fn a_table_without_the_prefix_is_deleted_only_if_an_answer_said_that_the_c
             true,
         ),
     ] {
-        let steps = json!([{ "call": operation, "in": { member: name } }]).to_string();
+        let steps = json!([{ "call": operation, "in": { field: name } }]).to_string();
         let scripted = ScriptedTarget::new([answer, ok()]);
         run_steps(&scripted, &steps).await;
         let was_deleted = scripted.operations().contains(&"DeleteTable".to_owned());

@@ -28,7 +28,7 @@ async fn an_always_rejected_capability_fails_with_a_hint_until_it_is_declared_mi
     });
     picky.shared.lacks().note_rejected(case, &request, &answer);
     assert_eq!(picky.shared.lacks().suggestions(1), Default::default());
-    // `--lacks` accepts a feature, an operation, a request member, a group of cases or one case.
+    // `--lacks` accepts a feature, an operation, a request field, a group of cases or one case.
     let names = [
         "pitr",
         "UpdateContinuousBackups",
@@ -74,7 +74,7 @@ async fn an_error_about_one_resource_does_not_suggest_that_a_capability_is_missi
 }
 
 #[test]
-fn a_misspelt_member_is_not_a_capability() {
+fn a_misspelt_field_is_not_a_capability() {
     let declare = |name: &str| UnsupportedCapabilities::declare(&[name.to_owned()], &[]);
     let error = declare("CreateTable.TableKlass").unwrap_err();
     assert!(
