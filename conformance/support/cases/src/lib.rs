@@ -3,16 +3,17 @@
 //! The entry points are [`corpus::Corpus::load`] or [`case::load::parse`] to get cases, and [`run::run_case`] or [`run::run_many`]
 //! to run them on a [`target::Target`]. The last stage, the report, is the crate `lookback_runner`.
 //!
-//! Each module uses only those of its own row and of the rows above it (`tests/stages.rs`). The first six rows do no I/O, except
+//! Each module uses only those of its own row and of the rows above it (`tests/stages.rs`). The first seven rows do no I/O, except
 //! to read the corpus and a file of expectations.
 //!
 //! | stage | modules |
 //! | --- | --- |
+//! | helpers | `json`: reads JSON of any shape; `sync`: locks |
 //! | finding | `finding`: what a case has found, as data; `words`: the same for people; `verdict`: the result of a case, and the checks that it rests on |
 //! | case | [`case`]: the file format; [`bind`]: `${...}` and computed values; [`pattern`]: what a response must match; [`corpus`]: clauses, records and cases |
 //! | judge | `judge`: compares responses and items with a case; `released`: findings in the form of the released API |
 //! | blame | `transcript`: what a case has done to its tables, and what they showed; `blame`: whose fault a wrong item is |
-//! | journal | `journal`: what has happened in a run of a case, from which its result follows |
+//! | journal | `journal`: what has happened in a run of a case, from which its result, its transcript and its recording follow |
 //! | compare | [`expectations`]: known failures; `baseline`: the same case on another build |
 //! | service | [`target`]: what is checked; [`recording`] and [`resume`]: what a run writes down |
 //! | run | [`run`]: sends the steps, and passes what it observes through the stages above |

@@ -1,7 +1,7 @@
 //! Runs cases against a target and returns verdicts.
 //!
 //! ```text
-//! schedule ── steps ──┬── observe          sends requests and reads controls, into crate::transcript
+//! schedule ── steps ──┬── observe          sends requests and reads controls, into crate::journal
 //!                     ├── crate::judge     what differs from the case
 //!                     └── crate::blame     whose fault that is, by the transcript
 //! ```

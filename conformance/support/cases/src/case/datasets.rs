@@ -176,6 +176,36 @@ mod tests {
     }
 
     #[test]
+    fn the_errors_of_other_generators_name_their_line() {
+        for (fields, message) in [
+            (
+                r#""programs": {"path": "journal", "seed": 1}"#,
+                "unknown variant `journal`",
+            ),
+            (
+                r#""programs": {"path": "backup", "seed": 1, "quick": ["x"]}"#,
+                "no topic x",
+            ),
+            (
+                r#""programs": {"path": "backup", "seed": 1}, "steps": []"#,
+                "no `steps`",
+            ),
+            (r#""story": "journal""#, "no story \"journal\""),
+            (r#""story": 1"#, "no story 1"),
+            (r#""story": "backup-short", "steps": []"#, "no `steps`"),
+            (r#""expressions": "sql""#, "of the kind \"sql\""),
+            (r#""expressions": "updates", "steps": []"#, "no `steps`"),
+        ] {
+            let text = format!("{{\"title\": \"t\", \"clauses\": [\"ITEM-001\"],\n{fields}}}");
+            let error = parse_all("g/n", "n.json", &text).unwrap_err().to_string();
+            assert!(
+                error.starts_with("n.json:2:") && error.contains(message),
+                "{error}"
+            );
+        }
+    }
+
+    #[test]
     fn dataset_errors_name_their_line() {
         let text = r#"[{"kind": "text"}]"#;
         for (datasets, step, line, message) in [

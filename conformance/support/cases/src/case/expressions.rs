@@ -39,23 +39,3 @@ pub(super) fn add_to_schema(schema: &mut schemars::Schema) {
     });
     super::schema::add_alternative_to_steps(schema, FIELD, field);
 }
-
-#[cfg(test)]
-mod tests {
-    use crate::case::load::parse_all;
-
-    #[test]
-    fn errors_name_their_line() {
-        for (fields, message) in [
-            (r#""expressions": "sql""#, "of the kind \"sql\""),
-            (r#""expressions": "updates", "steps": []"#, "no `steps`"),
-        ] {
-            let text = format!("{{\"title\": \"t\", \"clauses\": [\"ITEM-001\"],\n{fields}}}");
-            let error = parse_all("g/n", "n.json", &text).unwrap_err().to_string();
-            assert!(
-                error.starts_with("n.json:2:") && error.contains(message),
-                "{error}"
-            );
-        }
-    }
-}

@@ -86,33 +86,3 @@ pub(super) fn add_to_schema(schema: &mut schemars::Schema) {
     });
     super::schema::add_alternative_to_steps(schema, FIELD, field);
 }
-
-#[cfg(test)]
-mod tests {
-    use crate::case::load::parse_all;
-
-    #[test]
-    fn errors_name_their_line() {
-        for (fields, message) in [
-            (
-                r#""programs": {"path": "journal", "seed": 1}"#,
-                "unknown variant `journal`",
-            ),
-            (
-                r#""programs": {"path": "backup", "seed": 1, "quick": ["x"]}"#,
-                "no topic x",
-            ),
-            (
-                r#""programs": {"path": "backup", "seed": 1}, "steps": []"#,
-                "no `steps`",
-            ),
-        ] {
-            let text = format!("{{\"title\": \"t\", \"clauses\": [\"ITEM-001\"],\n{fields}}}");
-            let error = parse_all("g/n", "n.json", &text).unwrap_err().to_string();
-            assert!(
-                error.starts_with("n.json:2:") && error.contains(message),
-                "{error}"
-            );
-        }
-    }
-}

@@ -93,24 +93,3 @@ pub(super) fn add_to_schema(schema: &mut schemars::Schema) {
         properties.extend(FIELDS.map(str::to_owned).into_iter().zip(fields));
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use crate::case::load::parse_all;
-
-    #[test]
-    fn errors_name_their_line() {
-        for (fields, message) in [
-            (r#""story": "journal""#, "no story \"journal\""),
-            (r#""story": 1"#, "no story 1"),
-            (r#""story": "backup-short", "steps": []"#, "no `steps`"),
-        ] {
-            let text = format!("{{\"title\": \"t\", \"clauses\": [\"ITEM-001\"],\n{fields}}}");
-            let error = parse_all("g/n", "n.json", &text).unwrap_err().to_string();
-            assert!(
-                error.starts_with("n.json:2:") && error.contains(message),
-                "{error}"
-            );
-        }
-    }
-}

@@ -6,8 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// The longest value that is shown in full, in characters.
-const DISPLAYED_CHARS_MAX: usize = 300;
+use crate::finding::Shown;
 
 /// `at /BackupDetails/BackupStatus: expected "CREATING", got "AVAILABLE"`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -58,7 +57,7 @@ impl fmt::Display for Difference {
 
 /// A value as JSON text, truncated if it is long.
 pub fn shown(value: &Value) -> String {
-    shortened(&value.to_string(), DISPLAYED_CHARS_MAX)
+    Shown::of(value).json
 }
 
 pub use lookback_client::shortened;

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use crate::case::paths::{flattened, is_data_case_id};
 use crate::case::{Case, Step};
 use crate::json::Json;
+use crate::judge::agreement::key_names;
 use crate::run::UnsupportedCapabilities;
 
 /// How one kind of index is named in `--lacks` and in requests.
@@ -148,21 +149,9 @@ fn can_run_without(case: &Case, kind: &IndexKind) -> bool {
 
 /// Removes the attribute definitions that no key uses, because DynamoDB rejects them.
 fn remove_unused_attributes(definition: &mut Value) {
-    let indexes = definition
-        .list(GLOBAL.field)
-        .iter()
-        .chain(definition.list(LOCAL.field).iter());
-    let keys = indexes
-        .chain([&*definition])
-        .flat_map(|it| it.list("KeySchema").iter());
-    let used: Vec<Value> = keys
-        .filter_map(|key| key.get("AttributeName"))
-        .cloned()
-        .collect();
+    let indexes = [GLOBAL, LOCAL].map(|it| definition.list(it.field)).concat();
+    let used = Vec::from_iter(indexes.iter().chain([&*definition]).flat_map(key_names));
     if let Some(Value::Array(attributes)) = definition.get_mut("AttributeDefinitions") {
-        attributes.retain(|it| {
-            it.get("AttributeName")
-                .is_some_and(|name| used.contains(name))
-        });
+        attributes.retain(|it| used.iter().any(|name| it.is("AttributeName", name)));
     }
 }
