@@ -2,7 +2,7 @@
 //!
 //! An unexpected pass fails a run too: an expectation that is no longer true hides the next regression.
 //!
-//! A file has these members:
+//! A file has these fields:
 //!
 //! - `target`: the service's name in reports: at first that of `--target` or of the file, and yours to edit.
 //! - `expectations`: each case that fails, weakly too, or is unsupported or undecided, with a reason that you may replace by
@@ -64,6 +64,10 @@ pub struct Expectations {
     /// How the service was reached: `start-cmd` or `endpoint`. Files of earlier releases do not say.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub measured_with: String,
+    /// Whether the service is no longer measured.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub retired: bool,
     /// Free-text notes.
     #[serde(default)]
     pub notes: Vec<String>,
@@ -295,7 +299,7 @@ impl Expectations {
             .get(id)
             .filter(|_| listed.verdict == Verdict::Fail)?;
         let excuses = match self.ran.contains_key(id) {
-            true => Excuses::ItsMember,
+            true => Excuses::ItsField,
             false => Excuses::ItsResponse,
         };
         Some(known.compare_by(excuses, failure, tier))

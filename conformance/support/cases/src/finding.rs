@@ -4,6 +4,7 @@
 
 mod checksum;
 mod path;
+pub(crate) mod phrases;
 mod sides;
 mod step;
 mod tier;
@@ -21,7 +22,7 @@ pub(crate) use sides::KEPT_CHARS_MAX;
 pub use sides::{Got, Reply, Shown, Wanted};
 pub use step::{StepId, StepKind};
 pub use tier::Tier;
-pub(crate) use tier::{EXPORT_MEMBERS, ITEM_MEMBERS, json_mentions_any, reads_items};
+pub(crate) use tier::{EXPORT_FIELDS, ITEM_FIELDS, json_mentions_any, reads_items};
 
 /// One difference from what a case expects, or one check that could not be made.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -181,6 +182,24 @@ pub enum Kind {
     EarlyEnd(Verdict),
 }
 
+impl Kind {
+    /// How generated items are wrong.
+    pub(crate) fn mismatch(&self) -> Option<Mismatch> {
+        match self {
+            Self::Generated { mismatch, .. } => Some(*mismatch),
+            _ => None,
+        }
+    }
+
+    /// The number of wrong items that a difference in the data stands for.
+    pub(crate) fn count(&self) -> u64 {
+        match self {
+            Self::Generated { count, .. } => *count,
+            _ => 1,
+        }
+    }
+}
+
 /// How a returned item differs from the expected ones.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
@@ -240,6 +259,16 @@ pub enum Insight {
     },
     /// What the wrong ones among generated items have in common, and the right ones lack.
     Generated(String),
+}
+
+impl Insight {
+    pub(crate) fn cause(sentence: String) -> Self {
+        Self::Story {
+            sentence,
+            names_cause: true,
+            writes: Vec::new(),
+        }
+    }
 }
 
 /// Whose fault a finding is.
@@ -310,6 +339,11 @@ impl Finding {
         Self::new(Place::Member(pointer.to_owned()), wanted, got)
     }
 
+    /// A valid request was rejected.
+    pub(crate) fn rejection(operation: &str, got: impl Into<Got>) -> Self {
+        Self::new(Place::Error, Wanted::Success(operation.into()), got.into())
+    }
+
     /// A check that was not made, or items that did not come back, and why.
     pub fn unchecked(step: StepId, kind: Kind, why: String) -> Self {
         Self {
@@ -375,7 +409,7 @@ impl Finding {
         )
     }
 
-    /// Whether a relation between the members of calls has led to it, and no step.
+    /// Whether a relation between the fields of calls has led to it, and no step.
     pub fn is_broken_relation(&self) -> bool {
         self.step.index.is_none() && self.clause.is_some() && self.pointer().is_some()
     }

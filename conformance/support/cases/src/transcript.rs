@@ -1,5 +1,6 @@
 //! What a running case has done to its tables, and what they have shown. Nothing here does I/O.
 //!
+//! - [`evidence`]: the facts of the journal that it follows from;
 //! - this file: the states that the tables go through;
 //! - [`requests`]: which of them each backup, copy and export is of;
 //! - [`writes`]: what the writes have asked for each key;
@@ -11,6 +12,7 @@
 
 pub mod bystanders;
 pub mod control;
+pub mod evidence;
 pub mod filter;
 pub mod readings;
 pub mod requests;
@@ -18,12 +20,14 @@ pub mod twin;
 pub mod writes;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use lookback_client::Caller;
 use lookback_traffic::dataset::Dataset;
 use serde_json::Value;
 
 use crate::finding::{RecoveryPath, StepId};
+use crate::judge::agreement::key_names;
 pub use crate::judge::agreement::key_of;
 use control::Control;
 use filter::Filter;
@@ -79,7 +83,7 @@ pub struct Table {
     /// For an imported table, the ARN of its import.
     pub import_arn: Option<String>,
     /// Whether its items may change without a write to it: they expire, or the service may confuse it with a namesake.
-    pub is_unsteady: bool,
+    pub is_volatile: bool,
     writes: Writes,
     /// Grows with everything that a twin has to repeat.
     revision: usize,
@@ -114,12 +118,8 @@ struct Span {
 pub struct Transcript {
     /// Whether each state is read before it is handed to a path. Otherwise a reading may show what the path has done to it.
     pub reads_first: bool,
-    /// False in the replay of a release that did not read [`bystanders`], and took the indexes of a backup from the present.
-    pub reads_bystanders: bool,
-    /// False in the replay of a release whose twins did not expire items.
-    pub expires_in_twins: bool,
-    /// False in the replay of a release that took any deleted namesake for the source of a SYSTEM backup.
-    pub tells_namesakes_apart: bool,
+    /// What the release of a replayed recording did not do yet.
+    pub omits: Omissions,
     tables: Vec<Table>,
     /// For each ARN, every state for which the service has returned it. A correct service returns it for one.
     backups: BTreeMap<String, Vec<State>>,
@@ -127,18 +127,27 @@ pub struct Transcript {
     backup_definitions: BTreeMap<String, Value>,
     exports: BTreeMap<String, Source>,
     /// What each twin has shown; `None` if it could not be made or read.
-    twins: BTreeMap<Twin, Option<Control>>,
+    twins: BTreeMap<Twin, Option<Arc<Control>>>,
     /// A part of the ARNs of the other region's tables.
     other_region: String,
+}
+
+/// A replay has to send the requests of its recording, so it cannot gather more evidence than that did.
+#[derive(Debug, Default)]
+pub struct Omissions {
+    /// It reads no [`bystanders`], and takes the indexes of a backup from the present.
+    pub bystanders: bool,
+    /// A twin starts from its table's own items instead.
+    pub expiry_in_twins: bool,
+    /// Any deleted namesake may count as the source of a SYSTEM backup.
+    pub namesakes: bool,
 }
 
 impl Transcript {
     pub fn new(other_region: &str, reads_first: bool) -> Self {
         Self {
             reads_first,
-            reads_bystanders: true,
-            expires_in_twins: true,
-            tells_namesakes_apart: true,
+
             other_region: format!(":{other_region}:"),
             ..Self::default()
         }
@@ -181,6 +190,11 @@ impl Transcript {
         self.exports.get(arn)
     }
 
+    /// Whether the items of a table change only by writes to it.
+    pub fn is_stable(&self, state: State) -> bool {
+        self.table(state).is_some_and(|it| !it.is_volatile)
+    }
+
     pub fn write_count(&self, state: State) -> usize {
         self.span(state).map_or(0, |it| it.write_count)
     }
@@ -198,18 +212,6 @@ impl Transcript {
     fn span_mut(&mut self, state: State) -> Option<&mut Span> {
         let table = self.tables.get_mut(state.table)?;
         table.spans.get_mut(state.number)
-    }
-
-    /// Notes a step that writes no item.
-    pub fn hold(&mut self) {
-        self.tables.iter_mut().for_each(|it| it.is_held = true);
-    }
-
-    /// Notes that the present has become restorable.
-    pub fn note_lag_passed(&mut self) {
-        for table in &mut self.tables {
-            table.recoverable_from = table.recoverable_from.map(|_| table.spans.len() - 1);
-        }
     }
 
     /// The states that a wait of days may end, by the deletion of expired items.
@@ -234,7 +236,7 @@ impl Transcript {
     }
 
     /// Begins the next state of a table. It keeps the last reading until a write arrives, unless items may `expire` in it.
-    pub fn end(&mut self, state: State, ended_s: Option<f64>, expire: bool) {
+    fn end(&mut self, state: State, ended_s: Option<f64>, expire: bool) {
         let Some(last) = self.span_mut(state) else {
             return;
         };
@@ -254,18 +256,11 @@ impl Transcript {
 
 impl Table {
     pub fn key_names(&self) -> Vec<String> {
-        let schema = self.definition.as_ref().and_then(|it| it.get("KeySchema"));
-        let elements = schema.map_or(&[][..], elements).iter();
-        let names = elements.filter_map(|it| it.get("AttributeName")?.as_str());
-        names.map(str::to_owned).collect()
+        self.definition.as_ref().map(key_names).unwrap_or_default()
     }
 }
 
 /// The name of a table, also from its ARN.
 fn plain_name(table: &str) -> &str {
     table.split_once(":table/").map_or(table, |(_, it)| it)
-}
-
-fn elements(list: &Value) -> &[Value] {
-    list.as_array().map_or(&[], Vec::as_slice)
 }

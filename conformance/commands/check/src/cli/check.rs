@@ -279,10 +279,10 @@ impl<'a> Check<'a> {
             )
         };
         let recorder = args.record.as_deref().map(create).transpose()?;
-        let shared = Shared::with_unsupported(std::mem::take(&mut self.declared_unsupported));
-        let shared = shared.with_started_service(setup.started.is_some());
-        let shared = shared.with_replacements(self.replacements());
-        let shared = shared.in_smoke(self.selection.smoke.is_some());
+        let mut shared = Shared::with_unsupported(std::mem::take(&mut self.declared_unsupported));
+        shared.service_ends_with_run = setup.started.is_some();
+        shared.replacements = self.replacements();
+        shared.is_smoke = self.selection.smoke.is_some();
 
         // Expectations and recordings are about every case, and not only about the table of paths.
         let is_first_look =
@@ -328,11 +328,11 @@ impl<'a> Check<'a> {
             true => self.update_expectations(&results.runs, &results.options)?,
             false => String::new(),
         };
-        let unsteady = self.recount(setup, &mut results).await?;
+        let flaky = self.recount(setup, &mut results).await?;
         own_cases::note_doubts(self.corpus, &mut results.runs).await;
         let report = self.report_of(&results.runs, Some(setup), results.took_s);
         let mut report = report.edited(|it| {
-            let cases = it.cases.iter_mut().filter(|it| unsteady.contains(&it.id));
+            let cases = it.cases.iter_mut().filter(|it| flaky.contains(&it.id));
             cases.for_each(|it| it.standing = Standing::Expected);
         });
         // Some conformance levels also require a passing soak.
@@ -384,7 +384,7 @@ impl<'a> Check<'a> {
             );
         }
         self.output.print(&report, &outcome, self.corpus);
-        for id in unsteady {
+        for id in flaky {
             print(&format!(
                 "unsteady    {id}: its known loss varies from run to run\n"
             ));

@@ -164,7 +164,7 @@ impl<'t> Tracer<'t> {
             return Ok(None);
         };
         // Which item a Scan repeats may depend on the others, so the twin needs a reading of those that are left.
-        if it.is_repeated && transcript.reads_bystanders && transcript.control(state)?.is_some() {
+        if it.is_repeated && !transcript.omits.bystanders && transcript.control(state)?.is_some() {
             let is_shown = self.shows(transcript.twin(state, false)?, Some(state), it)?;
             return Ok((is_shown == Some(true)).then_some(Blamed::LiveTable));
         }
@@ -265,7 +265,7 @@ impl<'t> Tracer<'t> {
         };
         // The control is the first reading of its state, and the table may have changed by itself since.
         if !is_shown
-            && self.transcript.reads_bystanders
+            && !self.transcript.omits.bystanders
             && let Some(blamed) = source::changer(self.transcript, end, &wrong.key)?
         {
             return Ok(blamed);
@@ -301,10 +301,7 @@ impl<'t> Tracer<'t> {
         if self.transcript.is_unsettled(state) {
             return Err(Lack::Reading(state));
         }
-        let is_steady = self
-            .transcript
-            .table(state)
-            .is_some_and(|it| !it.is_unsteady);
+        let is_steady = self.transcript.is_stable(state);
         for [before, after] in self.transcript.readings(state).array_windows() {
             if is_steady && self.shows(after.control.as_deref(), None, it)? == Some(true) {
                 return Ok(Some(source::suspect(self.transcript, before)));

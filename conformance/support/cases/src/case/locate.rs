@@ -1,4 +1,4 @@
-//! Finds the source spans of JSON values, and duplicate members, for error messages.
+//! Finds the source spans of JSON values, and duplicate fields, for error messages.
 //!
 //! serde_json locates only syntax errors, but a validation error must also point to a line.
 
@@ -17,8 +17,8 @@ pub use crate::compat::Places;
 #[derive(Clone, Debug, Default)]
 pub struct JsonSpans {
     /// The JSON pointer, byte offset and length of each value.
-    entries: Vec<(String, usize, usize)>,
-    /// Pointers of members that the same object holds more than once.
+    entries: Vec<(String, (usize, usize))>,
+    /// Pointers of fields that the same object holds more than once.
     pub duplicates: Vec<String>,
 }
 
@@ -35,7 +35,7 @@ impl JsonSpans {
     /// Adds `value`, a slice of `text`, and its descendants.
     fn add(&mut self, text: &str, pointer: String, value: &str) {
         let offset = value.as_ptr().addr() - text.as_ptr().addr();
-        self.entries.push((pointer.clone(), offset, value.len()));
+        self.entries.push((pointer.clone(), (offset, value.len())));
         // A scalar has no children.
         let Children(children) = serde_json::from_str(value).unwrap_or_default();
         let mut names = BTreeSet::new();
@@ -48,51 +48,40 @@ impl JsonSpans {
         }
     }
 
-    /// Offset and length of the value at `pointer`. `a//b` means the first member `b` anywhere below `a`.
+    /// Offset and length of the value at `pointer`. `a//b` means the first field `b` anywhere below `a`.
     /// Any other pointer to a missing value falls back to its nearest ancestor.
     pub fn find(&self, pointer: &str) -> Option<(usize, usize)> {
+        let mut entries = self.entries.iter();
         if let Some((parent, name)) = pointer.rsplit_once("//") {
             let ending = format!("/{name}");
-            return self
-                .entries
-                .iter()
-                .filter(|(at, ..)| at.starts_with(parent) && at.ends_with(&ending))
-                .map(|(_, offset, length)| (*offset, *length))
-                .min();
+            let below = entries.filter(|(at, _)| at.starts_with(parent) && at.ends_with(&ending));
+            return below.map(|(_, span)| *span).min();
         }
-        let exact = self
-            .entries
-            .iter()
-            .find(|(at, ..)| at == pointer)
-            .map(|(_, offset, length)| (*offset, *length));
-        exact.or_else(|| {
-            pointer
-                .rsplit_once('/')
-                .and_then(|(parent, _)| self.find(parent))
-        })
+        let exact = entries.find(|(at, _)| at == pointer).map(|(_, span)| *span);
+        exact.or_else(|| self.find(pointer.rsplit_once('/')?.0))
     }
 }
 
-/// Whether any object has a duplicate member. `value` was parsed from `text`; parsing drops duplicates, so `text`
-/// then has more members than `value`.
+/// Whether any object has a duplicate field. `value` was parsed from `text`; parsing drops duplicates, so `text`
+/// then has more fields than `value`.
 pub(super) fn has_duplicates(text: &str, value: &Value) -> bool {
-    fn count_members(value: &Value) -> usize {
+    fn count_fields(value: &Value) -> usize {
         match value {
             Value::Object(children) => {
-                children.len() + children.values().map(count_members).sum::<usize>()
+                children.len() + children.values().map(count_fields).sum::<usize>()
             }
-            Value::Array(children) => children.iter().map(count_members).sum(),
+            Value::Array(children) => children.iter().map(count_fields).sum(),
             _ => 0,
         }
     }
-    // Each member has one colon outside strings, that is, in every second piece between unescaped quotes.
+    // Each field has one colon outside strings, that is, in every second piece between unescaped quotes.
     let without_escapes = text.replace(r"\\", "").replace(r#"\""#, "");
     let outside_strings = without_escapes.split('"').step_by(2);
     let colons = outside_strings.map(|piece| piece.bytes().filter(|byte| *byte == b':').count());
-    colons.sum::<usize>() > count_members(value)
+    colons.sum::<usize>() > count_fields(value)
 }
 
-/// The members of an object or the elements of a list, as they are written.
+/// The fields of an object or the elements of a list, as they are written.
 #[derive(Default)]
 struct Children<'t>(Vec<(String, &'t RawValue)>);
 
@@ -111,9 +100,9 @@ impl<'t> Visitor<'t> for ChildrenVisitor {
         f.write_str("an object or a list")
     }
 
-    fn visit_map<A: MapAccess<'t>>(self, mut members: A) -> Result<Children<'t>, A::Error> {
-        let members = iter::from_fn(|| members.next_entry().transpose());
-        members.collect::<Result<_, _>>().map(Children)
+    fn visit_map<A: MapAccess<'t>>(self, mut fields: A) -> Result<Children<'t>, A::Error> {
+        let fields = iter::from_fn(|| fields.next_entry().transpose());
+        fields.collect::<Result<_, _>>().map(Children)
     }
 
     fn visit_seq<A: SeqAccess<'t>>(self, mut list: A) -> Result<Children<'t>, A::Error> {
@@ -142,14 +131,14 @@ mod tests {
     }
 
     #[test]
-    fn a_descendant_member_is_found_by_name() {
+    fn a_descendant_field_is_found_by_name() {
         let text = r#"{"a": {"b": {"deep": 7}}}"#;
         let (offset, length) = JsonSpans::of(text).find("/a//deep").unwrap();
         assert_eq!(&text[offset..offset + length], "7");
     }
 
     #[test]
-    fn a_duplicate_member_is_detected() {
+    fn a_duplicate_field_is_detected() {
         let doubled = r#"{"a": {"b": 1, "b": 2}}"#;
         assert_eq!(JsonSpans::of(doubled).duplicates, ["/a/b"]);
         for (text, expected) in [

@@ -1,4 +1,4 @@
-//! The steps of a case: each has exactly one *verb*, the JSON member (such as `call` or `wait_s`) that determines its kind.
+//! The steps of a case: each has exactly one *verb*, the JSON field (such as `call` or `wait_s`) that determines its kind.
 
 pub(crate) mod kinds;
 
@@ -47,7 +47,7 @@ pub struct CallStep {
     ///
     /// Or `$write`, which sends the next round of the dataset `data` to `table`, and offers the resulting dataset at `/data`.
     /// `${data}` is the case's dataset before its first round, `${data.loaded}` the same after it, and `${data.other}` that of
-    /// the next seed. These members of `in` change the round:
+    /// the next seed. These fields of `in` change the round:
     ///
     /// - `"expiring_at": SECONDS` puts items whose attribute `expires_s` expires then, and `/expired` is the dataset after
     ///   their deletion. If the case waits for that, the round also puts items that expired over five years ago, which DynamoDB
@@ -70,7 +70,7 @@ pub struct CallStep {
     pub caller: Option<OtherCaller>,
     /// Replaces parts of the HTTP request.
     ///
-    /// Without it, members are sent in alphabetical order. A case that sets or judges a method, a path or a header is
+    /// Without it, fields are sent in alphabetical order. A case that sets or judges a method, a path or a header is
     /// unsupported with `--in-process`.
     pub raw: Option<Raw>,
     /// Like `expect`, but the call is repeated until it holds.
@@ -95,6 +95,18 @@ pub struct CallStep {
     pub not_promised: Option<String>,
     /// A comment; it has no effect.
     pub note: Option<String>,
+}
+
+impl CallStep {
+    /// Whether its `expect` asks for an error.
+    pub(crate) fn expects_error(&self) -> bool {
+        self.expect.as_ref().is_some_and(Expectation::wants_error)
+    }
+
+    /// What its last response has to be.
+    pub(crate) fn final_expectation(&self) -> Option<&Expectation> {
+        self.expect.as_ref().or(self.until.as_ref())
+    }
 }
 
 fn empty_object() -> Value {
@@ -129,7 +141,7 @@ pub struct Raw {
     pub target: Option<Option<String>>,
 }
 
-/// Distinguishes `null` from an absent member.
+/// Distinguishes `null` from an absent field.
 fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Option<String>>, D::Error> {
     Option::deserialize(deserializer).map(Some)
 }
@@ -214,7 +226,7 @@ pub struct PagesStep {
     pub collect: String,
     /// JSON pointer to the cursor of a page.
     pub cursor: String,
-    /// The member of the next request that takes the cursor.
+    /// The field of the next request that takes the cursor.
     pub as_input: String,
     /// What the concatenated array must look like, as `body`.
     pub expect: Option<Expectation>,
@@ -264,14 +276,14 @@ impl EachStep {
     }
 }
 
-/// The JSON members that determine the kind of a step, in the order in which an error message lists them.
+/// The JSON fields that determine the kind of a step, in the order in which an error message lists them.
 pub const VERBS: [&str; 11] = [
     "call", "wait_s", "table", "items", "pages", "put", "objects", "object", "export", "let",
     "each",
 ];
 
 impl Step {
-    /// The JSON member that determines the kind of this step, such as `call`.
+    /// The JSON field that determines the kind of this step, such as `call`.
     pub fn verb(&self) -> &'static str {
         match self {
             Self::Call(_) => "call",
@@ -306,16 +318,14 @@ impl Step {
             Self::Objects(step) => format!("objects of {}", step.objects),
             Self::Object(step) => format!("object {}", step.object),
             Self::Export(step) => format!("export {}", step.export),
-            Self::Let(step) => format!(
-                "let {}",
-                step.values.keys().cloned().collect::<Vec<_>>().join(", ")
-            ),
-            Self::Each(step) => format!(
-                "each {}",
-                step.each.keys().cloned().collect::<Vec<_>>().join(", ")
-            ),
+            Self::Let(step) => format!("let {}", names(&step.values)),
+            Self::Each(step) => format!("each {}", names(&step.each)),
         }
     }
+}
+
+fn names<T>(variables: &BTreeMap<String, T>) -> String {
+    Vec::from_iter(variables.keys().cloned()).join(", ")
 }
 
 impl<'de> Deserialize<'de> for Step {
@@ -333,4 +343,16 @@ pub fn flattened(steps: &[Step]) -> Vec<&Step> {
         step => vec![step],
     });
     lists.flatten().collect()
+}
+
+pub(crate) fn as_call(step: &Step) -> Option<&CallStep> {
+    match step {
+        Step::Call(it) => Some(it),
+        _ => None,
+    }
+}
+
+/// The `call` steps, also those in loops.
+pub(crate) fn calls_in(steps: &[Step]) -> impl Iterator<Item = &CallStep> {
+    flattened(steps).into_iter().filter_map(as_call)
 }

@@ -4,8 +4,8 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-use super::{Case, Step};
-use crate::case::step::flattened;
+use super::Case;
+use crate::case::step::calls_in;
 
 /// A table that is created under a name of its own for each run.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
@@ -18,7 +18,7 @@ pub struct TableSpec {
     /// Range key and type. Default: none.
     #[schemars(regex(pattern = "^.+:[SNB]$"))]
     pub range: Option<String>,
-    /// Further members of CreateTable, merged over the rest.
+    /// Further fields of CreateTable, merged over the rest.
     ///
     /// Billing is on demand by default, and `AttributeDefinitions` replace the default ones. `$definition` adds the keys, the
     /// billing mode and the indexes (`all`, `global` or `none`) of the case's dataset.
@@ -59,8 +59,8 @@ impl TableSpec {
         body.insert("AttributeDefinitions".to_owned(), json!(definitions));
         body.insert("KeySchema".to_owned(), json!(schema));
         body.insert("BillingMode".to_owned(), json!("PAY_PER_REQUEST"));
-        for (member, value) in &self.with {
-            body.insert(member.clone(), value.clone());
+        for (field, value) in &self.with {
+            body.insert(field.clone(), value.clone());
         }
         Value::Object(body)
     }
@@ -73,13 +73,10 @@ impl Case {
             .tables
             .iter()
             .map(|(name, spec)| spec.create_body(name));
-        let created = flattened(&self.steps)
-            .into_iter()
-            .filter_map(|step| match step {
-                Step::Call(step) if step.call == "CreateTable" => Some(&step.input),
-                Step::Call(step) => step.input.get("TableCreationParameters"),
-                _ => None,
-            });
+        let created = calls_in(&self.steps).filter_map(|step| match step.call.as_str() {
+            "CreateTable" => Some(&step.input),
+            _ => step.input.get("TableCreationParameters"),
+        });
         prepared.chain(created.cloned()).collect()
     }
 }

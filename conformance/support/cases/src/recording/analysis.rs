@@ -14,16 +14,18 @@ use lookback_reference::{Choices, Settings};
 use regex::Regex;
 use serde_json::Value;
 
+use super::events::{CONTROL_STEP, Event, last_attempt_events};
 use crate::case::Case;
-use crate::recording::tape::{CONTROL_STEP, Event, Received, Sent, Tape, last_attempt_events};
-use crate::run::{CaseResult, Options, Verdict, run_on_tape};
+use crate::journal::wire::{Received, Sent};
+use crate::recording::JournalWriter;
+use crate::run::{CaseResult, Options, Verdict, run_alone};
 use crate::target::model::Model;
 
 const DISPLAYED_CHARS_MAX: usize = 240;
 /// The largest response body that is compared with the model's. Larger ones hold generated data, which the case itself compares.
 const COMPARED_BYTES_MAX: usize = 16 << 10;
-/// Name suffixes of the JSON members whose values differ between two runs on one service.
-const VOLATILE_MEMBER_SUFFIXES: [&str; 9] = [
+/// Name suffixes of the JSON fields whose values differ between two runs on one service.
+const VOLATILE_FIELD_SUFFIXES: [&str; 9] = [
     "Time",
     "Bytes",
     "ItemCount",
@@ -91,18 +93,16 @@ impl CaseAnalysis {
         {
             return analysis;
         }
-        let (model, tape) = (
+        let (model, journal) = (
             Model::new(Settings {
                 choices: Choices::typical(),
                 ..Settings::default()
             }),
-            Tape::recording(),
+            JournalWriter::new(true),
         );
         // Resource names are padded to their recorded length, because error messages mention lengths and columns.
-        let recorded_prefix = last_attempt_events(recorded).find_map(|event| match event {
-            Event::Input(name, value) if name == "prefix" => value.as_str(),
-            _ => None,
-        });
+        let recorded_prefix =
+            last_attempt_events(recorded).find_map(|it| it.input("prefix")?.as_str());
         let id_chars = recorded_prefix
             .unwrap_or_default()
             .len()
@@ -111,8 +111,8 @@ impl CaseAnalysis {
             prefix: format!("lb-{}", "z".repeat(id_chars)),
             ..Options::new()
         };
-        drop(run_on_tape(&tape.wrap_target(&model), case, 0, &options, &tape).await);
-        let model_events = tape.into_events();
+        drop(run_alone(&model, case, 0, &options, &journal).await);
+        let model_events = journal.into_events();
         let model_answers = last_answers(&model_events);
         for (key, (request, answer)) in last_answers(recorded) {
             if let Some((_, expected)) = model_answers.get(&key) {
@@ -148,7 +148,7 @@ fn last_answers(events: &[Event]) -> BTreeMap<(&str, &str), (&Sent, &Received)> 
 type ValuesByPath = BTreeMap<String, BTreeSet<String>>;
 
 /// Collects the leaf values of `value` by path. Resource names in a path become `~`, and volatile values are masked.
-fn flatten(path: &str, value: &Value, members: &mut ValuesByPath) {
+fn flatten(path: &str, value: &Value, fields: &mut ValuesByPath) {
     match value {
         Value::Object(object) if !object.is_empty() || path.is_empty() => {
             object.iter().for_each(|(name, value)| {
@@ -157,15 +157,15 @@ fn flatten(path: &str, value: &Value, members: &mut ValuesByPath) {
                 } else {
                     name
                 };
-                flatten(&format!("{path}/{name}"), value, members);
+                flatten(&format!("{path}/{name}"), value, fields);
             })
         }
-        Value::Array(values) if !values.is_empty() => values
-            .iter()
-            .for_each(|value| flatten(path, value, members)),
+        Value::Array(values) if !values.is_empty() => {
+            values.iter().for_each(|value| flatten(path, value, fields))
+        }
         _ => {
-            let is_volatile = VOLATILE_MEMBER_SUFFIXES.iter().any(|it| path.ends_with(it));
-            members
+            let is_volatile = VOLATILE_FIELD_SUFFIXES.iter().any(|it| path.ends_with(it));
+            fields
                 .entry(path.to_owned())
                 .or_default()
                 .insert(if is_volatile {
@@ -202,22 +202,22 @@ fn differences(request: &Sent, service: &Received, model: &Received) -> Vec<Stri
     };
     let is_large = |answer: &Received| answer.body.bytes().len() > COMPARED_BYTES_MAX;
     let [found, expected] = [service, model].map(|answer| {
-        let mut members = ValuesByPath::new();
+        let mut fields = ValuesByPath::new();
         if !is_large(answer) {
             flatten(
                 "",
                 &serde_json::from_slice(answer.body.bytes()).unwrap_or_default(),
-                &mut members,
+                &mut fields,
             );
         }
-        members
+        fields
     });
     if service.status != model.status {
-        let status_and_error = |answer: &Received, members: &ValuesByPath| {
+        let status_and_error = |answer: &Received, fields: &ValuesByPath| {
             format!(
                 "HTTP {}{}",
                 answer.status,
-                members
+                fields
                     .get("/__type")
                     .map_or_else(String::new, |it| format!(" {}", format_masked(Some(it))))
             )
@@ -242,7 +242,7 @@ fn differences(request: &Sent, service: &Received, model: &Received) -> Vec<Stri
         .chain(expected.keys())
         .filter(|path| found.get(*path) != expected.get(*path))
         .collect();
-    // If a member such as `TableStatus` differs, report only that: the other differences follow from it.
+    // If a field such as `TableStatus` differs, report only that: the other differences follow from it.
     let is_status = |path: &&String| {
         path.ends_with("Status") && found.contains_key(*path) && expected.contains_key(*path)
     };
@@ -271,16 +271,9 @@ pub(super) fn format_report(cases: &BTreeMap<String, CaseAnalysis>) -> String {
         case.model_differences
             .iter()
             .for_each(|it| cases_by_difference.entry(it).or_insert((id, 0)).1 += 1);
-        failed.extend(
-            case.failure
-                .iter()
-                .map(|it| format!("  {id}: {}\n", one_line(it))),
-        );
-        unanswered.extend(
-            case.early_stop_reason
-                .iter()
-                .map(|it| format!("  {id}: {}\n", one_line(it))),
-        );
+        let line = |it: &String| format!("  {id}: {}\n", one_line(it));
+        failed.extend(case.failure.iter().map(line));
+        unanswered.extend(case.early_stop_reason.iter().map(line));
         if !case.unspecified_case_answers.is_empty() {
             let model = match (
                 case.is_compared_with_model,

@@ -4,8 +4,10 @@ use std::collections::VecDeque;
 
 use serde_json::Value;
 
-use super::tape::{Event, Sent};
+use super::events::Event;
 use crate::finding::reads_items;
+use crate::journal::wire::Sent;
+use crate::transcript::Omissions;
 
 /// Something that the runner has not always done, by the flag that marks it in a recording.
 #[derive(Clone, Copy)]
@@ -15,30 +17,46 @@ impl Added {
     pub const UNIQUE_NAMES: Self = Self("unique_names");
     pub const TRANSCRIPT: Self = Self("has_controls");
     pub const CONTROLS: Self = Self("reads_controls");
-    pub const BYSTANDERS: Self = Self("reads_bystanders");
-    pub const EXPIRY_IN_TWINS: Self = Self("expires_in_twins");
-    pub const NAMESAKES: Self = Self("tells_namesakes_apart");
+    pub const MANIFEST_ELSEWHERE: Self = Self("follows_manifest");
+    pub const FILLED_PAGES: Self = Self("fills_page");
+    pub const LOOK_FOR_TABLE: Self = Self("looks_for_table");
+    pub const WAIT_FOR_WINDOW: Self = Self("awaits_window");
+    pub const NO_PAST_EXPIRIES: Self = Self("omits_past_expiries");
     pub const WAIT_FOR_BUSY_TABLE: Self = Self("waits_for_busy_table");
     pub const STATUS_OF_PASS: Self = Self("proves_status_of_pass");
     pub const SIGHTED_STATUS: Self = Self("sights_status");
     pub const OPPOSITE_CONDITION: Self = Self("tries_opposite_condition");
 }
 
-impl super::tape::Tape {
+impl super::JournalWriter {
     /// Whether to do it now. A replay does so only where its recording did.
     pub fn does(&self, added: Added, is_due: bool) -> bool {
         self.flag(added.0, is_due)
+    }
+
+    pub fn omissions(&self, is_due: bool) -> Omissions {
+        Omissions {
+            bystanders: !self.flag("reads_bystanders", is_due),
+            expiry_in_twins: !self.flag("expires_in_twins", is_due),
+            namesakes: !self.flag("tells_namesakes_apart", is_due),
+        }
+    }
+
+    /// Whether the next recorded request is a further read of items in this step. Without controls, a replay goes on where its
+    /// recording did.
+    pub fn reads_on_in(&self, step: &str) -> bool {
+        let playback = self.playback();
+        let events = playback.iter().flat_map(|it| &it.events);
+        let mut next = events.filter(|it| !matches!(it, Event::Input(..)));
+        matches!((next.next(), next.next()), (Some(Event::Step(name)), Some(Event::Exchange { request, .. }))
+            if name == step && reads_items(&request.operation))
     }
 }
 
 /// Releases up to 0.3.0 read other controls, and too late to acquit a path.
 pub(super) fn without_former_requests(events: Vec<Event>) -> VecDeque<Event> {
     let events = without_waits_for_neighbours(events);
-    let has_flag = |flag| {
-        events
-            .iter()
-            .any(|it| matches!(it, Event::Input(name, _) if name == flag))
-    };
+    let has_flag = |flag| events.iter().any(|it| it.input(flag).is_some());
     match has_flag("has_controls") && !has_flag("reads_controls") {
         true => without_late_controls(events),
         false => without_repetitions(events),
@@ -84,7 +102,7 @@ fn without_late_controls(events: Vec<Event>) -> VecDeque<Event> {
                 && first
                     .as_ref()
                     .is_some_and(|it| is_of_other_table(request, it)));
-        let has_next_page = |it: &[u8]| !member(it, "LastEvaluatedKey").is_null();
+        let has_next_page = |it: &[u8]| !field(it, "LastEvaluatedKey").is_null();
         is_flagged = is_flagged_scan
             && answer
                 .as_ref()
@@ -107,11 +125,11 @@ fn without_late_controls(events: Vec<Event>) -> VecDeque<Event> {
 
 /// Whether a request is about a twin, or reads another table or index than the `first` request of its step does.
 fn is_of_other_table(request: &Sent, first: &Sent) -> bool {
-    let table = |it: &Sent| match member(it.body.bytes(), "RequestItems") {
+    let table = |it: &Sent| match field(it.body.bytes(), "RequestItems") {
         Value::Object(tables) => Value::from(tables.keys().next().cloned()),
-        _ => member(it.body.bytes(), "TableName"),
+        _ => field(it.body.bytes(), "TableName"),
     };
-    let has_index = |it: &Sent| !member(it.body.bytes(), "IndexName").is_null();
+    let has_index = |it: &Sent| !field(it.body.bytes(), "IndexName").is_null();
     let is_other = || table(request) != table(first) || (has_index(first) && !has_index(request));
     let compares = reads_items(&first.operation) || first.operation == "DescribeExport";
     let body = String::from_utf8_lossy(request.body.bytes());
@@ -122,7 +140,7 @@ fn is_of_other_table(request: &Sent, first: &Sent) -> bool {
     compares && (names_twin || (reads_items(&request.operation) && is_other()))
 }
 
-fn member(body: &[u8], name: &str) -> Value {
+fn field(body: &[u8], name: &str) -> Value {
     let mut body = serde_json::from_slice::<Value>(body).unwrap_or_default();
     body.get_mut(name).map(Value::take).unwrap_or_default()
 }
@@ -134,18 +152,13 @@ fn without_repetitions(mut events: Vec<Event>) -> VecDeque<Event> {
     while let Some(start) = events.iter().position(is_flag) {
         let (before, after) = events.split_at(start);
         let is_before_writes = matches!(after.first(), Some(Event::Input(name, _)) if name == "reads_source_before_write");
-        let is_step = |it: &&Event| matches!(it, Event::Step(_));
-        let name_of = |it: &Event| {
-            if let Event::Step(name) = it {
-                Some(name.clone())
-            } else {
-                None
-            }
-        };
-        let step = before.iter().rfind(is_step).and_then(name_of);
+        let step = before.iter().rev().find_map(|it| match it {
+            Event::Step(name) => Some(name),
+            _ => None,
+        });
         let is_later = |it: &Event| match it {
             Event::Exchange { request, .. } => is_before_writes && request.operation != "Scan",
-            Event::Step(name) => !is_before_writes && Some(name) != step.as_ref(),
+            Event::Step(name) => !is_before_writes && Some(name) != step,
             _ => false,
         };
         let repeated = after.iter().take_while(|it| !is_later(it)).enumerate();

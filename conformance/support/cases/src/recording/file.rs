@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock};
 
 use flate2::Compression;
 use flate2::bufread::MultiGzDecoder;
@@ -12,10 +12,12 @@ use flate2::write::GzEncoder;
 use lookback_command::CommandError;
 use serde::{Deserialize, Serialize};
 
+use super::JournalWriter;
+use super::events::Event;
 use super::redact::Redactor;
-use super::tape::{Event, Tape};
 use crate::case::{Case, Need};
 use crate::finding::Verdict;
+use crate::sync::lock;
 use crate::verdict::CaseResult;
 
 pub(crate) const VERSION: u32 = 1;
@@ -118,21 +120,18 @@ impl Recorder {
         case: &Case,
         run: &CaseResult,
         is_target_broken: bool,
-        tape: Tape,
+        journal: JournalWriter,
     ) {
         let mut entry = Entry {
             case: case.id.clone(),
             verdict: run.verdict,
             invalid_reason: run.reason.clone().filter(|_| is_target_broken),
-            events: tape.into_events(),
+            events: journal.into_events(),
         };
         let (recorder, case_text) = (self.clone(), case.source.to_string());
         // All cases run in one async task, so redacting and writing a large log there would delay the other cases.
         let written = tokio::task::spawn_blocking(move || {
-            let (file, redactor) = &mut *recorder
-                .output
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner);
+            let (file, redactor) = &mut *lock(&recorder.output);
             redactor.redact_events(&mut entry.events, &case_text);
             entry.invalid_reason = entry
                 .invalid_reason

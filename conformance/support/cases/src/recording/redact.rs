@@ -6,13 +6,16 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
+use super::events::Event;
+use crate::journal::wire::{Body, Received, Sent};
+use crate::json::Json;
+
 use lookback_formats::Md5;
 use regex::{Captures, Regex};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use super::tape::{Body, Event, Received, Sent};
 use lookback_client::adapt_headers;
 
 /// The placeholder of the first account. Further ones count up from it.
@@ -76,7 +79,7 @@ fn map_strings<T: Serialize + DeserializeOwned>(
         match value {
             Value::String(text) => *text = change(text),
             Value::Array(values) => values.iter_mut().for_each(|it| walk(it, change)),
-            Value::Object(members) => members.values_mut().for_each(|it| walk(it, change)),
+            Value::Object(fields) => fields.values_mut().for_each(|it| walk(it, change)),
             _ => {}
         }
     }
@@ -161,7 +164,7 @@ impl Redactor {
                         }),
                 } if !request.carries_items() => self.register_accounts(text, case_text),
                 Event::Input(_, value) => {
-                    if let Some(account) = value.get("account").and_then(Value::as_str) {
+                    if let Some(account) = value.text("account") {
                         self.register_accounts(&format!("arn::::{account}:"), "");
                     }
                 }

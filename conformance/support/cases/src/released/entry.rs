@@ -2,7 +2,7 @@
 //!
 //! The step ends with who is blamed. For a wrong HTTP status, the location ends with the returned error type. For wrong items, it
 //! ends with a checksum of the difference, so that a new loss of data in the same step makes a new entry, or with `all`. Any other
-//! member that is missing is marked as `absent`.
+//! field that is missing is marked as `absent`.
 
 use super::reading::{finding_of, origin_of};
 use super::wording;
@@ -38,7 +38,7 @@ impl Entry {
     /// A listed item that is changed has two: one for the missing, and one for the extra item.
     pub fn all_of(finding: &Finding) -> Vec<Self> {
         let is_data = finding.tier() == Some(Tier::Data);
-        let is_in_member = finding.pointer().is_some_and(|it| !it.is_empty());
+        let is_in_field = finding.pointer().is_some_and(|it| !it.is_empty());
         let mut pointer = wording::wildcard_place(finding);
         let details = match &finding.kind {
             Kind::Listed { checksums, .. } => checksums.clone(),
@@ -56,10 +56,10 @@ impl Entry {
                 vec![ALL.to_owned()]
             }
             Kind::Differs if is_data => vec![wording::checksum(finding)],
-            Kind::Differs if is_in_member && finding.got == Got::Nothing => vec![ABSENT.to_owned()],
+            Kind::Differs if is_in_field && finding.got == Got::Nothing => vec![ABSENT.to_owned()],
             _ => vec![String::new()],
         };
-        let is_unreadable = mismatch_of(&finding.kind) == Some(Mismatch::Unreadable);
+        let is_unreadable = finding.kind.mismatch() == Some(Mismatch::Unreadable);
         let entries = details.into_iter().map(|detail| Self {
             tier: finding.tier(),
             blamed: finding.blamed,
@@ -95,8 +95,7 @@ impl Entry {
         let may_lack_index = is_of_index && finding.recovery_path().is_some();
         Self {
             tier: tier.parse().ok(),
-            is_failed_read: may_lack_index
-                || mismatch_of(&finding.kind) == Some(Mismatch::Unreadable),
+            is_failed_read: may_lack_index || finding.kind.mismatch() == Some(Mismatch::Unreadable),
             blamed: finding.blamed,
             step: finding.step,
             place: finding.place,
@@ -127,11 +126,6 @@ impl Entry {
         self.blamed.path()
     }
 
-    /// How generated items are wrong.
-    pub(crate) fn mismatch(&self) -> Option<Mismatch> {
-        mismatch_of(&self.kind)
-    }
-
     pub(crate) fn is_absent(&self) -> bool {
         self.detail == ABSENT
     }
@@ -149,12 +143,5 @@ impl Entry {
     pub(crate) fn is_like(&self, other: &Self) -> bool {
         (self.tier, &self.step_name) == (other.tier, &other.step_name)
             && self.location() == other.location()
-    }
-}
-
-fn mismatch_of(kind: &Kind) -> Option<Mismatch> {
-    match kind {
-        Kind::Generated { mismatch, .. } => Some(*mismatch),
-        _ => None,
     }
 }

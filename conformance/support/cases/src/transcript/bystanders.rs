@@ -3,10 +3,11 @@
 //! Each is read before the event and after it. Otherwise the last path that has had the table would be blamed for all that follows.
 
 use lookback_client::Request;
-use serde_json::Value;
+use lookback_client::ledger::created_table_pointer;
 
 use super::{State, Table, Transcript};
 use crate::finding::{Blamed, RecoveryPath, StepId};
+use crate::json::{Json, body_of};
 
 /// A table in its current state, and the suspect.
 pub type Bystander = (State, Blamed);
@@ -22,19 +23,15 @@ impl Transcript {
 
     /// The bystanders of a request that deletes a backup or a table.
     pub fn bystanders_of_removal(&self, request: &Request) -> Vec<Bystander> {
-        let member = |name: &str| {
-            let input: Value = serde_json::from_slice(&request.body).ok()?;
-            Some(input.get(name)?.as_str()?.to_owned())
-        };
+        let field = |name| body_of(request).text(name).map(str::to_owned);
         match request.operation.as_str() {
             "DeleteBackup" => {
-                let of = member("BackupArn").and_then(|it| self.backups.get(&it)?.last());
+                let of = field("BackupArn").and_then(|it| self.backups.get(&it)?.last());
                 let table = of.and_then(|it| self.current(*it));
                 self.steady(table.map(|it| (it, Blamed::Path(RecoveryPath::Backup))))
             }
             "DeleteTable" => {
-                let deleted =
-                    member("TableName").and_then(|it| self.state_for(request.caller, &it));
+                let deleted = field("TableName").and_then(|it| self.state_for(request.caller, &it));
                 // A copy may share its items with its source.
                 let source = deleted.and_then(|it| self.source_of(it));
                 let source = source.and_then(|it| {
@@ -51,36 +48,27 @@ impl Transcript {
     /// The existing table that a request would create. It is a bystander once the request is rejected.
     pub fn bystanders_of_refusal(&self, request: &Request) -> Vec<Bystander> {
         let occupied = || {
-            let (path, pointer) = match request.operation.as_str() {
-                "CreateTable" => (None, "/TableName"),
-                "RestoreTableFromBackup" => (Some(RecoveryPath::Backup), "/TargetTableName"),
-                "RestoreTableToPointInTime" => {
-                    (Some(RecoveryPath::PointInTime), "/TargetTableName")
+            let pointer = created_table_pointer(&request.operation)?;
+            let input = body_of(request);
+            let is_known = |arn| self.backups.contains_key(arn);
+            let suspect = match request.operation.as_str() {
+                "CreateTable" => Blamed::LiveTable,
+                "RestoreTableFromBackup" if input.text("BackupArn").is_none_or(is_known) => {
+                    Blamed::Path(RecoveryPath::Backup)
                 }
-                "ImportTable" => (
-                    Some(RecoveryPath::Import),
-                    "/TableCreationParameters/TableName",
-                ),
+                "RestoreTableFromBackup" => Blamed::Path(RecoveryPath::SystemBackup),
+                "RestoreTableToPointInTime" => Blamed::Path(RecoveryPath::PointInTime),
+                "ImportTable" => Blamed::Path(RecoveryPath::Import),
                 _ => return None,
             };
-            let input: Value = serde_json::from_slice(&request.body).ok()?;
-            let text = |pointer| input.pointer(pointer)?.as_str();
-            let is_system = text("/BackupArn").is_some_and(|it| !self.backups.contains_key(it));
-            let path = if is_system {
-                Some(RecoveryPath::SystemBackup)
-            } else {
-                path
-            };
-            Some((
-                self.state_for(request.caller, text(pointer)?)?,
-                path.map_or(Blamed::LiveTable, Blamed::Path),
-            ))
+            let state = self.state_for(request.caller, input.text(pointer)?)?;
+            Some((state, suspect))
         };
         self.steady(occupied())
     }
 
     /// Notes that the event of a step has taken place since the last reading of its bystanders.
-    pub fn note_bystanders(&mut self, bystanders: &[Bystander], step: &StepId) {
+    pub(super) fn note_bystanders(&mut self, bystanders: &[Bystander], step: &StepId) {
         let tables = self
             .tables
             .iter_mut()
@@ -106,8 +94,8 @@ impl Transcript {
     }
 
     fn steady(&self, bystanders: impl IntoIterator<Item = Bystander>) -> Vec<Bystander> {
-        let is_steady = |it: &Bystander| self.readable(it.0).is_some_and(|it| !it.is_unsteady);
-        let is_watched = self.reads_first && self.reads_bystanders;
+        let is_steady = |it: &Bystander| self.readable(it.0).is_some_and(|it| !it.is_volatile);
+        let is_watched = self.reads_first && !self.omits.bystanders;
         let bystanders = bystanders.into_iter();
         bystanders
             .filter(|it| is_watched && is_steady(it))

@@ -13,7 +13,6 @@ use lookback_client::Request;
 
 use super::control::Control;
 use super::twin::Twin;
-use super::writes::writes_items;
 use super::{State, Transcript};
 use crate::finding::{Blamed, StepId};
 
@@ -47,8 +46,9 @@ impl Reading {
         self.is_shared |= self.handed_to.get_or_insert((holder, step.clone())).0 != holder;
     }
 
-    pub fn has_scanned(&self) -> bool {
-        self.control.as_ref().is_some_and(|it| it.failure.is_none())
+    /// The control, unless its Scan has failed.
+    pub fn scanned(&self) -> Option<&Control> {
+        self.control.as_deref().filter(|it| it.failure.is_none())
     }
 }
 
@@ -76,13 +76,13 @@ impl Transcript {
     pub fn is_unsettled(&self, state: State) -> bool {
         let last = self.readings(state).last();
         last.is_some_and(|it| it.is_handed() || it.is_unconfirmed)
-            && self.readable(state).is_some_and(|it| !it.is_unsteady)
+            && self.readable(state).is_some_and(|it| !it.is_volatile)
     }
 
     /// Whether the last reading says what a table holds now.
     pub fn is_read(&self, state: State) -> bool {
         let last = self.readings(state).last();
-        last.is_some_and(|it| it.has_scanned() && !it.is_shared) && !self.is_unsettled(state)
+        last.is_some_and(|it| it.scanned().is_some() && !it.is_shared) && !self.is_unsettled(state)
     }
 
     /// The states that have to be read before a request, apart from those that it ends.
@@ -102,19 +102,19 @@ impl Transcript {
         self.readings(state).last()?.holder()
     }
 
-    pub fn note_reading(&mut self, state: State, control: Option<Control>) {
+    pub(super) fn note_reading(&mut self, state: State, control: Option<Arc<Control>>) {
         let Some(span) = self.span_mut(state) else {
             return;
         };
         // A table that is not ACTIVE yet cannot be read, and no path has taken it.
         span.readings
-            .pop_if(|it| !it.is_handed() && !it.has_scanned());
+            .pop_if(|it| !it.is_handed() && it.scanned().is_none());
         let before = span.readings.last().filter(|it| it.is_handed());
         let scanned = control.as_ref().filter(|it| it.failure.is_none());
         let is_unconfirmed =
-            (before.zip(scanned)).is_some_and(|(it, now)| it.control.as_deref() != Some(now));
+            (before.zip(scanned)).is_some_and(|(it, now)| it.control.as_ref() != Some(now));
         span.readings.push(Reading {
-            control: control.map(Arc::new),
+            control,
             handed_to: None,
             is_shared: false,
             deletions: Vec::new(),
@@ -123,8 +123,8 @@ impl Transcript {
     }
 
     /// Notes who has got a table by an accepted request of this step.
-    pub fn note_handover(&mut self, request: &Request, step: &StepId) {
-        if !self.reads_first || writes_items(&request.operation) {
+    pub(super) fn note_handover(&mut self, request: &Request, step: &StepId) {
+        if !self.reads_first {
             return;
         }
         let handed = self.handed_by(request);

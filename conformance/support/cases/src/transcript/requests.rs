@@ -1,5 +1,7 @@
 //! What each request does to the tables of a transcript.
 
+use std::sync::Arc;
+
 use lookback_client::{Answer, Caller, Request};
 use serde_json::Value;
 
@@ -8,6 +10,7 @@ use super::twin::{definition_of, names_table, with_index_updates};
 use super::writes::writes_items;
 use super::{Source, Span, State, Table, Transcript};
 use crate::finding::RecoveryPath;
+use crate::json::Json;
 
 /// How far the latest restorable time lags on DynamoDB, in seconds.
 const LAG_S: f64 = 300.0;
@@ -65,10 +68,7 @@ impl Transcript {
         let (state, path) = match request.operation.as_str() {
             "CreateBackup" => (named?, RecoveryPath::Backup),
             "RestoreTableFromBackup" => {
-                let of = self
-                    .backups
-                    .get(input.get("BackupArn")?.as_str()?)?
-                    .last()?;
+                let of = self.backups.get(input.text("BackupArn")?)?.last()?;
                 (self.tables().nth(of.table)?.0, RecoveryPath::Backup)
             }
             "UpdateContinuousBackups" | "RestoreTableToPointInTime" => {
@@ -84,12 +84,12 @@ impl Transcript {
     }
 
     fn state_named(&self, caller: Caller, input: &Value) -> Option<State> {
-        let members = ["TableName", "TableArn", "SourceTableName", "SourceTableArn"];
-        let name = members.iter().find_map(|it| input.get(it)?.as_str())?;
+        let fields = ["TableName", "TableArn", "SourceTableName", "SourceTableArn"];
+        let name = fields.iter().find_map(|it| input.get(it)?.as_str())?;
         self.state_for(caller, name)
     }
 
-    /// Whether [`Self::note`] needs the time of this request.
+    /// Whether the transcript needs the time of this request.
     pub fn needs_time_of(&self, request: &Request) -> bool {
         let operations = ["RestoreTableToPointInTime", "ExportTableToPointInTime"];
         let has_past = |it: &Table| {
@@ -99,33 +99,24 @@ impl Transcript {
         operations.contains(&request.operation.as_str()) && self.tables.iter().any(has_past)
     }
 
-    /// Notes a request and its response.
-    pub fn note(&mut self, request: &Request, answer: &Answer, now_s: Option<f64>) {
-        let operation = request.operation.as_str();
-        if answer.is_throttle() {
-            return;
-        }
-        if writes_items(operation) {
-            for table in &mut self.tables {
-                match (table.is_touched_by(request), table.caller == request.caller) {
-                    (true, true) => table.note_write(request, answer.is_ok()),
-                    (is_namesake, _) => table.is_unsteady |= is_namesake,
-                }
+    pub(super) fn note_write(&mut self, request: &Arc<Request>, is_accepted: bool) {
+        for table in &mut self.tables {
+            match (table.is_touched_by(request), table.caller == request.caller) {
+                (true, true) => table.note_write(request, is_accepted),
+                (is_namesake, _) => table.is_volatile |= is_namesake,
             }
-        } else if answer.is_ok() && (!is_read(operation) || operation == "ListBackups") {
-            self.note_success(request, answer, now_s);
         }
     }
 
-    fn note_success(
+    pub(super) fn note_success(
         &mut self,
         request: &Request,
         answer: &Answer,
         now_s: Option<f64>,
     ) -> Option<()> {
         let input: &Value = &serde_json::from_slice(&request.body).ok()?;
-        let text = |pointer| input.pointer(pointer).and_then(Value::as_str);
-        let arn = |pointer| Some(answer.at(pointer)?.as_str()?.to_owned());
+        let text = |pointer| input.text(pointer);
+        let arn = |pointer| Some(answer.text(pointer)?.to_owned());
         let (caller, state) = (request.caller, self.state_named(request.caller, input));
         let source = |path, states| Source {
             path,
@@ -157,7 +148,7 @@ impl Transcript {
                     path: RecoveryPath::Import,
                     ..export.map_or_else(|| source(RecoveryPath::Import, Vec::new()), Clone::clone)
                 };
-                let name = parameters.get("TableName")?.as_str()?;
+                let name = parameters.text("TableName")?;
                 self.add(caller, name, definition_of(parameters, None), Some(source))?
                     .import_arn = arn("/ImportTableDescription/ImportArn");
             }
@@ -203,7 +194,7 @@ impl Transcript {
             "ListBackups" if text("/BackupType") == Some("SYSTEM") => {
                 let mut new = Vec::new();
                 for summary in answer.at("/BackupSummaries")?.as_array()? {
-                    let arn = summary.get("BackupArn")?.as_str()?;
+                    let arn = summary.text("BackupArn")?;
                     if self.backups.contains_key(arn) {
                         self.note_backup(arn, state?);
                     } else {
@@ -213,7 +204,7 @@ impl Transcript {
                 // Of several backups in one listing, the case may take one for another.
                 if let [arn] = new[..]
                     && let [deleted] = self.deleted_states(arn)[..]
-                    && self.tells_namesakes_apart
+                    && !self.omits.namesakes
                 {
                     self.tables.get_mut(deleted.table)?.system_backup = Some(arn.to_owned());
                 }
@@ -277,7 +268,7 @@ impl Transcript {
 
     /// Whether a copy is of a SYSTEM backup that any of several tables may have left.
     pub fn is_ambiguous(&self, source: &Source) -> bool {
-        self.tells_namesakes_apart
+        !self.omits.namesakes
             && source.path == RecoveryPath::SystemBackup
             && source.states.len() > 1
     }
@@ -285,11 +276,11 @@ impl Transcript {
     fn add_restored(&mut self, caller: Caller, input: &Value, source: Source) -> Option<()> {
         let original = source.states.last();
         let original = original.and_then(|it| self.table(*it)?.definition.as_ref());
-        let backup = input.get("BackupArn").and_then(Value::as_str);
+        let backup = input.text("BackupArn");
         let of_backup = backup.and_then(|it| self.backup_definitions.get(it));
-        let original = of_backup.filter(|_| self.reads_bystanders).or(original);
+        let original = of_backup.filter(|_| !self.omits.bystanders).or(original);
         let definition = original.and_then(|it| definition_of(it, Some(input)));
-        let name = input.get("TargetTableName")?.as_str()?;
+        let name = input.text("TargetTableName")?;
         self.add(caller, name, definition, Some(source)).map(drop)
     }
 
@@ -328,7 +319,7 @@ impl Table {
             "UpdateTimeToLive" if is_on("/TimeToLiveSpecification/Enabled") => {
                 let name = input.pointer("/TimeToLiveSpecification/AttributeName");
                 let name = name.and_then(Value::as_str).unwrap_or_default();
-                (self.expiry_attribute, self.is_unsteady) = (Some(name.to_owned()), true);
+                (self.expiry_attribute, self.is_volatile) = (Some(name.to_owned()), true);
                 self.expiring_from.get_or_insert(self.spans.len() - 1);
             }
             "UpdateTable" => {

@@ -4,18 +4,19 @@
 //! reads than a Scan. It does not depend on when it is made, so it is made only after wrong items.
 
 use lookback_client::Request;
-use lookback_protocol::wire::AnswerItem;
 use serde_json::{Value, json};
 
 use super::control::Control;
 use super::readings::Lack;
-use super::{Items, Source, State, Transcript, elements};
+use super::{Items, Source, State, Transcript};
 use crate::finding::RecoveryPath;
+use crate::json::{Json, elements, set_field};
+use crate::judge::generated::item_json;
 
 /// How many items a sample has: one batch (ITEM-016).
 pub const BATCH_ITEMS_MAX: usize = 25;
 
-/// The lists of indexes in a table's definition, and the members of a restore that replace them.
+/// The lists of indexes in a table's definition, and the fields of a restore that replace them.
 const INDEX_LISTS: [(&str, &str); 2] = [
     ("GlobalSecondaryIndexes", "GlobalSecondaryIndexOverride"),
     ("LocalSecondaryIndexes", "LocalSecondaryIndexOverride"),
@@ -76,10 +77,7 @@ impl Items {
             Self::Listed(items) => items.clone(),
             Self::Generated(dataset) => {
                 let contents = dataset.contents();
-                let items = contents.items();
-                items
-                    .map(|(_, it)| json!(AnswerItem::from(it.clone())))
-                    .collect()
+                contents.items().map(|(_, it)| item_json(it)).collect()
             }
         }
     }
@@ -114,11 +112,7 @@ impl Transcript {
             ..self.twin_of(state)
         };
         let shown = self.twins.get(&twin).ok_or(Lack::Twin(twin))?;
-        Ok(shown.as_ref())
-    }
-
-    pub fn note_twin(&mut self, twin: Twin, control: Option<Control>) {
-        self.twins.insert(twin, control);
+        Ok(shown.as_deref())
     }
 
     /// How to make the table `name` this twin. `None` if the items that its table began with are not known.
@@ -167,9 +161,9 @@ impl Transcript {
         Some(recipe)
     }
 
-    /// Whether the twin starts from its table's own items, as in recordings up to release 0.5.0. It then inherits their defects.
+    /// Whether the twin starts from its table's own items. It then inherits their defects.
     pub fn copies_into_twin(&self, state: State) -> bool {
-        !self.expires_in_twins
+        self.omits.expiry_in_twins
             && self
                 .table(state)
                 .is_some_and(|it| it.expiry_attribute.is_some())
@@ -178,7 +172,7 @@ impl Transcript {
     /// Whether items may have expired by a state, so that its twin needs a reading of it.
     pub fn may_have_expired(&self, state: State) -> bool {
         let from = self.table(state).and_then(|it| it.expiring_from);
-        self.expires_in_twins && from.is_some_and(|it| it <= state.number)
+        !self.omits.expiry_in_twins && from.is_some_and(|it| it <= state.number)
     }
 
     fn expiry_in(&self, state: State) -> Option<Expiry> {
@@ -221,8 +215,8 @@ pub fn names_table(request: &Request, name: &str) -> bool {
 }
 
 fn text_names(json: &str, name: &str) -> bool {
-    let mut rests = json.split(name).skip(1);
-    rests.any(|rest| rest.starts_with('"') || rest.starts_with("\\\""))
+    let ends = ["\"", "\\\""].map(|quote| format!("{name}{quote}"));
+    ends.iter().any(|it| json.contains(it))
 }
 
 /// JSON with another table name. A statement has the name in escaped quotes.
@@ -239,8 +233,8 @@ pub fn renamed(json: &Value, name: &str, new_name: &str) -> Value {
 fn addressed_to(write: &Request, name: &str, twin: &str, is_shared: bool) -> Option<Request> {
     let mut body: Value = serde_json::from_slice(&write.body).ok()?;
     let is_own = |it: &Value| text_names(&it.to_string(), name);
-    for (member, value) in body.as_object_mut()? {
-        match (member.as_str(), value) {
+    for (field, value) in body.as_object_mut()? {
+        match (field.as_str(), value) {
             ("RequestItems", Value::Object(tables)) => tables.retain(|it, _| is_own(&json!(it))),
             (_, Value::Array(actions)) if is_shared => actions.retain(is_own),
             // A token belongs to the whole account.
@@ -258,21 +252,21 @@ fn addressed_to(write: &Request, name: &str, twin: &str, is_shared: bool) -> Opt
 pub fn definition_of(table: &Value, restore: Option<&Value>) -> Option<Value> {
     let key_schema = table.get("KeySchema")?;
     let mut keys = elements(key_schema).to_vec();
-    let mut members = vec![
+    let mut fields = vec![
         ("KeySchema", key_schema.clone()),
         ("BillingMode", json!("PAY_PER_REQUEST")),
     ];
-    for (member, override_member) in INDEX_LISTS {
+    for (field, override_field) in INDEX_LISTS {
         let indexes = restore
-            .and_then(|it| it.get(override_member))
-            .or(table.get(member));
+            .and_then(|it| it.get(override_field))
+            .or(table.get(field));
         let indexes = Vec::from_iter(indexes.into_iter().flat_map(elements).map(|index| {
             keys.extend_from_slice(index.get("KeySchema").map_or(&[], elements));
             let kept = ["IndexName", "KeySchema", "Projection"].into_iter();
             Value::from_iter(kept.filter_map(|it| Some((it, index.get(it)?.clone()))))
         }));
         if !indexes.is_empty() {
-            members.push((member, indexes.into()));
+            fields.push((field, indexes.into()));
         }
     }
     // DynamoDB rejects an attribute that no key uses, or that is defined twice.
@@ -283,24 +277,20 @@ pub fn definition_of(table: &Value, restore: Option<&Value>) -> Option<Value> {
             attributes.push(attribute.clone());
         }
     }
-    members.push(("AttributeDefinitions", attributes.into()));
-    Some(members.into_iter().collect())
+    fields.push(("AttributeDefinitions", attributes.into()));
+    Some(fields.into_iter().collect())
 }
 
 /// A definition after the request UpdateTable.
 pub(super) fn with_index_updates(mut definition: Value, update: &Value) -> Option<Value> {
-    let list = |of: &Value, member| of.get(member).map_or(&[][..], elements).to_vec();
+    let list = |of: &Value, field| of.list(field).to_vec();
     let mut indexes = list(&definition, "GlobalSecondaryIndexes");
     for change in list(update, "GlobalSecondaryIndexUpdates") {
         indexes.retain(|it| it.get("IndexName") != change.pointer("/Delete/IndexName"));
         indexes.extend(change.get("Create").cloned());
     }
     let attributes = [&definition, update].map(|it| list(it, "AttributeDefinitions"));
-    let members = definition.as_object_mut()?;
-    members.insert(
-        "AttributeDefinitions".to_owned(),
-        attributes.concat().into(),
-    );
-    members.insert("GlobalSecondaryIndexes".to_owned(), indexes.into());
+    set_field(&mut definition, "AttributeDefinitions", attributes.concat());
+    set_field(&mut definition, "GlobalSecondaryIndexes", indexes);
     definition_of(&definition, None)
 }

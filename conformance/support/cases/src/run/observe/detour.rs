@@ -4,21 +4,25 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::poll::{Poll, is_item_operation};
-use super::scratch_model::ScratchModel;
+use super::scratch_model::{Keyed, on_the_model};
 use super::session::Session;
 use super::twins::try_write;
 use crate::case::paths::is_data_case_id;
 use crate::case::{CallStep, Step};
-use crate::finding::{Finding, Place, StepId, StepKind, Wanted};
+use crate::finding::{Finding, StepKind, Wanted};
 use crate::journal::Stop;
+use crate::json::body_of;
+use crate::judge::agreement::key_names;
 use crate::judge::response::statement_errors;
 use crate::pattern::item::has;
 use crate::recording::earlier_releases::Added;
 use crate::run::Answer;
+use crate::run::observe::reads::{delete_item, get_item, put_item};
 use crate::target::{RawAnswer, Request};
+use crate::transcript::evidence::Evidence;
 use crate::transcript::key_of;
 use crate::transcript::writes::{actions, writes_items};
 
@@ -40,7 +44,7 @@ pub struct Detours {
     reported: BTreeSet<(String, Option<String>)>,
     /// Why a write that the case lists was not sent.
     pub unsupported: Option<String>,
-    /// Whether the service has rejected a consistent Scan or Query, and accepted it without that member.
+    /// Whether the service has rejected a consistent Scan or Query, and accepted it without that field.
     omits_consistent_read: bool,
     /// Whether a request has met a table that calls itself busy, and whether one has waited for it in vain.
     has_met_busy_table: bool,
@@ -57,34 +61,28 @@ pub async fn past_write(session: &mut Session<'_>, step: &Step, stop: Stop) -> R
     if !(writes_items(&call.call) && is_plain && is_judged) {
         return Err(stop);
     }
-    if session.controls.of_case().is_none() {
+    if session.transcript().is_none() {
         return past_rejected_write(session, call, stop).await;
     }
-    let sent = session
-        .last_exchange
-        .as_ref()
-        .map(|(it, _)| String::from_utf8_lossy(&it.body));
-    let names_arn = sent.is_some_and(|it| it.contains(":table/"));
-    let has_effect = !call.expect.iter().any(|it| it.wants_error());
+    let sent = session.last_request().map_or(&[][..], |it| &it.body);
+    let names_arn = String::from_utf8_lossy(sent).contains(":table/");
+    let is_defect = |it: &Finding| is_defect_of_the_write(it, names_arn);
+    let has_effect = !call.expects_error();
     match stop {
         Stop::Unsupported(why)
             if (is_data_case_id(&session.env.case.id) || session.env.case.takes_detours())
                 && !call.observe =>
         {
-            if has_effect && !write_plainly(session, call).await? {
+            if has_effect && write_plainly(session, call).await?.is_none() {
                 return Err(Stop::Unsupported(why));
             }
             session.detours.unsupported.get_or_insert(why);
         }
         // A service may leave the same writes of a batch unprocessed each time.
         Stop::StateNotReached(_) | Stop::StatusMissed(_)
-            if session.env.case.takes_detours() && write_plainly(session, call).await? => {}
-        Stop::Fail(findings)
-            if findings
-                .0
-                .iter()
-                .any(|it| is_defect_of_the_write(it, names_arn)) =>
-        {
+            if session.env.case.takes_detours()
+                && write_plainly(session, call).await?.is_some() => {}
+        Stop::Fail(findings) if findings.0.iter().any(is_defect) => {
             note_misanswered(session);
             let error = findings.error().and_then(|it| it.error.clone());
             if session.detours.reported.insert((call.call.clone(), error)) {
@@ -112,7 +110,7 @@ async fn past_rejected_write(
     let is_rejected = |it: &Finding| it.is_wrong_rejection() && is_defect_of_the_write(it, true);
     let exchange = session.last_exchange.clone();
     if findings.0.iter().any(is_rejected)
-        && matches!(store_results_of(session, call).await, Ok(Some(true)))
+        && matches!(write_plainly(session, call).await, Ok(Some(true)))
     {
         session.record_mismatch(findings.clone());
         return Ok(());
@@ -123,7 +121,7 @@ async fn past_rejected_write(
 
 /// The name and the definition of a table that the case has created.
 fn definition_of(session: &Session<'_>, table: &str) -> Option<(String, Value)> {
-    if let Some(transcript) = &session.controls.transcript {
+    if let Some(transcript) = session.transcript() {
         let table = transcript.table(transcript.state_of(table)?)?;
         return Some((table.name.clone(), table.definition.clone()?));
     }
@@ -134,25 +132,14 @@ fn definition_of(session: &Session<'_>, table: &str) -> Option<(String, Value)> 
 
 /// Notes that the last request was a write that got the wrong response.
 pub fn note_misanswered(session: &mut Session<'_>) {
-    if let Some((transcript, (request, _))) = session
-        .controls
-        .of_case()
-        .zip(session.last_exchange.as_ref())
-    {
-        transcript.note_misanswered(request);
+    if let Some((request, _)) = &session.last_exchange {
+        session.note(Evidence::Misanswered(request.clone().into()));
     }
 }
 
-/// Gives the items of a write the values that the model gives them. Returns whether the model knows those.
-async fn write_plainly(session: &mut Session<'_>, call: &CallStep) -> Result<bool, Stop> {
-    Ok(store_results_of(session, call).await?.is_some())
-}
-
-/// Like [`write_plainly`]. Returns whether the service has accepted all those values, or `None` if they are not known.
-async fn store_results_of(
-    session: &mut Session<'_>,
-    call: &CallStep,
-) -> Result<Option<bool>, Stop> {
+/// Gives the items of a write the values that the model gives them.
+/// Returns whether the service has accepted all those values, or `None` if they are not known.
+async fn write_plainly(session: &mut Session<'_>, call: &CallStep) -> Result<Option<bool>, Stop> {
     let mut input = session.value(&call.input).await?;
     let answer = session.last_answer();
     let mut errors = answer.map(statement_errors).unwrap_or_default().into_iter();
@@ -165,9 +152,7 @@ async fn store_results_of(
     };
     let keys = actions(operation, &input).into_iter().map(|action| {
         let (table, definition) = definition_of(session, action.table)?;
-        let schema = definition.get("KeySchema")?.as_array()?.iter();
-        let names = schema.filter_map(|it| Some(it.get("AttributeName")?.as_str()?.to_owned()));
-        let key = key_of(&Vec::from_iter(names), action.item)?;
+        let key = key_of(&key_names(&definition), action.item)?;
         Some(Keyed {
             table,
             definition,
@@ -179,8 +164,7 @@ async fn store_results_of(
         return Ok(None);
     };
     for keyed in &mut before {
-        let input = json!({ "TableName": keyed.table, "Key": keyed.key, "ConsistentRead": true });
-        let answer = session.send(Request::of("GetItem", &input)).await?;
+        let answer = session.send(get_item(&keyed.table, &keyed.key)).await?;
         keyed.item = answer.at("/Item").cloned();
     }
     let Some(after) = on_the_model(&before, operation, &input).await else {
@@ -189,12 +173,10 @@ async fn store_results_of(
     let mut is_stored = true;
     for (Keyed { table, key, .. }, item) in before.into_iter().zip(after) {
         let request = match item {
-            Some(item) => Request::of("PutItem", &json!({ "TableName": table, "Item": item })),
-            None => Request::of("DeleteItem", &json!({ "TableName": table, "Key": key })),
+            Some(item) => put_item(&table, &item),
+            None => delete_item(&table, &key),
         };
-        is_stored &= try_write(session, request)
-            .await?
-            .is_some_and(|it| it.is_ok());
+        is_stored &= try_write(session, request).await?;
     }
     Ok(Some(is_stored))
 }
@@ -216,7 +198,7 @@ pub async fn waits_for_busy_table(
         && session.env.case.unspecified.is_none();
     if !is_busy
         || session.detours.stays_busy
-        || !session.env.tape.does(Added::WAIT_FOR_BUSY_TABLE, true)
+        || !session.env.journal.does(Added::WAIT_FOR_BUSY_TABLE, true)
     {
         return Ok(false);
     }
@@ -225,12 +207,8 @@ pub async fn waits_for_busy_table(
     if !session.detours.stays_busy
         && !std::mem::replace(&mut session.detours.has_met_busy_table, true)
     {
-        let (wanted, step) = (
-            Wanted::Success(request.operation.to_string()),
-            StepId::of_any_call("steps/any", &request.operation),
-        );
-        let rejection = session.findings(vec![Finding::new(Place::Error, wanted, answer.into())]);
-        session.record_mismatch(rejection.in_step(&step));
+        let rejection = Finding::rejection(&request.operation, answer);
+        session.record_mismatch(session.of_any_step(&request.operation, rejection));
     }
     Ok(!session.detours.stays_busy)
 }
@@ -245,13 +223,13 @@ pub async fn past_rejected_lookup(
     if !(is_rejected && request.operation == "GetItem" && session.env.case.is_story()) {
         return Ok(answer);
     }
-    let input: Value = serde_json::from_slice(&request.body).unwrap_or_default();
+    let input = body_of(request);
     let (Some(Value::String(table)), Some(key)) = (input.get("TableName"), input.get("Key")) else {
         return Ok(answer);
     };
     let (operation, error) = ("GetItem".to_owned(), answer.error().map(str::to_owned));
     if session.detours.reported.insert((operation.clone(), error)) {
-        let finding = Finding::new(Place::Error, Wanted::Success(operation), (&answer).into());
+        let finding = Finding::rejection(&operation, &answer);
         session.record_mismatch(session.findings(vec![finding]));
     }
     let items = Box::pin(session.scan(table, None)).await?;
@@ -280,8 +258,7 @@ pub async fn send_read(
         true => plain.clone(),
         false => Request::of(operation, input),
     };
-    let may_omit =
-        is_consistent && session.controls.transcript.is_some() && request.body != plain.body;
+    let may_omit = is_consistent && session.transcript().is_some() && request.body != plain.body;
     let answer = match session.send(request.clone()).await {
         Err(Stop::Unsupported(_)) if may_omit => return session.send(plain).await,
         answer => answer?,
@@ -290,8 +267,7 @@ pub async fn send_read(
     if !may_omit || answer.error() != Some("ValidationException") {
         return Ok(answer);
     }
-    let wanted = Wanted::Success(operation.to_owned());
-    let rejection = session.findings(vec![Finding::new(Place::Error, wanted, (&answer).into())]);
+    let rejection = session.of_any_step(operation, Finding::rejection(operation, &answer));
     let last_exchange = session.last_exchange.take();
     let second = session.send(plain).await?;
     if !second.is_ok() {
@@ -300,7 +276,7 @@ pub async fn send_read(
     }
     if session.controls.aside.is_none() {
         session.detours.omits_consistent_read = true;
-        session.record_mismatch(rejection.in_step(&StepId::of_any_call("steps/any", operation)));
+        session.record_mismatch(rejection);
     }
     Ok(second)
 }
@@ -321,41 +297,4 @@ fn is_defect_of_the_write(finding: &Finding, names_arn: bool) -> bool {
             .pointer()
             .is_some_and(|it| it.starts_with("/Unprocessed")),
     }
-}
-
-/// One item that a write concerns, as the service has it.
-struct Keyed {
-    table: String,
-    definition: Value,
-    key: Value,
-    item: Option<Value>,
-}
-
-/// The items after a write on a model that holds only them.
-async fn on_the_model(
-    before: &[Keyed],
-    operation: &str,
-    input: &Value,
-) -> Option<Vec<Option<Value>>> {
-    let model = ScratchModel::new()?;
-    for keyed in before {
-        model.create_table(&keyed.table, &keyed.definition).await?;
-        if let Some(item) = &keyed.item {
-            model
-                .call(
-                    "PutItem",
-                    &json!({ "TableName": keyed.table, "Item": item }),
-                )
-                .await?;
-        }
-    }
-    model.call(operation, input).await.filter(Answer::is_ok)?;
-    let mut after = Vec::new();
-    for Keyed { table, key, .. } in before {
-        let answer = model
-            .call("GetItem", &json!({ "TableName": table, "Key": key }))
-            .await?;
-        after.push(answer.at("/Item").cloned());
-    }
-    Some(after)
 }

@@ -8,27 +8,29 @@ use serde_json::{Value, json};
 
 use crate::case::paths::{flattened, is_data_case_id};
 use crate::case::{Case, Step};
+use crate::json::Json;
+use crate::judge::agreement::key_names;
 use crate::run::UnsupportedCapabilities;
 
 /// How one kind of index is named in `--lacks` and in requests.
 #[derive(PartialEq)]
 struct IndexKind {
     feature: &'static str,
-    /// The member of a table definition.
-    member: &'static str,
-    /// The member of a restore request.
-    override_member: &'static str,
+    /// The field of a table definition.
+    field: &'static str,
+    /// The field of a restore request.
+    override_field: &'static str,
 }
 
 const GLOBAL: IndexKind = IndexKind {
     feature: "global-indexes",
-    member: "GlobalSecondaryIndexes",
-    override_member: "GlobalSecondaryIndexOverride",
+    field: "GlobalSecondaryIndexes",
+    override_field: "GlobalSecondaryIndexOverride",
 };
 const LOCAL: IndexKind = IndexKind {
     feature: "local-indexes",
-    member: "LocalSecondaryIndexes",
-    override_member: "LocalSecondaryIndexOverride",
+    field: "LocalSecondaryIndexes",
+    override_field: "LocalSecondaryIndexOverride",
 };
 
 /// The indexes that one case runs without.
@@ -43,7 +45,7 @@ impl OmittedIndexes {
     pub fn of(case: &Case, unsupported: &UnsupportedCapabilities) -> Self {
         Self::without(case, |kind| {
             unsupported.is_declared(kind.feature)
-                || unsupported.is_declared(&format!("CreateTable.{}", kind.member))
+                || unsupported.is_declared(&format!("CreateTable.{}", kind.field))
         })
     }
 
@@ -51,7 +53,7 @@ impl OmittedIndexes {
     pub fn to_try(case: &Case, definition: &Value) -> Vec<Self> {
         let choices: [&[IndexKind]; 3] = [&[LOCAL], &[GLOBAL], &[GLOBAL, LOCAL]];
         let choices = choices.into_iter().filter_map(|kinds| {
-            let is_defined = |kind: &IndexKind| definition.get(kind.member).is_some();
+            let is_defined = |kind: &IndexKind| definition.get(kind.field).is_some();
             let omitted = Self::without(case, |it| kinds.contains(it) && is_defined(it));
             (omitted.kinds.len() == kinds.len()).then_some(omitted)
         });
@@ -63,7 +65,9 @@ impl OmittedIndexes {
         for kind in [GLOBAL, LOCAL] {
             if is_lacking(&kind) && can_run_without(case, &kind) {
                 for definition in case.table_definitions() {
-                    let names = elements(&definition, kind.member)
+                    let names = definition
+                        .list(kind.field)
+                        .iter()
                         .filter_map(|index| index.get("IndexName"));
                     omitted.names.extend(names.cloned());
                 }
@@ -108,11 +112,11 @@ impl OmittedIndexes {
             self.remove_from(definition);
         }
         for kind in &self.kinds {
-            let Some(members) = body.as_object_mut() else {
+            let Some(fields) = body.as_object_mut() else {
                 return;
             };
-            members.remove(kind.override_member);
-            if members.remove(kind.member).is_some() {
+            fields.remove(kind.override_field);
+            if fields.remove(kind.field).is_some() {
                 remove_unused_attributes(body);
             }
         }
@@ -128,19 +132,15 @@ fn can_run_without(case: &Case, kind: &IndexKind) -> bool {
     };
     let depends_on_index = |step: &&Step| {
         let (input, expectation, bind) = match step {
-            Step::Call(it) => (
-                &it.input,
-                it.expect.as_ref().or(it.until.as_ref()),
-                &it.bind,
-            ),
+            Step::Call(it) => (&it.input, it.final_expectation(), &it.bind),
             Step::Pages(it) => (&it.input, it.expect.as_ref(), &it.bind),
             _ => return false,
         };
         let checked = json!([expectation, bind]).to_string();
         input.get("IndexName").is_some()
-            || elements(input, kind.override_member).next().is_some()
+            || input.list(kind.override_field).iter().next().is_some()
             // The index may be the reason why a request is invalid.
-            || [kind.member, "AttributeDefinitions", "ValidationException"].iter().any(|it| checked.contains(it))
+            || [kind.field, "AttributeDefinitions", "ValidationException"].iter().any(|it| checked.contains(it))
     };
     (is_data_case_id(&case.id) || case.has_generated_data())
         && steps.iter().any(compares_table)
@@ -149,26 +149,9 @@ fn can_run_without(case: &Case, kind: &IndexKind) -> bool {
 
 /// Removes the attribute definitions that no key uses, because DynamoDB rejects them.
 fn remove_unused_attributes(definition: &mut Value) {
-    let indexes = elements(definition, GLOBAL.member).chain(elements(definition, LOCAL.member));
-    let keys = indexes
-        .chain([&*definition])
-        .flat_map(|it| elements(it, "KeySchema"));
-    let used: Vec<Value> = keys
-        .filter_map(|key| key.get("AttributeName"))
-        .cloned()
-        .collect();
+    let indexes = [GLOBAL, LOCAL].map(|it| definition.list(it.field)).concat();
+    let used = Vec::from_iter(indexes.iter().chain([&*definition]).flat_map(key_names));
     if let Some(Value::Array(attributes)) = definition.get_mut("AttributeDefinitions") {
-        attributes.retain(|it| {
-            it.get("AttributeName")
-                .is_some_and(|name| used.contains(name))
-        });
+        attributes.retain(|it| used.iter().any(|name| it.is("AttributeName", name)));
     }
-}
-
-fn elements<'a>(object: &'a Value, member: &'static str) -> impl Iterator<Item = &'a Value> {
-    object
-        .get(member)
-        .and_then(Value::as_array)
-        .into_iter()
-        .flatten()
 }

@@ -1,4 +1,4 @@
-//! Passes the calls of a case through the relations between the members of requests and responses.
+//! Passes the calls of a case through the relations between the fields of requests and responses.
 //!
 //! A relation counts only in the cases that cite its clause, and only once the case is over. One wrong echo therefore fails a
 //! few cases and stops none.
@@ -6,10 +6,10 @@
 use std::collections::BTreeSet;
 
 use lookback_checker::relations::{self, Exchange, Relations};
-use serde_json::Value;
 
 use crate::case::Case;
 use crate::finding::{Finding, Got, Wanted};
+use crate::json::body_of;
 use crate::run::Answer;
 use crate::target::{Caller, Request};
 
@@ -44,14 +44,18 @@ impl<'a> CitedRelations<'a> {
         }
     }
 
+    pub fn concern(&self, operation: &str) -> bool {
+        !self.clauses.is_empty() && relations::concerns(operation)
+    }
+
     /// A finding for each relation that a response breaks.
     pub fn judge(&mut self, request: &Request, answer: &Answer) -> Vec<Finding> {
         let operation = &*request.operation;
         let is_rejected = !answer.is_ok() && answer.raw.status < 500;
-        if self.clauses.is_empty() || is_rejected || !relations::concerns(operation) {
+        if is_rejected || !self.concern(operation) {
             return Vec::new();
         }
-        let input: Value = serde_json::from_slice(&request.body).unwrap_or_default();
+        let input = body_of(request);
         let tables = ["TableName", "TableArn", "SourceTableName", "SourceTableArn"];
         let breaches = self.relations.judge(&Exchange {
             id: 0,

@@ -4,23 +4,29 @@ use lookback_account::shared_bucket::needs_own_bucket;
 use lookback_client::ledger::Resource;
 use serde_json::Value;
 
-use super::control::{after_request, before_request};
+use super::control::before_request;
 use super::detour::waits_for_busy_table;
 use super::propagation;
 use super::session::Session;
-use crate::finding::{Finding, Place, StepId, Wanted};
-use crate::journal::{Fact, Stop, Weight};
-use crate::recording::Event;
-use crate::recording::tape::CONTROL_STEP;
+use crate::finding::{Finding, Place, StepId, Wanted, reads_items};
+use crate::journal::wire::{Received, Sent};
+use crate::journal::{Call, Fact, Sender, Stop, Weight};
+use crate::json::{Json, body_of};
 use crate::run::Answer;
+use crate::run::observe::cursor::Cursor;
 use crate::run::schedule::attempt::AmbiguousWrite;
 use crate::run::steps::suspend::save_before_sending;
-use crate::target::Request;
+use crate::target::{Request, Unreachable};
 use crate::transcript::requests::is_read;
-use crate::verdict::reason::Prerequisite;
+use crate::verdict::reason::{FAULTY_CASE, Prerequisite};
 
 /// The pause between two tries of a request that exceeds a concurrency quota, in seconds.
 const QUOTA_PAUSE_S: f64 = 10.0;
+/// A longer body with HTTP 200 is no error in disguise.
+const ERROR_BYTES_MAX: usize = 1024;
+
+/// What to do about a request that the guard has stopped.
+const OWN_RESOURCES_ONLY: &str = "A case may change only what it creates: use a table of `tables`, or a name that starts with the variable `case`";
 
 /// Whether too many restores, exports, imports or table operations are running in the account.
 fn is_concurrency_quota_error(answer: &Answer) -> bool {
@@ -30,61 +36,57 @@ fn is_concurrency_quota_error(answer: &Answer) -> bool {
         && !message.contains("per table")
 }
 
+fn stop_at(at: &Cursor, error: &Unreachable) -> Stop {
+    Stop::Indeterminate(match (error, error.as_refusal()) {
+        (Unreachable::Refused(why), _) => {
+            return Stop::TargetLost(format!("{at}: cannot connect ({why})"));
+        }
+        (_, Some(why)) => format!("{FAULTY_CASE}{at}: {why}. {OWN_RESOURCES_ONLY}"),
+        (_, None) => format!("{at}: {error}"),
+    })
+}
+
 impl Session<'_> {
     /// Sends a request, retrying throttles and server errors. If it writes items, it has to be idempotent.
-    pub async fn send(&mut self, request: Request) -> Result<Answer, Stop> {
-        self.send_expecting(request, |_| false).await
-    }
-
-    /// Like [`Self::send`], without a retry of the error types that are `expected`.
-    pub async fn send_expecting(
-        &mut self,
-        mut request: Request,
-        expected: impl Fn(&str) -> bool,
-    ) -> Result<Answer, Stop> {
+    ///
+    /// A long page of a Scan or a Query is left for its reader to parse.
+    pub async fn send(&mut self, mut request: Request) -> Result<Answer, Stop> {
         request.caller = self.controls.aside.unwrap_or(request.caller);
-        let is_idempotent = request.operation.contains("Item");
-        let expected = move |answer: &Answer| answer.error().is_some_and(&expected);
-        self.exchange(&request, is_idempotent, expected).await
+        self.exchange(&request, None).await
     }
 
-    /// Like [`Self::send`], with a predicate on the whole response. `is_idempotent` says that a retry after HTTP 5xx cannot
-    /// change the result.
+    /// [`Self::send`] for a well-formed request.
+    pub async fn call(&mut self, operation: &str, input: &Value) -> Result<Answer, Stop> {
+        self.send(Request::of(operation, input)).await
+    }
+
+    /// Like [`Self::send`]. A request that the case has `written` need not be idempotent, and comes with a test for the responses
+    /// that it expects, which are not retried.
     pub async fn exchange(
         &mut self,
         request: &Request,
-        is_idempotent: bool,
-        expected: impl Fn(&Answer) -> bool,
+        written: Option<&(dyn Fn(&Answer) -> bool + Sync)>,
     ) -> Result<Answer, Stop> {
+        let is_idempotent = written.is_none() && request.operation.contains("Item");
+        let expected = |answer: &Answer| written.is_some_and(|it| it(answer));
         self.env.check_interrupted()?;
-        if let Some(why) = self.env.shared().lacks.reason_not_to_send(request) {
-            return Err(Stop::Unsupported(why));
-        }
-        if self
-            .env
-            .target
-            .buckets()
-            .is_some_and(|it| it.are_prefixes())
-            && needs_own_bucket(request)
-        {
+        self.env.check_offered(request)?;
+        if self.env.buckets().is_ok_and(|it| it.are_prefixes()) && needs_own_bucket(request) {
             return Err(Stop::Unsupported(Prerequisite::DedicatedBucket.reason()));
         }
-        let now_s = before_request(self, request).await?;
+        let before = before_request(self, request).await?;
         save_before_sending(self, request)?;
-        self.env.tape.record_event(|| match self.controls.aside {
-            Some(_) => Event::Step(CONTROL_STEP.to_owned()),
-            None => Event::Step(self.at.to_string()),
-        });
+
         let (mut quota_waited_s, mut busy_poll) = (0.0, None);
         let mut backoff = self.env.options.backoff();
-        // The failure and HTTP status of the last 5xx response to a non-idempotent write, which may have taken effect.
+        // The last 5xx response to a non-idempotent write, which may have taken effect.
         let mut server_error = None;
         let mut retried_error = None;
         // DescribeLimits allows one call a minute: the only documented rate limit whose period is longer than the backoff.
         let mut may_wait_a_minute = request.operation == "DescribeLimits";
         let answer = loop {
             self.pacer.pace(self.env, request).await?;
-            let answer = self.send_once(request).await?;
+            let answer = self.send_once(request, written.is_none()).await?;
             if !(answer.is_throttle() && expected(&answer))
                 && let Some(throttle) = self.pacer.note(self.env, request, &answer).await?
             {
@@ -121,40 +123,33 @@ impl Session<'_> {
             if !retries? {
                 break answer;
             }
+            let error =
+                |wanted| Finding::new(Place::Status, Wanted::words(wanted), (&answer).into());
             if answer.raw.status == 500 && self.controls.aside.is_none() {
-                let error = Finding::new(
-                    Place::Status,
-                    Wanted::words("its regular response"),
-                    (&answer).into(),
-                );
-                retried_error = Some(self.findings(vec![error]));
+                let error = error("its regular response");
+                retried_error = Some(self.of_any_step(&request.operation, error));
             }
             if answer.raw.status >= 500 && !is_idempotent && !is_read(&request.operation) {
-                let difference = Finding::new(
-                    Place::Status,
-                    Wanted::words("no server error"),
-                    (&answer).into(),
-                );
-                let mut failure = self.findings(vec![difference]);
+                let mut failure = self.findings(vec![error("no server error")]);
                 self.output.show(self.env, &self.at, &mut failure);
-                server_error = Some((failure, answer.raw.status));
+                server_error = Some(AmbiguousWrite {
+                    path: self.at.path.clone(),
+                    failure,
+                    status: answer.raw.status,
+                });
             }
         };
-        after_request(self, request, &answer, now_s);
+        if let Some(before) = before {
+            before.note(self, request, &answer);
+        }
         // An HTTP 500 that a retry gets past fails no case. But a change may have it where its baseline never does.
         if let Some(error) = retried_error.filter(|_| answer.raw.status < 500) {
-            let step = StepId::of_any_call("steps/any", &request.operation);
-            self.note(Fact::Wrong(Weight::BesideBaseline, error.in_step(&step)));
+            self.note(Fact::Wrong(Weight::BesideBaseline, error));
         }
-        if let Some((failure, status)) = server_error {
+        if let Some(write) = server_error {
             self.delete_duplicate_backups(request, &answer).await;
             if answer.raw.status < 500 {
-                let path = self.at.path.clone();
-                self.attempt.ambiguous_write.get_or_insert(AmbiguousWrite {
-                    path,
-                    failure,
-                    status,
-                });
+                self.attempt.ambiguous_write.get_or_insert(write);
             }
         }
         if answer.is_throttle() && !expected(&answer) {
@@ -163,40 +158,50 @@ impl Session<'_> {
         Ok(answer)
     }
 
-    async fn send_once(&mut self, request: &Request) -> Result<Answer, Stop> {
+    async fn send_once(&mut self, request: &Request, is_own: bool) -> Result<Answer, Stop> {
         self.last_exchange = Some((request.clone(), None));
         let raw = match self.controls.aside {
-            Some(_) => self.env.call(&self.at, request).await,
-            None => self.meanwhile.call(self.env, &self.at, request).await,
+            Some(_) => self.env.call(request).await,
+            None => self.meanwhile.call(self.env, request).await,
         };
-        if self.controls.aside.is_none() {
-            let is_ok = raw.as_ref().is_ok_and(|it| it.status == 200);
-            let operation = request.operation.clone();
-            self.note(Fact::Sent { operation, is_ok });
-        }
+        let wire = || {
+            let answer = raw.clone().map(Received::of).map_err(Into::into);
+            Box::new((Sent::of(request), answer))
+        };
+        self.note(Fact::Call(Call {
+            sender: self
+                .controls
+                .aside
+                .map_or(Sender::Step, |_| Sender::Control),
+            operation: request.operation.clone(),
+            is_ok: raw.as_ref().is_ok_and(|it| it.status == 200),
+            wire: self.env.journal.is_recorded().then(wire),
+        }));
+        let is_page = is_own
+            && matches!(&*request.operation, "Scan" | "Query")
+            && !self.relations.concern(&request.operation);
         let answer = match raw {
+            Ok(raw) if is_page && raw.status == 200 && raw.body.len() > ERROR_BYTES_MAX => {
+                Answer { raw, json: None }
+            }
             Ok(raw) => Answer::new(raw),
-            Err(stop) => {
+            Err(error) => {
                 // The request may have taken effect anyway.
                 self.created.note(request, None);
-                return Err(stop);
+                return Err(stop_at(&self.at, &error));
             }
         };
         self.created.note(request, Some(&answer));
-        let json = answer
-            .json
-            .as_ref()
-            .filter(|_| !(self.is_reading_bulk && answer.is_ok()));
+        // No step looks at these items again, and cloning them is slow.
+        let is_read = is_own && answer.is_ok() && reads_items(&request.operation);
         let last_answer = Answer {
             raw: answer.raw.clone(),
-            json: json.cloned(),
+            json: answer.json.as_ref().filter(|_| !is_read).cloned(),
         };
         self.last_exchange = Some((request.clone(), Some(last_answer)));
         if self.controls.aside.is_none() {
             for breach in self.relations.judge(request, &answer) {
-                // Which step shows it first depends on latency.
-                let step = StepId::of_any_call("steps/any", &request.operation);
-                let findings = self.findings(vec![breach]).in_step(&step);
+                let findings = self.of_any_step(&request.operation, breach);
                 self.note(Fact::Wrong(Weight::Relation, findings));
             }
         }
@@ -219,11 +224,9 @@ impl Session<'_> {
         if request.operation != "CreateBackup" || !answer.is_ok() {
             return;
         }
-        let body: Value = serde_json::from_slice(&request.body).unwrap_or_default();
+        let body = body_of(request);
         // The table may be given by its ARN.
-        let table = body
-            .get("TableName")
-            .and_then(|it| it.as_str()?.rsplit('/').next());
+        let table = body.text("TableName").and_then(|it| it.rsplit('/').next());
         let unknown = Resource::BackupsOf(request.caller, table.unwrap_or_default().to_owned());
         let backoff = self.env.options.backoff();
         self.created

@@ -10,8 +10,8 @@ use super::env::Env;
 use super::omitted_indexes::OmittedIndexes;
 use super::relations::CitedRelations;
 use crate::bind::Bindings;
-use crate::finding::{Finding, Findings, Got, Wanted};
-use crate::journal::{Fact, Journal, Stop, Weight};
+use crate::finding::{Finding, Findings, Got, StepId, Wanted};
+use crate::journal::{Fact, Stop, Weight};
 use crate::judge::insight;
 use crate::pattern::difference::shortened;
 use crate::run::Answer;
@@ -19,6 +19,7 @@ use crate::run::schedule::attempt::{AmbiguousWrite, Attempt, AttemptPlan};
 use crate::run::steps::catch_up::Timed;
 use crate::run::steps::suspend::ResumePoint;
 use crate::target::{Caller, Request};
+use crate::transcript::{State, Transcript};
 use crate::verdict::trail::Subject;
 
 /// The longest request that a report shows, in characters.
@@ -28,7 +29,8 @@ const DISPLAYED_CHARS_MAX: usize = 1500;
 pub struct Session<'a> {
     pub env: Env<'a>,
     pub attempt: Attempt,
-    pub journal: Journal,
+    /// What follows from the evidence in the journal so far. Each request depends on it, so it is kept up to date.
+    transcript: Option<Transcript>,
     pub at: Cursor,
     /// Set in a resumed case until the suspended step is reached.
     pub resume_point: Option<ResumePoint>,
@@ -41,8 +43,7 @@ pub struct Session<'a> {
     pub missing_variable: Option<String>,
     /// The last request and its response.
     pub last_exchange: Option<(Request, Option<Answer>)>,
-    /// Whether generated items are being read. `last_exchange` then keeps only a page's bytes, because cloning JSON is slow.
-    pub is_reading_bulk: bool,
+
     pub controls: Controls,
     pub datasets: ContentsCache,
     pub detours: super::detour::Detours,
@@ -59,14 +60,15 @@ impl<'a> Session<'a> {
     /// `number` makes the names of its resources unique within the run.
     pub fn new(env: Env<'a>, number: usize, plan: AttemptPlan) -> Self {
         let identities = &env.target.describe().identities;
-        let prefix = env.tape.input("prefix", env.options.case_prefix(number));
+        let prefix = env.journal.input("prefix", env.options.case_prefix(number));
         let mut bindings = Bindings::new();
         bindings.set("case", prefix.as_str());
         bindings.set("other_account", identities.other_account.as_str());
         bindings.set("other_region", identities.other_region.as_str());
+        let (controls, transcript) = Controls::of(env, &plan);
         Self {
             env,
-            controls: Controls::of(env, &plan),
+            controls,
             attempt: Attempt {
                 plan,
                 ..Attempt::default()
@@ -79,8 +81,7 @@ impl<'a> Session<'a> {
             missing_variable: None,
             resume_point: None,
             last_exchange: None,
-            is_reading_bulk: false,
-            journal: Default::default(),
+            transcript,
             at: Default::default(),
             datasets: Default::default(),
             detours: Default::default(),
@@ -92,8 +93,25 @@ impl<'a> Session<'a> {
         }
     }
 
-    pub fn note(&mut self, fact: Fact) {
-        self.journal.note(self.at.id(), fact);
+    pub fn note(&mut self, fact: impl Into<Fact>) {
+        let (step, fact) = (self.at.id(), fact.into());
+        if let (Fact::Evidence(evidence), Some(transcript)) = (&fact, &mut self.transcript) {
+            transcript.follow(&step, evidence);
+        }
+        self.env.journal.current().note(step, fact);
+    }
+
+    /// `None` if the case takes no recovery path.
+    pub fn transcript(&self) -> Option<&Transcript> {
+        self.transcript.as_ref()
+    }
+
+    pub fn knows(&self, question: impl FnOnce(&Transcript) -> bool) -> bool {
+        self.transcript().is_some_and(question)
+    }
+
+    pub fn state_of(&self, table: &str) -> Option<State> {
+        self.transcript()?.state_of(table)
     }
 
     /// Notes that the current step has made its check.
@@ -106,6 +124,10 @@ impl<'a> Session<'a> {
         self.output.show(self.env, &self.at, &mut failure);
         self.output.skip(self.env);
         self.note(Fact::Wrong(Weight::Fails, failure));
+    }
+
+    pub fn last_request(&self) -> Option<&Request> {
+        Some(&self.last_exchange.as_ref()?.0)
     }
 
     pub fn last_answer(&self) -> Option<&Answer> {
@@ -124,7 +146,6 @@ impl<'a> Session<'a> {
             ambiguous_write: self.attempt.ambiguous_write.take(),
             transient_status: self.attempt.transient_status.take(),
             aside: self.controls.aside.replace(caller),
-            was_reading_bulk: std::mem::replace(&mut self.is_reading_bulk, true),
         }
     }
 
@@ -133,17 +154,14 @@ impl<'a> Session<'a> {
         self.attempt.ambiguous_write = was.ambiguous_write;
         self.attempt.transient_status = was.transient_status;
         self.controls.aside = was.aside;
-        self.is_reading_bulk = was.was_reading_bulk;
     }
 
     /// These findings at the current step, with the last request and its response.
     pub fn findings(&self, findings: Vec<Finding>) -> Findings {
         let mut findings = Findings(findings).in_step(&self.at.id());
         let answer = self.last_answer();
-        let failure = findings
-            .0
-            .iter()
-            .find_map(|it| insight::of_failure(it, answer?));
+        let mut all = findings.0.iter();
+        let failure = all.find_map(|it| insight::of_failure(it, answer?));
         if let Some((first, (request, answer))) =
             findings.0.first_mut().zip(self.last_exchange.as_ref())
         {
@@ -155,6 +173,12 @@ impl<'a> Session<'a> {
             first.insight = first.insight.take().or(failure);
         }
         findings
+    }
+
+    /// A finding of the last call that names no step, because timing decides which one shows it.
+    pub fn of_any_step(&self, operation: &str, finding: Finding) -> Findings {
+        let step = StepId::of_any_call("steps/any", operation);
+        self.findings(vec![finding]).in_step(&step)
     }
 
     /// A failure at the current step.
@@ -183,5 +207,4 @@ pub struct Aside {
     ambiguous_write: Option<AmbiguousWrite>,
     transient_status: Option<super::transient::TransientStatus>,
     aside: Option<Caller>,
-    was_reading_bulk: bool,
 }

@@ -7,10 +7,11 @@ use serde_json::{Value, json};
 use super::assembled::Assembled;
 use super::session::Session;
 use crate::journal::Stop;
+use crate::recording::earlier_releases::Added;
 use crate::run::Answer;
 use crate::target::Request;
 
-/// A List operation: the members with its entries, the cursor of a response, that of a request, and the limit; and the default
+/// A List operation: the fields with its entries, the cursor of a response, that of a request, and the limit; and the default
 /// limit.
 #[rustfmt::skip]
 const LISTINGS: [(&str, [&str; 4], usize); 5] = [
@@ -48,17 +49,9 @@ pub async fn fill_page(
     let (mut listed, mut cursors) = (list(page.get(*entries)), Cursors::default());
     let is_short =
         listed.len() < wanted && lookback_client::pagination::cursor(page.get(*cursor)).is_some();
-    let is_under_test = session
-        .env
-        .case
-        .clauses
-        .iter()
-        .any(|it| it == FULL_PAGES_CLAUSE);
-    if !session
-        .env
-        .tape
-        .flag("fills_page", is_short && !is_under_test)
-    {
+    let (case, journal) = (session.env.case, session.env.journal);
+    let is_under_test = case.clauses.iter().any(|it| it == FULL_PAGES_CLAUSE);
+    if !journal.does(Added::FILLED_PAGES, is_short && !is_under_test) {
         return Ok(first);
     }
     while listed.len() < wanted {

@@ -1,12 +1,11 @@
 //! One case from its preparation to its clean-up.
 
-use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use super::attempt::{self, AttemptPlan};
-use crate::case::{Case, Need, Step};
+use crate::case::{Case, Expectation, Need, Raw, Step};
 use crate::journal::{Fact, Stop};
-use crate::recording::{Event, Tape};
+use crate::recording::JournalWriter;
 use crate::released::CaseRun;
 use crate::run::observe::control::check_sources;
 use crate::run::observe::env::Env;
@@ -41,7 +40,7 @@ pub async fn judge_case(
     number: usize,
     options: &Options,
 ) -> Result<CaseResult, TargetLost> {
-    attempt::run_on_tape(target, case, number, options, &Tape::default()).await
+    attempt::run_alone(target, case, number, options, &JournalWriter::default()).await
 }
 
 /// Returns the result, and the plan of a further attempt if that could give a more reliable one.
@@ -95,14 +94,17 @@ pub async fn run_attempt(
     };
     session.note(Fact::Omitted(session.omitted_indexes.features()));
     session.note(Fact::Ended(outcome));
-    let (run, attempt) = (timed(session.journal.result(case)), &mut session.attempt);
+    let (run, attempt) = (
+        timed(env.journal.current().result(case)),
+        &mut session.attempt,
+    );
     let run = attempt.conclude(env, session.controls.can_read, run);
     let (run, next_plan) = (
-        attempt.with_unrepeated(env.tape, run),
+        attempt.with_unrepeated(env.journal, run),
         attempt.next_plan.take(),
     );
-    env.tape.record_event(|| Event::CleanUp);
-    if env.tape.is_replay() {
+    env.journal.note(Fact::CleanUp);
+    if env.journal.is_replay() {
         return Ok((run, None));
     }
     let cleaned_up = save_verdict_and_clean_up(session, run);
@@ -112,17 +114,14 @@ pub async fn run_attempt(
 /// Deletes the case's resources. With `--resume`, the verdict is saved first, because it may have taken days to reach, and a
 /// case that can be resumed again keeps its resources.
 async fn save_verdict_and_clean_up(session: Session<'_>, run: CaseResult) -> CaseResult {
-    let (target, options, id) = (
-        session.env.target,
-        session.env.options,
-        &session.env.case.id,
-    );
+    let (env, id) = (session.env, &session.env.case.id);
+    let (target, options) = (env.target, env.options);
     let Some(store) = options.keeper.as_deref() else {
         let leftovers = clean_up(session.created, target, options).await;
         return CaseResult { leftovers, ..run };
     };
     let has_verdict = run.verdict != Verdict::Indeterminate;
-    let is_interrupted = options.shared.interrupted.load(Ordering::Relaxed);
+    let is_interrupted = options.is_interrupted();
     if !has_verdict && !run.is_late() && store.waiting(id).is_some() {
         // Nothing has changed since the case was suspended, so it can be resumed again.
         return run;
@@ -167,7 +166,7 @@ async fn run_remaining_steps(session: &mut Session<'_>) -> Result<(), Stop> {
         Some(why)
             if !case.has_generated_data()
                 && !case.takes_detours()
-                && session.journal.failures().next().is_none() =>
+                && session.env.journal.current().failures().next().is_none() =>
         {
             Err(Stop::Unsupported(why))
         }
@@ -201,27 +200,16 @@ fn unmet_requirement(target: &dyn Target, case: &Case, options: &Options) -> Opt
 
 /// Whether a step sets or checks the HTTP method, path or headers.
 fn needs_http(step: &Step) -> bool {
+    let looks_at_http = |it: &Option<Expectation>| it.iter().any(Expectation::looks_at_http);
+    let is_http = |header: &String| !header.eq_ignore_ascii_case("x-amz-target");
+    let overrides =
+        |it: &Raw| it.method.is_some() || it.path.is_some() || it.headers.keys().any(is_http);
     match step {
         Step::Call(call) => {
-            let overrides_http = call.raw.as_ref().is_some_and(|raw| {
-                raw.method.is_some()
-                    || raw.path.is_some()
-                    || raw
-                        .headers
-                        .keys()
-                        .any(|name| !name.eq_ignore_ascii_case("x-amz-target"))
-            });
             let expectations = [&call.expect, &call.until, &call.always];
-            overrides_http
-                || expectations
-                    .into_iter()
-                    .flatten()
-                    .any(crate::case::Expectation::looks_at_http)
+            call.raw.iter().any(overrides) || expectations.into_iter().any(looks_at_http)
         }
-        Step::Pages(pages) => pages
-            .expect
-            .as_ref()
-            .is_some_and(crate::case::Expectation::looks_at_http),
+        Step::Pages(pages) => looks_at_http(&pages.expect),
         Step::Each(each) => each.steps.iter().any(needs_http),
         _ => false,
     }

@@ -13,7 +13,7 @@ use crate::journal::Stop;
 use crate::judge::insight;
 use crate::judge::listed::{self, ListedItems};
 use crate::judge::wrong::Compared;
-use crate::run::observe::control::blames;
+use crate::run::observe::control::{blames, note_expected};
 use crate::run::observe::poll::Poll;
 use crate::run::observe::session::Session;
 use crate::run::observe::twins::next_stand_in;
@@ -26,26 +26,16 @@ pub const INDEX_WITHIN_S: f64 = 30.0;
 pub async fn run_items(session: &mut Session<'_>, step: &ItemsStep) -> Result<(), Stop> {
     let table = session.text(&step.items).await?;
     if let Some(reference) = generated::data_reference(step.are.as_ref()) {
-        let within_s = session
-            .quantity(step.within_s.as_ref(), INDEX_WITHIN_S)
-            .await?;
-        session.is_reading_bulk = true;
-        let outcome = check_table(session, &table, reference, within_s).await;
-        session.is_reading_bulk = false;
-        return outcome;
+        let within_s = session.limit(&step.within_s, INDEX_WITHIN_S).await?;
+        return check_table(session, &table, reference, within_s).await;
     }
-    let index = match &step.index {
-        Some(index) => Some(session.text(index).await?),
-        None => None,
-    };
-    if index
-        .as_ref()
-        .is_some_and(|name| session.omitted_indexes.includes_name(name))
-    {
+    let index = session.optional_text(&step.index).await?;
+    let index = index.as_deref();
+    if index.is_some_and(|name| session.omitted_indexes.includes_name(name)) {
         return Ok(());
     }
     if step.is_of_itself() {
-        return check_agreement(session, step, &table, index.as_deref()).await;
+        return check_agreement(session, step, &table, index).await;
     }
     // The exact items, and partial items that must and must not occur.
     let [are, contain, lack] = [&step.are, &step.contain, &step.lack].map(|list| json!(list));
@@ -56,12 +46,11 @@ pub async fn run_items(session: &mut Session<'_>, step: &ItemsStep) -> Result<()
     };
     // A consistent Scan must be correct immediately; an index is eventually consistent.
     let default_s = if index.is_some() { INDEX_WITHIN_S } else { 0.0 };
-    let within_s = session.quantity(step.within_s.as_ref(), default_s).await?;
+    let within_s = session.limit(&step.within_s, default_s).await?;
     let items = Items::Listed(expected.expected().cloned().unwrap_or_default());
-    if let Some(transcript) = session.controls.of_case().filter(|_| index.is_none()) {
-        transcript.note_expected(&table, || items.clone());
+    if index.is_none() {
+        note_expected(session, &table, &items);
     }
-    let index = index.as_deref();
     let compared = compare_listed(session, &table, index, &expected, within_s).await?;
     if compared.wrongs.is_empty() {
         return Ok(());
@@ -69,7 +58,7 @@ pub async fn run_items(session: &mut Session<'_>, step: &ItemsStep) -> Result<()
     let blames = if index.is_none() {
         blames(session, Subject::Table(&table), &compared, Some(&items)).await
     } else {
-        let state = session.controls.state_of(&table);
+        let state = session.state_of(&table);
         // With the expected entries beside its items, a copy passes on nothing but further ones.
         let found = std::slice::from_ref(&compared);
         let mut repeated = Repeated::new(state, found, |it| it.mismatch != Mismatch::Extra);
@@ -80,22 +69,12 @@ pub async fn run_items(session: &mut Session<'_>, step: &ItemsStep) -> Result<()
             }
         }
         session.step_back(was);
-        repeated
-            .blames(session.controls.transcript.as_ref())
-            .concat()
+        repeated.blames(session.transcript()).concat()
     };
-    let insight = insight::of_story(
-        step.note.as_deref(),
-        step.are.as_deref(),
-        &compared,
-        &blames,
-    );
-    Err(session.fail(blame::findings(
-        session.at.id(),
-        &compared,
-        &blames,
-        insight,
-    )))
+    let (note, list) = (step.note.as_deref(), step.are.as_deref());
+    let insight = insight::of_story(note, list, &compared, &blames);
+    let findings = blame::findings(session.at.id(), &compared, &blames, insight);
+    Err(session.fail(findings))
 }
 
 /// Scans until the items are right, or the time is over.
@@ -117,14 +96,8 @@ pub(super) async fn compare_listed(
             },
             Err(stop) => return Err(stop),
         };
-        if compared.wrongs.is_empty() {
+        if compared.wrongs.is_empty() || !poll.retries(session, || compared.findings(&[])).await? {
             return Ok(compared);
-        }
-        if !poll.pause(session).await? {
-            return match poll.timed_out(session.fail(compared.findings(&[]))) {
-                Stop::Fail(_) => Ok(compared),
-                stop => Err(stop),
-            };
         }
     }
 }

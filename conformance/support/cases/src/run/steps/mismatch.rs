@@ -43,7 +43,10 @@ pub async fn handle_step_failure(
     explain_by_import(session, step, &mut failure).await;
     // A step that lacks a value from an earlier, failed step is skipped instead of failing too.
     let missing = session.missing_variable.take();
-    if missing.iter().any(|it| session.journal.is_unbound(it)) {
+    if missing
+        .iter()
+        .any(|it| session.env.journal.current().is_unbound(it))
+    {
         return skip_dependent_step(session, step);
     }
     let answer = session.last_answer().cloned();
@@ -56,8 +59,7 @@ pub async fn handle_step_failure(
     let items_not_read =
         compares_data(step) && findings.iter().any(|it| it.is_wrong_status_or_error());
     let is_invalid = |call: &CallStep| {
-        call.expect.iter().any(|it| it.wants_error())
-            || findings.iter().any(|it| it.is_wrong_acceptance())
+        call.expects_error() || findings.iter().any(|it| it.is_wrong_acceptance())
     };
     let is_unrejected = !continues
         && matches!(step, Step::Call(it) if it.until.is_none() && it.bind.is_empty() && is_invalid(it));

@@ -4,10 +4,11 @@ use std::collections::VecDeque;
 
 use jiff::Timestamp;
 use lookback_client::ledger::Ledger;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::journal::mismatches::Mismatches;
 use crate::journal::{Fact, Stop, Suspension};
+use crate::json::Json;
 use crate::resume::state::ExistingTable;
 use crate::resume::{ResumeStore, Waiting};
 use crate::run::CreatedResources;
@@ -105,7 +106,8 @@ pub async fn suspend(
         }
         Suspension::Poll { polled_s, within_s } => (now_s, now_s + (within_s - polled_s), polled_s),
     };
-    let mismatches = Mismatches::of(&session.journal, session.env.case);
+    let journal = session.env.journal.current();
+    let mismatches = Mismatches::of(&journal, session.env.case);
     if !mismatches.failures.is_empty() {
         session.bindings.set(SAVED_MISMATCHES, json!(mismatches));
     }
@@ -115,10 +117,10 @@ pub async fn suspend(
         since_s: now_s,
         due_s,
         until_s,
-        late_s: session.journal.late_s(),
+        late_s: journal.late_s(),
         polled_s,
         bindings: session.bindings.clone(),
-        observed: session.journal.observed(),
+        observed: journal.observed(),
         // The tables that must still exist when the case is resumed.
         stands: tables,
     };
@@ -202,7 +204,7 @@ pub async fn table_state(
         // A case may try to create a table whose name is invalid.
         Some("ResourceNotFoundException" | "ValidationException") => Ok(TableState::Absent),
         None if answer.is_ok() => {
-            let arn = answer.at("/Table/TableArn").and_then(Value::as_str);
+            let arn = answer.text("/Table/TableArn");
             Ok(TableState::Exists {
                 arn: arn.map(str::to_owned),
             })

@@ -19,12 +19,13 @@ use crate::blame::trace::Subject;
 use crate::case::generated::{Indexes, TableData};
 use crate::finding::{Blamed, Place};
 use crate::journal::{Fact, Stop};
+use crate::json::Json;
 use crate::judge::allowed_versions::AllowedVersions;
 use crate::judge::generated::Comparison;
 use crate::judge::insight;
 use crate::judge::parts::key_text;
-use crate::judge::wrong::{Compared, Found, Wrong};
-use crate::run::observe::control::blames;
+use crate::judge::wrong::{Compared, Wrong};
+use crate::run::observe::control::{blames, note_expected};
 use crate::run::observe::session::Session;
 use crate::run::observe::twins::next_stand_in;
 use crate::run::steps::table::wait_for_table_status;
@@ -59,9 +60,7 @@ pub async fn check_table(
         allowed_versions.accept_legal_absences(&mut contents);
     }
     let items = Items::Generated(dataset.clone());
-    if let Some(transcript) = session.controls.of_case() {
-        transcript.note_expected(table, || items.clone());
-    }
+    note_expected(session, table, &items);
     let mut blamed = Vec::new();
     for compared in wrong_ones(View::of(table, schema, &contents).scan(session).await?) {
         let blames = blames(session, Subject::Table(table), &compared, Some(&items)).await;
@@ -69,9 +68,9 @@ pub async fn check_table(
     }
     // Where the Scan is wrong, the other reads would only repeat its differences. If those are the live table's, or beside a
     // baseline, they have to agree with the Scan.
-    // A replay without controls goes on where its recording did.
+
     let went_on =
-        !session.controls.can_read && session.env.tape.reads_on_in(&session.at.to_string());
+        !session.controls.can_read && session.env.journal.reads_on_in(&session.at.to_string());
     let are_inherited = blamed.iter().all(|(compared, blames)| {
         let reads_on = session.env.shared().is_beside_baseline && !compared.shows_nothing();
         (went_on || reads_on || blames.iter().all(|it| it.is_live_table()))
@@ -82,19 +81,11 @@ pub async fn check_table(
     if are_inherited && !expected.scan_only {
         let mut looks = VecDeque::from([Look::Keys, Look::Segments, Look::Query]);
         while let Some(look) = looks.pop_front() {
-            match read_again(
-                session,
-                table,
-                (schema, &contents),
-                &wrong_keys,
-                look,
-                index_within_s,
-            )
-            .await
-            {
+            let data = (schema, &contents);
+            match read_again(session, table, data, &wrong_keys, look, index_within_s).await {
                 Ok(found) => blamed.extend(found),
                 // A way of reading that the service does not offer says nothing about a path.
-                Err(Stop::Unsupported(_)) if session.controls.transcript.is_some() => {}
+                Err(Stop::Unsupported(_)) if session.transcript().is_some() => {}
                 Err(Stop::Indeterminate(_)) if !blamed.is_empty() => break,
                 Err(stop) => return Err(stop),
             }
@@ -138,7 +129,7 @@ async fn read_again(
         }
     }
     let found = wrong_ones(found);
-    let state = session.controls.state_of(table);
+    let state = session.state_of(table);
     let mut repeated = Repeated::new(state, &found, |_| true);
     let was = session.step_aside(Caller::Own);
     while let Some((stand_in, live)) = next_stand_in(session, &mut repeated, &[]).await {
@@ -148,7 +139,7 @@ async fn read_again(
         }
     }
     session.step_back(was);
-    let blames = repeated.blames(session.controls.transcript.as_ref());
+    let blames = repeated.blames(session.transcript());
     Ok(found.into_iter().zip(blames).collect())
 }
 
@@ -166,18 +157,10 @@ async fn indexes<'s>(
         .collect();
     if matches!(expected, Indexes::Listed) {
         let answer = wait_for_table_status(session, table, "ACTIVE", 0.0).await?;
-        let lists = [
-            "/Table/GlobalSecondaryIndexes",
-            "/Table/LocalSecondaryIndexes",
-        ]
-        .map(|at| answer.at(at)?.as_array());
-        let names: Vec<&str> = lists
-            .into_iter()
-            .flatten()
-            .flatten()
-            .filter_map(|index| index.get("IndexName")?.as_str())
-            .collect();
-        indexes.retain(|index| names.contains(&index.name));
+        let lists =
+            ["Global", "Local"].map(|it| answer.list(&format!("/Table/{it}SecondaryIndexes")));
+        let listed = lists.concat();
+        indexes.retain(|index| listed.iter().any(|it| it.is("IndexName", index.name)));
     }
     Ok(indexes)
 }
@@ -194,12 +177,8 @@ fn adopt(wrongs: &[Wrong], schema: &Schema, contents: &mut Contents) -> bool {
         let Some(key) = key.and_then(|it| schema.key(&it)) else {
             return false;
         };
-        let item = match &wrong.found {
-            Found::Items(items) => items
-                .first()
-                .and_then(|it| AnswerItem::deserialize(it).ok()),
-            _ => None,
-        };
+        let item = wrong.found.items().first();
+        let item = item.and_then(|it| AnswerItem::deserialize(it).ok());
         contents.apply((key, item.map(|it| it.0)));
         true
     })
