@@ -13,7 +13,7 @@ pub mod text;
 
 use std::collections::BTreeMap;
 
-use crate::json::{Json, anywhere};
+use crate::json::anywhere;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;

@@ -98,8 +98,8 @@ pub struct Table {
     /// The number of the first state in which they could.
     expiring_from: Option<usize>,
     is_deleted: bool,
-    /// The ARN of the SYSTEM backup that its deletion is known to have left.
-    system_backup: Option<String>,
+    /// The ARNs that were listed when the case asked for the SYSTEM backup of this table.
+    system_backups: Vec<String>,
 }
 
 /// What is known of one state.

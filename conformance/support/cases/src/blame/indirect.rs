@@ -63,7 +63,7 @@ fn item<'t>(transcript: &'t Transcript, state: State, key: &Value) -> Option<Opt
 }
 
 /// Whether a key held what its last write had asked for, in every state that an export may be of.
-pub(super) fn is_right(transcript: &Transcript, source: &Source, key: &Value) -> bool {
+fn is_right(transcript: &Transcript, source: &Source, key: &Value) -> bool {
     let mut states = source.states.iter().chain(&source.since);
     !source.states.is_empty()
         && states.all(|state| {

@@ -78,7 +78,11 @@ impl Run {
         let request = Request::of(operation, &input);
         self = self.note(Evidence::Held);
         for state in self.0.states_ended_by(&request) {
-            self = self.note(Evidence::Ended(state, Some(10.0), false));
+            self = self.note(Evidence::Ended(
+                state,
+                input["at_s"].as_f64().or(Some(10.0)),
+                false,
+            ));
         }
         self.note(match operation {
             "PutItem" => Evidence::Wrote(request.into(), true),
@@ -124,10 +128,10 @@ impl Run {
         run.note(Evidence::Ended(state, None, true))
     }
 
-    /// Deletes `t` with recovery on, and gets this listing of its SYSTEM backups.
-    fn delete(self, shown: &str, arns: &str) -> Self {
+    /// Deletes `t` with recovery on, and gets this listing of its SYSTEM backups since then.
+    fn delete(self, shown: &str, at_s: u32, arns: &str) -> Self {
         let recovery = json!({ "PointInTimeRecoveryEnabled": true });
-        let input = json!({ "TableName": "t", "BackupType": "SYSTEM", "PointInTimeRecoverySpecification": recovery });
+        let input = json!({ "TableName": "t", "at_s": at_s, "TimeRangeLowerBound": at_s, "BackupType": "SYSTEM", "PointInTimeRecoverySpecification": recovery });
         let listed = Value::from_iter(arns.split(' ').map(|it| json!({ "BackupArn": it })));
         self.call("UpdateContinuousBackups", input.clone())
             .shows("t", shown)
@@ -221,12 +225,13 @@ fn the_source_of_a_system_backup_is_not_guessed_among_namesakes() {
         (["a1", "a1 b1"], "new", "new", Own),
         (["a1 b1", "a1"], "old", "old", Unjudged),
         (["a1", "a1 b1"], "old new", "old", Unjudged),
+        (["a1", "a1 b1"], "old new", "new", Own),
         (["a1 b1", "a1 b1"], "old", "old", Own),
     ] {
-        let run = Run::with("a1 b1").delete(first, "old");
+        let run = Run::with("a1 b1").delete(first, 20, "old");
         let run = run.call("CreateTable", table("t")).put("t", "a1 b1");
         let input = json!({ "BackupArn": arn, "TargetTableName": "c" });
-        let run = run.delete(second, listed);
+        let run = run.delete(second, 30, listed);
         let run = run.call("RestoreTableFromBackup", input);
         let blames = run.blames("c", "a1 b1", "a1").unwrap();
         assert_eq!(blames, [expected], "{first}; {second}; {listed}; {arn}");

@@ -10,6 +10,7 @@ use crate::judge::wrong::{Compared, Found, Wrong, fails_alike};
 use crate::pattern::item::{are_equal, differing_names};
 use crate::transcript::control::Control;
 use crate::transcript::readings::Lack;
+use crate::transcript::writes::Effect;
 use crate::transcript::{Items, Source, State, Transcript};
 
 /// What a step has read.
@@ -192,10 +193,36 @@ impl<'t> Tracer<'t> {
         copy: Option<State>,
         it: Symptom<'_>,
     ) -> Result<Blamed, Lack> {
-        if self.transcript.is_ambiguous(source) {
-            return self.any_namesake(source, copy, it);
+        if !self.transcript.is_ambiguous(source) {
+            return self.nearest_source(source, &source.states, copy, it);
         }
-        let Some((state, control)) = self.nearest(&source.states)? else {
+        // The case means a table whose writes agree with what it expects of this key. All of those have to lead to the same blame.
+        let is_wanted = it.expected.is_some() || it.found.is_empty();
+        let agrees = |state: &State| match self.transcript.effect(*state, it.key) {
+            Effect::Absent => !is_wanted,
+            Effect::Item(_) | Effect::SomeItem => is_wanted,
+            Effect::Misanswered | Effect::Unknown => true,
+        };
+        let is_open = it.key.is_null() || !source.states.iter().any(agrees);
+        let mut blames = Vec::new();
+        for state in Vec::from_iter(source.states.iter().filter(|it| is_open || agrees(it))) {
+            blames.push(self.nearest_source(source, std::slice::from_ref(state), copy, it)?);
+        }
+        blames.dedup();
+        Ok(match blames[..] {
+            [blamed] => blamed,
+            _ => Blamed::Unjudged,
+        })
+    }
+
+    fn nearest_source(
+        &mut self,
+        source: &Source,
+        states: &'t [State],
+        copy: Option<State>,
+        it: Symptom<'_>,
+    ) -> Result<Blamed, Lack> {
+        let Some((state, control)) = self.nearest(states)? else {
             return Ok(Blamed::Unjudged);
         };
         if source.filter.0.is_none() || it.is_repeated || it.failure.is_some() {
@@ -213,27 +240,6 @@ impl<'t> Tracer<'t> {
         let is_shown = explains(it.expected, it.found.first(), image.as_ref());
         let it = Symptom::new(it.key, it.expected, as_list(live));
         self.passed_on(source, Some(is_shown), state, it)
-    }
-
-    /// A path whose source is not known is blamed only if none of the candidates can have passed the symptom on.
-    fn any_namesake(
-        &self,
-        source: &Source,
-        copy: Option<State>,
-        it: Symptom<'_>,
-    ) -> Result<Blamed, Lack> {
-        let were_right =
-            !it.key.is_null() && super::indirect::is_right(self.transcript, source, it.key);
-        for &state in &source.states {
-            let is_cleared = match self.shows(self.transcript.control(state)?, copy, it)? {
-                Some(false) => self.later(state, it)?.is_none(),
-                _ => were_right,
-            };
-            if !is_cleared {
-                return Ok(Blamed::Unjudged);
-            }
-        }
-        Ok(Blamed::Path(source.path))
     }
 
     /// Whose fault a wrong record of an incremental export is.

@@ -23,7 +23,6 @@ use super::{Expectations, KnownDifferences, Standing};
 use crate::blame::strength::CaseEvidence;
 use crate::corpus::Corpus;
 use crate::finding::{Finding, Got, Tier};
-use crate::json::Json;
 use crate::released::{CaseRun, RerunPolicy};
 use crate::verdict::{CaseResult, Verdict, counting_only};
 

@@ -2,8 +2,6 @@
 
 use std::sync::Arc;
 
-use crate::json::Json;
-
 use futures::future::{BoxFuture, ready};
 use lookback_client::s3::{Buckets, FetchedObject, ListedObject, S3Error};
 use lookback_reference_server::storage::{Store, StoreError};

@@ -160,7 +160,7 @@ impl Transcript {
                 let backup = text("/BackupArn")?;
                 let source = match self.backups.get(backup) {
                     Some(states) => source(RecoveryPath::Backup, states.clone()),
-                    None => source(RecoveryPath::SystemBackup, self.deleted_states(backup)),
+                    None => source(RecoveryPath::SystemBackup, self.sources_of_system(backup)),
                 };
                 self.add_restored(caller, input, source);
             }
@@ -201,13 +201,8 @@ impl Transcript {
                         new.push(arn);
                     }
                 }
-                // Of several backups in one listing, the case may take one for another.
-                if let [arn] = new[..]
-                    && let [deleted] = self.deleted_states(arn)[..]
-                    && !self.omits.namesakes
-                {
-                    self.tables.get_mut(deleted.table)?.system_backup = Some(arn.to_owned());
-                }
+                let since_s = input.get("TimeRangeLowerBound").and_then(Value::as_f64);
+                self.note_listing(&new, since_s.unwrap_or(f64::MIN));
             }
             operation => self
                 .tables
@@ -261,9 +256,42 @@ impl Transcript {
                 && it.recoverable_from.is_some()
                 && (it.caller == Caller::OtherRegion) == arn.contains(&self.other_region)
                 && (!has_name || is_named(it))
-                && it.system_backup.as_ref().is_none_or(|own| own == arn)
         });
         deleted.map(|(state, _)| state).collect()
+    }
+
+    /// Ties listed SYSTEM backups to the tables that were asked for: those deleted since `since_s`. A known backup gets a further
+    /// table only while one lacks its own, since the case may then take it for that.
+    fn note_listing(&mut self, arns: &[&str], since_s: f64) {
+        let mut ties = Vec::new();
+        for arn in arns {
+            let mut asked = self.deleted_states(arn);
+            asked.retain(|it| {
+                let deleted_s = it.and_earlier().find_map(|it| self.span(it)?.ended_s);
+                deleted_s.is_none_or(|it| it + ROUNDING_S >= since_s)
+            });
+            let mut tables = asked.iter().filter_map(|it| self.table(*it));
+            if tables.any(|it| it.system_backups.is_empty()) || self.tied_to(arn).is_empty() {
+                ties.extend(asked.iter().map(|it| (it.table, arn)));
+            }
+        }
+        for (table, arn) in ties {
+            if let Some(table) = self.tables.get_mut(table) {
+                table.system_backups.push((*arn).to_owned());
+            }
+        }
+    }
+
+    fn tied_to(&self, arn: &str) -> Vec<State> {
+        let is_tied = |it: &(State, &Table)| it.1.system_backups.iter().any(|it| it == arn);
+        self.tables().filter(is_tied).map(|it| it.0).collect()
+    }
+
+    fn sources_of_system(&self, arn: &str) -> Vec<State> {
+        match self.tied_to(arn) {
+            tied if !self.omits.namesakes && !tied.is_empty() => tied,
+            _ => self.deleted_states(arn),
+        }
     }
 
     /// Whether a copy is of a SYSTEM backup that any of several tables may have left.
