@@ -20,6 +20,7 @@ use values::World;
 pub(super) use values::large_text;
 
 use super::operation::{Name, Operation};
+use super::state::{DAY_S, HOUR_S, RETENTION_DAYS};
 use super::{Feature, Machine};
 use crate::recovery::Script;
 use crate::rng::SeededRng;
@@ -142,6 +143,9 @@ impl Plan {
             draw.restore_outside_window();
         }
         draw.finish(matches!(self.burst, Some(Burst::Bytes(_))));
+        if self.burst.is_none() {
+            draw.end_other_backups();
+        }
         draw.machine.script
     }
 }
@@ -268,5 +272,33 @@ impl Draw {
             seed,
             instant_count: 1,
         });
+    }
+
+    /// Deletes the on-demand backups, and lets the older SYSTEM backups expire. The latest ones must not go with them.
+    fn end_other_backups(&mut self) -> Option<()> {
+        let state = &self.machine.state;
+        let created_s = |number: &usize| {
+            state
+                .backups
+                .get(*number)
+                .filter(|it| it.is_system)
+                .map(|it| it.created.s_min)
+        };
+        let (system, others): (Vec<_>, Vec<_>) = state
+            .existing_backups()
+            .into_iter()
+            .partition(|it| created_s(it).is_some());
+        let latest_s = created_s(system.last()?)?;
+        let older_s = system
+            .iter()
+            .filter_map(created_s)
+            .rfind(|it| it + DAY_S < latest_s);
+        let wait_s = older_s.map(|it| it + RETENTION_DAYS * DAY_S + HOUR_S - state.now.s_min);
+        self.apply_all(others.into_iter().map(Operation::DeleteBackup));
+        self.apply_all(wait_s.map(Operation::Wait));
+        self.apply(Operation::Check {
+            seed: 0,
+            instant_count: 0,
+        })
     }
 }

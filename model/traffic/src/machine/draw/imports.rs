@@ -135,6 +135,23 @@ impl Draw {
         Some((Files::Under(prefix, encoding), schema))
     }
 
+    /// Gives one of the objects of an import other items with the same keys.
+    fn overwrite_object(&mut self, files: &Files, definition: &Definition) -> Option<()> {
+        let Files::Under(prefix, encoding) = files else {
+            return None;
+        };
+        let mut object = self
+            .machine
+            .state
+            .objects
+            .values()
+            .find(|it| it.key.starts_with(prefix))?
+            .clone();
+        let keys = object.items.iter().filter_map(|it| definition.key(it));
+        object.items = keys.map(|it| self.row(&it, encoding.format)).collect();
+        self.apply(Operation::Upload(object))
+    }
+
     fn exported_files(&mut self) -> Option<(Files, Vec<Attribute>)> {
         let state = &self.machine.state;
         let number = self.rng.below(state.exports.len() as u64) as usize;
@@ -179,7 +196,14 @@ impl Draw {
         let name = target;
         for (files, schema) in sources {
             let definition = self.imported_definition(&schema, &files);
-            self.apply(Operation::Import(files, definition, target.take()));
+            self.apply(Operation::Import(
+                files.clone(),
+                definition.clone(),
+                target.take(),
+            ));
+            if self.chance(15) && self.overwrite_object(&files, &definition).is_some() {
+                self.apply(Operation::Import(files, definition, None));
+            }
         }
         let name = name.filter(|_| self.chance(40))?;
         self.apply(Operation::Await);

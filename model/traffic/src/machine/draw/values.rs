@@ -268,7 +268,7 @@ fn lookalikes(value: &Value) -> Vec<Value> {
 }
 
 impl Draw {
-    fn is_hard(&mut self, percent: u32) -> bool {
+    pub(super) fn is_hard(&mut self, percent: u32) -> bool {
         self.chance(percent) && self.world.has_hard_values
     }
 

@@ -38,7 +38,16 @@ impl Draw {
             1 => self.rng.choose(pool.get(..4)?),
             _ => None,
         };
-        key.or_else(|| self.rng.choose(pool))
+        let mut key = key.or_else(|| self.rng.choose(pool))?;
+        // Another spelling of a number names the same item.
+        for text in key.values_mut().filter_map(|it| it.get_mut("N")) {
+            if let Ok(number) = text.as_str()?.parse::<i32>()
+                && self.is_hard(15)
+            {
+                *text = json!(format!("{number}{}", self.rng.pick(".0", &["E0"])));
+            }
+        }
+        Some(key)
     }
 
     fn edit(&mut self) -> Option<(&'static str, Edit)> {
