@@ -86,7 +86,11 @@ fn check_set(number: u64, cases: &[Case]) {
     if loses_items {
         let mut losing = crate::content::mutants();
         losing.retain(|it| LOSE_ITEMS.contains(&it.name));
-        set[0] = take_any(&mut random, &mut losing);
+        let first = take_any(&mut random, &mut losing);
+        match set.iter().position(|it| it.name == first.name) {
+            Some(position) => set.swap(0, position),
+            None => set[0] = first,
+        }
     }
     let case = take_any(&mut random, &mut cases_citing(set[0].clause, cases));
     let [all, again, repaired] = [&set[..], &set, &set[1..]].map(|it| run(it, case));
