@@ -3,6 +3,7 @@
 //! The terminal, the page and the JSON report show a [`Finding`] through [`crate::words`]. Expectations identify it by its fields.
 
 mod checksum;
+mod insight;
 mod path;
 pub(crate) mod phrases;
 mod sides;
@@ -17,6 +18,7 @@ use serde::{Deserialize, Serialize};
 pub use crate::verdict::Verdict;
 use crate::verdict::reason::ReasonKind;
 pub use checksum::{checksum, mask_volatile};
+pub use insight::Insight;
 pub use path::RecoveryPath;
 pub(crate) use sides::KEPT_CHARS_MAX;
 pub use sides::{Got, Reply, Shown, Wanted};
@@ -222,53 +224,6 @@ pub struct Counts {
     pub extra: usize,
     pub changed: usize,
     pub read: usize,
-}
-
-/// Why many items are wrong at once.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum Insight {
-    /// The export has neither a data file nor an empty file manifest.
-    NoDataFile,
-    /// The first data file or line of the export that cannot be read, and why.
-    UnreadableFile(String),
-    /// The first line of the file manifest that names no data file.
-    UnreadableManifest(String),
-    /// The source of a path, or another table that nothing has written to, has other items than before this operation.
-    ChangedSource(String),
-    /// The export has no file manifest, so that the files of other exports were read too.
-    NoManifest,
-    /// The export agrees with its control. The expected items come from the read with this label, which was wrong.
-    EarlierRead(String),
-    /// The import that should have filled the table has ended as FAILED.
-    FailedImport {
-        code: String,
-        message: String,
-        /// What the missing items have in common, if others were imported.
-        of_items: Option<Box<Insight>>,
-    },
-    /// The FailureCode and the FailureMessage of an export or an import that should not have failed.
-    Failure { code: String, message: String },
-    /// What the keys of a story say, and each write of one wrong key: when it was made, and its call.
-    Story {
-        sentence: String,
-        /// Whether the sentence is more than a count.
-        #[serde(default)]
-        names_cause: bool,
-        writes: Vec<String>,
-    },
-    /// What the wrong ones among generated items have in common, and the right ones lack.
-    Generated(String),
-}
-
-impl Insight {
-    pub(crate) fn cause(sentence: String) -> Self {
-        Self::Story {
-            sentence,
-            names_cause: true,
-            writes: Vec::new(),
-        }
-    }
 }
 
 /// Whose fault a finding is.
