@@ -65,6 +65,10 @@ pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
         })
     });
     let stories = [
+        trial(
+            "programs-namesake",
+            a_system_backup_is_not_of_a_table_in_another_account,
+        ),
         trial("programs-race", move || {
             any_client_may_win_a_race_but_the_log_has_to_agree(corpus)
         }),
@@ -114,6 +118,38 @@ fn assert_caught(defect: &Mutant, features: &[Feature], path: RecoveryPath) {
         control::judge(&faithful(), &[&case]).remove(0).verdict == Verdict::Pass
     });
     assert!(is_caught, "no program blames {path:?}");
+}
+
+/// Only the definition of the right table says what the index of the copy has to hold.
+fn a_system_backup_is_not_of_a_table_in_another_account() {
+    let text = Feature::SystemIndexes
+        .probe(true, ion_line)
+        .case_file("A program", "", "");
+    let mut file: Value = text.parse().unwrap();
+    let steps = file["steps"].as_array_mut().unwrap();
+    let deletion = steps
+        .iter()
+        .position(|it| it["call"] == "DeleteTable")
+        .unwrap();
+    let mut abroad = Vec::new();
+    for mut step in steps[..=deletion]
+        .iter()
+        .filter(|it| it["call"].is_string())
+        .cloned()
+    {
+        step["as"] = json!("other_account");
+        step["in"]
+            .as_object_mut()
+            .unwrap()
+            .remove("LocalSecondaryIndexes");
+        abroad.extend([step, json!({ "wait_s": 120 })]);
+    }
+    steps.splice(deletion..deletion, abroad);
+    steps.push(json!({ "items": "${case}-t", "index": "local", "are": [{ "$itself": true }] }));
+    file["needs"] = json!(["two_accounts"]);
+    let case = load::parse("recovery/0", "recovery/0", &file.to_string()).unwrap();
+    let result = control::judge(&faithful(), &[&case]).remove(0);
+    assert_eq!(result.verdict, Verdict::Pass, "{:?}", result.reason);
 }
 
 /// Lets the other clients of a race overtake the first, whose item is the largest.

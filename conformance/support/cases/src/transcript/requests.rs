@@ -202,7 +202,7 @@ impl Transcript {
                     }
                 }
                 let since_s = input.get("TimeRangeLowerBound").and_then(Value::as_f64);
-                self.note_listing(&new, since_s.unwrap_or(f64::MIN));
+                self.note_listing(caller, &new, since_s.unwrap_or(f64::MIN));
             }
             operation => self
                 .tables
@@ -262,10 +262,11 @@ impl Transcript {
 
     /// Ties listed SYSTEM backups to the tables that were asked for: those deleted since `since_s`. A known backup gets a further
     /// table only while one lacks its own, since the case may then take it for that.
-    fn note_listing(&mut self, arns: &[&str], since_s: f64) {
+    fn note_listing(&mut self, caller: Caller, arns: &[&str], since_s: f64) {
         let mut ties = Vec::new();
         for arn in arns {
             let mut asked = self.deleted_states(arn);
+            asked.retain(|it| self.table(*it).is_some_and(|it| it.caller == caller));
             asked.retain(|it| {
                 let deleted_s = it.and_earlier().find_map(|it| self.span(it)?.ended_s);
                 deleted_s.is_none_or(|it| it + ROUNDING_S >= since_s)
