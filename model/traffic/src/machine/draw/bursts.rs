@@ -146,7 +146,7 @@ impl Draw {
             table,
             first.to_vec(),
         )));
-        self.send_batches(table, others.get(5..)?);
+        self.send_batches(table, others.get(..others.len().checked_sub(5)?)?);
         self.backup(table);
         self.check_past(table, 1)
     }
