@@ -146,7 +146,7 @@ fn a_system_backup_is_not_of_a_table_in_another_account() {
     }
     steps.splice(deletion..deletion, abroad);
     steps.push(json!({ "items": "${case}-t", "index": "local", "are": [{ "$itself": true }] }));
-    file["needs"] = json!(["two_accounts"]);
+    file["needs"] = json!(["two-accounts"]);
     let case = load::parse("recovery/0", "recovery/0", &file.to_string()).unwrap();
     let result = control::judge(&faithful(), &[&case]).remove(0);
     assert_eq!(result.verdict, Verdict::Pass, "{:?}", result.reason);

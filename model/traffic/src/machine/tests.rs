@@ -148,7 +148,7 @@ fn either_of_two_imported_items_may_win_but_not_their_mixture() {
     };
     let absent = |items| {
         let encoding = object::Encoding::of(crate::recovery::Format::Json, None);
-        copies(stories::import(encoding, items))[0]["lack"][0].take()
+        copies(stories::import(encoding, items))[0]["lack"][0].clone()
     };
     assert_eq!(
         absent(vec![with(&["x"]), with(&["y"])]),
