@@ -20,6 +20,8 @@ use super::execute::Planned;
 pub(super) const FIRST_PROGRAMS: u64 = 32;
 /// Of so many programs, one still uses the features that are broken, because they may have a second defect.
 const BROKEN_INTERVAL: u64 = 6;
+/// The position of the first such program. It is neither sparse nor a burst.
+const FIRST_WITH_BROKEN: u64 = 4;
 /// How many programs may wait for a probe.
 const WAITING_MAX: usize = 256;
 /// How many programs with a time to live may run at once. Each may hold its process for a minute without using it.
@@ -208,8 +210,9 @@ impl Queue {
                     || !it.features.contains(&Feature::TimeToLive))
         };
         let (number, mut plan) = self.plans.extract_if(.., is_ready).next()?;
+        let position = number - Feature::all().count() as u64;
         plan.features.retain(|it| match self.support.get(it) {
-            Some(Support::Broken) => number.is_multiple_of(BROKEN_INTERVAL),
+            Some(Support::Broken) => position % BROKEN_INTERVAL == FIRST_WITH_BROKEN,
             support => support == Some(&Support::Works),
         });
         self.expiring.extend(
