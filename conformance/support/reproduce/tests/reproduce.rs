@@ -211,6 +211,21 @@ async fn spelled_out_data_passes_on_the_model() {
 }
 
 #[test]
+fn a_wait_within_the_period_of_an_export_keeps_its_length() {
+    let polls = |kind| {
+        let case = own(vec![
+            json!({ "call": "UpdateContinuousBackups", "in": { "TableName": "${t}" } }),
+            json!({ "wait_s": "lag" }),
+            json!({ "call": "ExportTableToPointInTime", "in": { "ExportType": kind } }),
+        ]);
+        test_of_whole_case(&case)
+            .unwrap()
+            .contains("wait_until_restorable")
+    };
+    assert!(polls("FULL_EXPORT") && !polls("INCREMENTAL_EXPORT"));
+}
+
+#[test]
 fn foreign_text_stays_data() {
     let text = "\"\"\"\nimport os\\\u{85}{x}";
     let mut case =

@@ -260,7 +260,9 @@ impl Writer<'_> {
             (lag, [table])
                 if lag == "lag"
                     && table.starts_with(OWN)
-                    && !self.sequence.calls("DeleteTable") =>
+                    && !self.sequence.calls("DeleteTable")
+                    // Its period may need the full length of this wait.
+                    && !self.sequence.mentions("INCREMENTAL_EXPORT") =>
             {
                 format!("wait_until_restorable(ddb, {})", self.names.text(table))
             }
