@@ -147,7 +147,6 @@ impl Transcript {
     pub fn new(other_region: &str, reads_first: bool) -> Self {
         Self {
             reads_first,
-
             other_region: format!(":{other_region}:"),
             ..Self::default()
         }

@@ -57,7 +57,6 @@ pub struct Controls {
     pub can_read: bool,
     /// Whether the current step follows the start of a job at once.
     pub is_beside_job: bool,
-
     pub twins: super::twins::Twins,
 }
 

@@ -32,7 +32,6 @@ pub struct Env<'a> {
     pub options: &'a Options,
     /// The case's permission to run, which limits the number of concurrent cases.
     pub slot: &'a Slot,
-
     pub journal: &'a JournalWriter,
     /// The service, if Lookback has started it.
     pub instance: Option<&'a Instance>,

@@ -177,7 +177,6 @@ fn unmet_expectation(
 async fn poll_until(
     session: &mut Session<'_>,
     step: &CallStep,
-
     request: &Request,
     transient: Option<&TransientStatus>,
 ) -> Result<Answer, Stop> {
