@@ -49,6 +49,33 @@ pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
             Some(call)
         },
     );
+    let invalid_update = mutant("invalid-update-is-logged-as-a-deletion", "").tells_history(
+        |model, call| match call.is("UpdateItem") {
+            true => (model.forward(&call).is_error("ValidationException"))
+                .then(|| Call::of("DeleteItem", &call.table_and_key())),
+            false => Some(call),
+        },
+    );
+    let failed_export = mutant("failed-export-empties-later-ones", "")
+        .on("ExportTableToPointInTime")
+        .handles(|model, call| {
+            if call.text("S3Bucket").ends_with("no-such-bucket") {
+                model.remember("has failed", true);
+            }
+            let nothing = json!({ "FilterExpression": "attribute_exists(nothing)" });
+            match model.recall("has failed").is_null() {
+                true => model.forward(&call),
+                false => model.forward(&call.with("FilterSpecification", nothing)),
+            }
+        });
+    let open_period = mutant("open-period-ends-after-15-minutes", "").edits_request(|body| {
+        if let Some(from_s) = body.number("/IncrementalExportSpecification/ExportFromTime") {
+            body.put_if_missing(
+                "/IncrementalExportSpecification/ExportToTime",
+                from_s + 901.0,
+            );
+        }
+    });
     let periods = [Feature::PointInTime, Feature::RecoveryPeriods];
     let rows = [
         (
@@ -56,15 +83,35 @@ pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
             [Feature::PointInTime, Feature::Arns],
             RecoveryPath::PointInTime,
         ),
+        (
+            invalid_update,
+            [Feature::PointInTime, Feature::Transactions],
+            RecoveryPath::PointInTime,
+        ),
+        (
+            failed_export,
+            [Feature::Exports, Feature::Transactions],
+            RecoveryPath::Export,
+        ),
+        (
+            open_period,
+            [Feature::IncrementalExports, Feature::OpenPeriods],
+            RecoveryPath::Incremental,
+        ),
         (short_window, periods, RecoveryPath::PointInTime),
         (pruning, periods, RecoveryPath::PointInTime),
     ];
     let trials = rows.map(|(defect, features, path)| {
         trial(format!("programs-catch-{}", defect.name), move || {
-            assert_caught(&defect, &features, path)
+            let plans = (0..PROGRAMS).map(|it| Plan::new(7, it, true));
+            assert_caught(&defect, plans, &features, path)
         })
     });
     let stories = [
+        trial(
+            "programs-exhaustive",
+            one_early_program_has_every_value_and_one_every_write,
+        ),
         trial(
             "programs-namesake",
             a_system_backup_is_not_of_a_table_in_another_account,
@@ -80,8 +127,7 @@ pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
 }
 
 /// Other features would only make the test slower.
-fn program(number: u64, features: &[Feature]) -> (Case, Script) {
-    let mut plan = Plan::new(7, number, true);
+fn program(mut plan: Plan, features: &[Feature]) -> (Case, Script) {
     plan.features = features.iter().copied().collect();
     let script = plan.draw(ion_line);
     (parse(&script), script)
@@ -101,9 +147,14 @@ fn faithful() -> Mutant {
 }
 
 /// A history that is told apart does not follow restored tables, so only a program counts that passes on a faithful one.
-fn assert_caught(defect: &Mutant, features: &[Feature], path: RecoveryPath) {
-    let is_caught = (0..PROGRAMS).any(|number| {
-        let (whole, script) = program(number, features);
+fn assert_caught(
+    defect: &Mutant,
+    mut plans: impl Iterator<Item = Plan>,
+    features: &[Feature],
+    path: RecoveryPath,
+) {
+    let is_caught = plans.any(|plan| {
+        let (whole, script) = program(plan, features);
         let result = control::judge(defect, &[&whole]).remove(0);
         let findings = control::findings(&result);
         let Some(first) = findings
@@ -118,6 +169,29 @@ fn assert_caught(defect: &Mutant, features: &[Feature], path: RecoveryPath) {
         control::judge(&faithful(), &[&case]).remove(0).verdict == Verdict::Pass
     });
     assert!(is_caught, "no program blames {path:?}");
+}
+
+fn one_early_program_has_every_value_and_one_every_write() {
+    let unwraps_map = mutant("", "").tells_history(|_, call| {
+        Some(call.edited(|body| {
+            body.for_each_object(&|it: &mut Value| {
+                if let Some(inner) = it.pointer("/M/S").cloned() {
+                    *it = inner;
+                }
+            })
+        }))
+    });
+    let logs_check = mutant("", "")
+        .tells_history(|_, call| Some(call.rewritten(|it| it.replace("ConditionCheck", "Delete"))));
+    for (defect, number) in [(unwraps_map, 3), (logs_check, 7)] {
+        let features = [Feature::PointInTime, Feature::Transactions];
+        assert_caught(
+            &defect,
+            [Plan::new(7, number, false)].into_iter(),
+            &features,
+            RecoveryPath::PointInTime,
+        );
+    }
 }
 
 /// Only the definition of the right table says what the index of the copy has to hold.

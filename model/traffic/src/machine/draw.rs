@@ -6,6 +6,8 @@
 
 mod bursts;
 mod controls;
+mod exhaustive;
+mod hard;
 mod imports;
 mod scalars;
 mod values;
@@ -130,7 +132,11 @@ impl Plan {
         };
         draw.machine.script.takes_detours = true;
         match self.burst {
-            Some(burst) => draw.burst(burst, self.length),
+            Some(burst) => {
+                // A provisioned table would throttle it.
+                draw.machine.features.remove(&Feature::CapacityChanges);
+                draw.burst(burst, self.length);
+            }
             None => {
                 for end in (CHECK_INTERVAL..=self.length).step_by(CHECK_INTERVAL) {
                     draw.operations_until(end);
@@ -142,10 +148,15 @@ impl Plan {
         if self.number % 8 == 2 {
             draw.restore_outside_window();
         }
-        draw.finish(matches!(self.burst, Some(Burst::Bytes(_))));
-        if self.burst.is_none() {
-            draw.end_other_backups();
-        }
+        draw.finish(self.burst.is_some_and(Burst::keeps_its_items));
+        match self.burst {
+            None => draw.end_other_backups(),
+            Some(Burst::Bytes(_)) if self.features.contains(&Feature::CapacityChanges) => {
+                draw.restore_with_little_capacity()
+            }
+            Some(Burst::Writes) => draw.check_after_a_year(),
+            Some(_) => None,
+        };
         draw.machine.script
     }
 }
@@ -255,16 +266,16 @@ impl Draw {
     }
 
     /// Deletes the tables, which leaves their SYSTEM backups and must spare all others. A last write or a long wait could keep
-    /// large items from coming back that way.
-    fn finish(&mut self, has_large_items: bool) {
+    /// the items of a burst from coming back that way.
+    fn finish(&mut self, keeps_items: bool) {
         for table in self.tables() {
-            if !has_large_items {
+            if !keeps_items {
                 self.single_writes(table);
             }
             self.unprotect(table);
             self.apply(Operation::DeleteTable(table));
         }
-        if self.chance(40) && !has_large_items {
+        if self.chance(40) && !keeps_items {
             self.days("");
         }
         let seed = self.rng.below(u64::MAX);
@@ -272,6 +283,15 @@ impl Draw {
             seed,
             instant_count: 1,
         });
+    }
+
+    /// An on-demand backup never expires.
+    fn check_after_a_year(&mut self) -> Option<()> {
+        self.apply(Operation::Wait(370 * DAY_S));
+        self.apply(Operation::Check {
+            seed: 0,
+            instant_count: 0,
+        })
     }
 
     /// Deletes the on-demand backups, and lets the older SYSTEM backups expire. The latest ones must not go with them.

@@ -33,6 +33,8 @@ pub(super) struct Layout {
     pub reverses_columns: bool,
     pub ends_rows_with_crlf: bool,
     pub omits_last_line_feed: bool,
+    /// Whether JSON escapes all but ASCII, and CSV quotes every cell that has text (IMPORT-053).
+    pub escapes_all: bool,
     /// Whether it is compressed in two parts.
     pub is_flushed: bool,
 }
@@ -42,6 +44,22 @@ fn cell<'a>(item: &'a Item, column: &str) -> &'a str {
         .get(column)
         .and_then(|it| it.as_object()?.values().next()?.as_str());
     text.unwrap_or_default()
+}
+
+fn quoted_row(cells: &[&str], delimiter: Option<char>) -> String {
+    let cells = cells.iter().map(|it| match *it {
+        "" => String::new(),
+        text => format!("\"{}\"", text.replace('"', "\"\"")),
+    });
+    Vec::from_iter(cells).join(&delimiter.unwrap_or(',').to_string())
+}
+
+fn ascii_json(value: &Value) -> String {
+    let escaped = |unit: u16| match u8::try_from(unit) {
+        Ok(byte @ ..0x80) => char::from(byte).to_string(),
+        _ => format!("\\u{unit:04x}"),
+    };
+    value.to_string().encode_utf16().map(escaped).collect()
 }
 
 impl Encoding {
@@ -120,13 +138,19 @@ impl Object {
         let is_csv = encoding.format == Format::Csv;
         let has_crlf = is_csv && layout.ends_rows_with_crlf;
         let row = |cells: &[&str]| {
-            Value::from(csv_row(cells, encoding.delimiter) + if has_crlf { "\r" } else { "" })
+            let write = if layout.escapes_all {
+                quoted_row
+            } else {
+                csv_row
+            };
+            Value::from(write(cells, encoding.delimiter) + if has_crlf { "\r" } else { "" })
         };
         let mut lines =
             Vec::from_iter((is_csv && encoding.header_list.is_none()).then(|| row(&columns)));
         lines.extend(self.items.iter().map(|item| match encoding.format {
             Format::Csv => row(&Vec::from_iter(columns.iter().map(|it| cell(item, it)))),
             Format::Ion => ion_line(&json!(item)).into(),
+            Format::Json if layout.escapes_all => ascii_json(&json!({ "Item": item })).into(),
             Format::Json => json!({ "Item": item }),
         }));
         let count = lines.len();

@@ -11,6 +11,9 @@ use crate::story::{batch_checks, statement};
 
 /// The attribute that makes an item large. No update is possible on such an item, which may be at the limit of its size.
 pub(super) const LARGE: &str = "value";
+/// The attribute that updates name by a placeholder, and that placeholder.
+pub(super) const ALIASED: &str = "c";
+const ALIAS: &str = "#name";
 
 /// One request.
 #[derive(Clone, Debug)]
@@ -48,6 +51,7 @@ pub(super) enum Action {
 #[derive(Clone, Debug)]
 pub(super) enum Edit {
     Set(Value),
+    SetIfAbsent(Value),
     Remove,
     Add(i64),
     AddToSet(&'static str),
@@ -70,6 +74,7 @@ impl Edit {
         let new = match self {
             Self::Remove => return Some(()),
             Self::Set(value) => value.clone(),
+            Self::SetIfAbsent(value) => old.as_ref().unwrap_or(value).clone(),
             Self::Add(_) | Self::AddToSet(_) if old.is_none() => self.operand()?,
             Self::Add(step) => {
                 json!({ "N": (typed("N")?.as_str()?.parse::<i64>().ok()? + step).to_string() })
@@ -98,7 +103,9 @@ impl Edit {
     fn operand(&self) -> Option<Value> {
         match self {
             Self::Remove | Self::RemoveFirst => None,
-            Self::Set(value) | Self::SetEntry(value) => Some(value.clone()),
+            Self::Set(value) | Self::SetIfAbsent(value) | Self::SetEntry(value) => {
+                Some(value.clone())
+            }
             Self::Add(step) => Some(json!({ "N": step.to_string() })),
             Self::AddToSet(member) | Self::DeleteFromSet(member) => Some(json!({ "SS": [member] })),
             Self::Append(value) => Some(json!({ "L": [value] })),
@@ -106,14 +113,16 @@ impl Edit {
     }
 
     fn clause(&self, name: &str) -> (&'static str, String) {
+        let path = if name == ALIASED { ALIAS } else { name };
         match self {
-            Self::Set(_) => ("SET", format!("{name} = :{name}")),
-            Self::SetEntry(_) => ("SET", format!("{name}.k = :{name}")),
-            Self::Append(_) => ("SET", format!("{name} = list_append({name}, :{name})")),
-            Self::Remove => ("REMOVE", name.to_owned()),
-            Self::RemoveFirst => ("REMOVE", format!("{name}[0]")),
-            Self::Add(_) | Self::AddToSet(_) => ("ADD", format!("{name} :{name}")),
-            Self::DeleteFromSet(_) => ("DELETE", format!("{name} :{name}")),
+            Self::Set(_) => ("SET", format!("{path} = :{name}")),
+            Self::SetIfAbsent(_) => ("SET", format!("{path} = if_not_exists({path}, :{name})")),
+            Self::SetEntry(_) => ("SET", format!("{path}.k = :{name}")),
+            Self::Append(_) => ("SET", format!("{path} = list_append({path}, :{name})")),
+            Self::Remove => ("REMOVE", path.to_owned()),
+            Self::RemoveFirst => ("REMOVE", format!("{path}[0]")),
+            Self::Add(_) | Self::AddToSet(_) => ("ADD", format!("{path} :{name}")),
+            Self::DeleteFromSet(_) => ("DELETE", format!("{path} :{name}")),
         }
     }
 
@@ -172,10 +181,16 @@ impl Action {
                     .map(|(keyword, it)| format!("{keyword} {}", it.join(", ")));
                 let input =
                     json!({ "Key": key, "UpdateExpression": Vec::from_iter(sections).join(" ") });
+                let names = edits
+                    .contains_key(ALIASED)
+                    .then(|| json!({ ALIAS: ALIASED }));
                 let values = Some(values).filter(|it| !it.is_empty());
                 (
                     "Update",
-                    merged(input, json!({ "ExpressionAttributeValues": values })),
+                    merged(
+                        input,
+                        json!({ "ExpressionAttributeNames": names, "ExpressionAttributeValues": values }),
+                    ),
                 )
             }
         }

@@ -153,11 +153,19 @@ impl Machine {
             .is_complete
             .then(|| shape.definition.override_with(overrides));
         let mut step = call(operation, merged(input, json!(overrides)));
+        // No program writes to a copy without a name.
+        if let (Some(units), None) = (
+            step.pointer_mut("/in/ProvisionedThroughputOverride/WriteCapacityUnits"),
+            name,
+        ) {
+            *units = 1.into();
+        }
+        let copy = self.new_table(target, name, shape);
         if matches!(source, Source::Backup(_)) {
             step = self.beside_jobs(step);
+            self.origin.clause = "RESTORE-002";
         }
         self.request(step);
-        let copy = self.new_table(target, name, shape);
         self.state.jobs.push(Job::Restore(copy, snapshot));
         Some(())
     }

@@ -53,7 +53,10 @@ impl Machine {
             .values()
             .filter(|it| it.key.starts_with(prefix));
         let lists = objects.map(|it| (it.encoding == *encoding).then(|| it.imported(definition)));
-        let items = Option::<Vec<_>>::from_iter(lists)?.concat();
+        let lists = Option::<Vec<_>>::from_iter(lists)?;
+        let mut items = lists.concat();
+        // Only one source says that an empty object is no error (IMPORT-021). As an invalid item, it leaves the status open.
+        items.extend(lists.iter().any(Vec::is_empty).then(Item::new));
         let clause = match encoding.format {
             Format::Json => "IMPORT-030",
             Format::Ion => "IMPORT-031",
@@ -64,11 +67,12 @@ impl Machine {
                 .all(|it| it.1 != "B")
                 .then_some("IMPORT-033")?,
         };
-        self.about_path(
-            Path::Import,
-            &format!("import of {}", encoding.format.name()),
-            clause,
-        );
+        // Only a probe has nothing else that could be the cause.
+        let (subject, clause) = match encoding.compression.filter(|_| self.is_probe) {
+            Some(compression) => (format!("import with {compression}"), "IMPORT-027"),
+            None => (format!("import of {}", encoding.format.name()), clause),
+        };
+        self.about_path(Path::Import, &subject, clause);
         Some(items)
     }
 

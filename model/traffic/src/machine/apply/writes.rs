@@ -56,7 +56,7 @@ impl Machine {
             step = merged(step, json!({ "observe": true }));
         }
         if write.condition == Some(false) {
-            self.reject(&step, "live table", "ITEM-024");
+            self.reject(&step, "live table", "ITEM-014");
             return Some(());
         }
         if write.route == (Route::Transaction { has_token: true }) {
@@ -99,7 +99,11 @@ impl Machine {
         };
         let tables = Vec::from_iter(write.changes.iter().map(|it| full_name(it.0)));
         let step = write.step(&tables, "").filter(|_| is_invalid)?;
-        self.reject(&step, "live table", "ITEM-024");
+        let clause = match last {
+            Action::Put(_) => "ITEM-004",
+            _ => "ITEM-015",
+        };
+        self.reject(&step, "live table", clause);
         Some(())
     }
 

@@ -1,16 +1,13 @@
 //! Programs of size. They cost much, and chance would rarely take one through every path, so they follow a schedule.
 
-use std::collections::BTreeSet;
-
 use serde_json::json;
 
 use super::Draw;
 use super::values::{large_ascii, large_text, numbered_key, plain, wide_attributes};
 use crate::machine::definition::{Attribute, Definition};
-use crate::machine::history::key_id;
 use crate::machine::object::{Encoding, Object};
 use crate::machine::operation::Operation::{self, CreateBackup, Wait};
-use crate::machine::operation::{Export, Files, Name, Number, Scope, Source, Writers};
+use crate::machine::operation::{Export, Files, Name, Number, Overrides, Scope, Source, Writers};
 use crate::machine::state::{BAND_S, DAY_S, PERIOD_S_MIN};
 use crate::machine::write::{Action, Edit, LARGE, Route, Write};
 use crate::machine::{Feature, Item};
@@ -28,21 +25,32 @@ pub(super) enum Burst {
     Objects,
     /// Every hard key of each type.
     Keys,
+    /// Every hard value and attribute name.
+    Values,
+    /// Every kind of write.
+    Writes,
 }
 
 impl Burst {
     pub fn scheduled(number: u64) -> Option<Self> {
         match number % 64 {
-            1 | 25 => Some(Self::Bytes(8)),
-            3 | 35 => Some(Self::Items(1_100)),
-            5 | 45 => Some(Self::Versions(270)),
+            1 | 27 => Some(Self::Bytes(8)),
+            3 | 21 => Some(Self::Values),
+            5 | 35 => Some(Self::Items(1_100)),
             6 | 38 => Some(Self::Keys),
-            10 => Some(Self::Objects),
-            9 | 29 => Some(Self::Items(270)),
+            7 | 39 => Some(Self::Writes),
+            8 | 45 => Some(Self::Versions(270)),
+            11 | 30 => Some(Self::Items(270)),
+            13 => Some(Self::Objects),
             50 => Some(Self::Bytes(30)),
             62 => Some(Self::Items(10_100)),
             _ => None,
         }
+    }
+
+    /// Whether no operation follows that could delete its items, or end their history, before a SYSTEM backup has them.
+    pub fn keeps_its_items(self) -> bool {
+        matches!(self, Self::Bytes(_) | Self::Values | Self::Writes)
     }
 
     /// Whether its program uses a feature, unless that is left to chance.
@@ -50,10 +58,8 @@ impl Burst {
         match feature {
             _ if self == Self::Objects => Some(feature == Feature::Imports),
             Feature::IonExports | Feature::IonImports | Feature::CsvImports => Some(true),
-            // They would throttle the burst, or keep a part of it from a path.
-            Feature::CapacityChanges | Feature::TimeToLive | Feature::FilteredExports => {
-                Some(false)
-            }
+            // They would keep a part of it from a path.
+            Feature::TimeToLive | Feature::FilteredExports => Some(false),
             _ => feature.is_path().then_some(true),
         }
     }
@@ -67,15 +73,16 @@ impl Draw {
             Burst::Versions(count) => self.many_versions(count),
             Burst::Objects => self.many_objects(),
             Burst::Keys => self.every_key(),
+            Burst::Values => self.every_value(),
+            Burst::Writes => self.every_write(),
         };
-        // Further operations could delete the large items, or end the history, before a SYSTEM backup has them.
-        if !matches!(burst, Burst::Bytes(_)) {
+        if !burst.keeps_its_items() {
             self.operations_until(length);
         }
     }
 
     /// A table whose next writes every path can bring back, and its key schema.
-    fn recoverable_table(&mut self) -> Option<(Name, Vec<Attribute>)> {
+    pub(super) fn recoverable_table(&mut self) -> Option<(Name, Vec<Attribute>)> {
         let table = self.table()?;
         self.enable_recovery(table);
         self.apply_all(Operation::quiet_instant(BAND_S));
@@ -99,8 +106,24 @@ impl Draw {
             };
             item.insert(LARGE.to_owned(), json!({ "S": text }));
         }
+        // It exceeds the size of an item as base64, but not as bytes.
+        let mut binary = numbered_key(&schema, 2_000, 3);
+        binary.insert(LARGE.to_owned(), json!({ "B": "${repeat:AAr/+4DD:52000}" }));
+        self.apply(Operation::Write(Write::single(table, Action::Put(binary))));
         self.through_each_path(table, &schema, &items, usize::MAX);
         self.replace_large_item(table, items.get(1)?.clone())
+    }
+
+    /// A restore consumes no capacity (RESTORE-031), so far too little of it must not cost an item.
+    pub(super) fn restore_with_little_capacity(&mut self) -> Option<()> {
+        self.require(Feature::Overrides)?;
+        let overrides = Overrides {
+            global: Some(Vec::new()),
+            local: None,
+            provisions: true,
+        };
+        self.apply(Operation::Restore(Source::Backup(0), None, overrides))?;
+        self.apply(Operation::Await)
     }
 
     /// The two images of its record exceed the size of an item.
@@ -206,7 +229,7 @@ impl Draw {
         Some(())
     }
 
-    fn recover(&mut self, table: Name, instant: Number) {
+    pub(super) fn recover(&mut self, table: Name, instant: Number) {
         let export = Operation::Export(Export::plain(table, Scope::Instant(instant)));
         let restore = Operation::Restore(Source::Instant(table, instant), None, Default::default());
         self.apply_all(self.machine.has(Feature::Exports).then_some(export));
@@ -240,7 +263,7 @@ impl Draw {
         items.collect()
     }
 
-    fn import_items(
+    pub(super) fn import_items(
         &mut self,
         schema: &[Attribute],
         encoding: Encoding,
@@ -261,33 +284,6 @@ impl Draw {
         let definition = self.imported_definition(schema, &files);
         self.apply(Operation::Import(files, definition, None))?;
         self.apply(Operation::Await)
-    }
-
-    fn every_key(&mut self) -> Option<()> {
-        let tables = Vec::from_iter(
-            self.world
-                .names
-                .iter()
-                .copied()
-                .zip(self.world.schemas.clone()),
-        );
-        for (table, (schema, keys)) in &tables {
-            let definition = self.definition(schema);
-            self.apply(Operation::CreateTable(table, definition))?;
-            self.fill(table, keys);
-            self.enable_recovery(table);
-            self.apply_all(Operation::quiet_instant(BAND_S));
-            self.fill(table, keys);
-            self.batch(table);
-            self.check_past(table, 0);
-            self.backup(table);
-            let (format, mut seen) = (self.rng.choose(&self.formats(schema))?, BTreeSet::new());
-            let keys = keys.iter().filter(|it| seen.insert(key_id(it)));
-            let items = Vec::from_iter(keys.map(|it| self.row(it, format)));
-            self.import_items(schema, Encoding::of(format, None), &items, usize::MAX);
-        }
-        self.known_tables = tables.len();
-        Some(())
     }
 
     fn many_versions(&mut self, count: u64) -> Option<()> {

@@ -42,7 +42,7 @@ impl Draw {
             .into_iter()
             .chain([(LOCAL_INDEX, Feature::LocalIndexes)])
         {
-            if self.maybe(feature, 45) {
+            if self.maybe(feature, self.world.index_percent) {
                 definition.indexes.extend(self.any_index(name, schema));
             }
         }
@@ -167,7 +167,11 @@ impl Draw {
             self.batch(table);
             self.wait_between_instants((days + 1) * DAY_S);
         }
-        self.apply(Configure(table, Setting::Recovery(Some(days))))
+        self.apply(Configure(table, Setting::Recovery(Some(days))))?;
+        // A window that is lengthened again grows with time (PITR-CFG-018).
+        (days < 35 && self.chance(40)).then_some(())?;
+        self.apply(Configure(table, Setting::Recovery(Some(days + 2))))?;
+        self.end_of_window(table)
     }
 
     pub(super) fn interrupt_recovery(&mut self, table: Name) -> Option<()> {
@@ -247,6 +251,12 @@ impl Draw {
         let [before, after] = [85, 75].map(|it| self.chance(it).then_some(Wait(BAND_S)));
         self.apply_all(before);
         self.amid_writes(table, 25, Operation::CreateBackup(table))?;
+        // Two backups of one second may get the same id or file.
+        let other = self
+            .rng
+            .choose(&self.tables())
+            .filter(|it| *it != table && self.chance(30));
+        self.apply_all(other.map(Operation::CreateBackup));
         self.apply_all(after);
         (self.machine.state.existing_backups().len() > BACKUPS_MAX).then_some(())?;
         self.delete_backup(table)

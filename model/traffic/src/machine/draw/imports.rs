@@ -107,6 +107,8 @@ impl Draw {
                 .iter()
                 .map(|it| format!("{prefix}{it}")),
         );
+        // The whole name of an object is a prefix too (IMPORT-024).
+        let whole_name = names.first().filter(|_| self.chance(10)).cloned();
         // One object may lie beside the prefix.
         names.extend(
             self.rng
@@ -115,7 +117,7 @@ impl Draw {
         );
         for (keys, name) in keys.chunks(keys.len().div_ceil(names.len())).zip(names) {
             let mut items = Vec::from_iter(keys.iter().map(|it| self.row(it, encoding.format)));
-            if has_invalid_item {
+            if has_invalid_item && self.chance(60) {
                 items.insert(
                     items.len() / 2,
                     Item::from_iter([("a".to_owned(), json!({ "S": "no key" }))]),
@@ -125,6 +127,7 @@ impl Draw {
                 reverses_columns: self.chance(50),
                 ends_rows_with_crlf: self.chance(30),
                 omits_last_line_feed: self.chance(15),
+                escapes_all: self.chance(30),
                 is_flushed: self.chance(30),
             };
             self.apply(Operation::Upload(Object {
@@ -132,21 +135,34 @@ impl Draw {
                 ..Object::new(name, &encoding, items)
             }));
         }
-        Some((Files::Under(prefix, encoding), schema))
+        if encoding == Encoding::of(Format::Json, None)
+            && self.world.has_rejections
+            && self.chance(60)
+        {
+            // Its name comes first in a listing, as that of a folder marker does.
+            self.apply(Operation::Upload(Object::new(
+                format!("{prefix}0"),
+                &encoding,
+                Vec::new(),
+            )));
+        }
+        Some((Files::Under(whole_name.unwrap_or(prefix), encoding), schema))
     }
 
-    /// Gives one of the objects of an import other items with the same keys.
+    /// May give one of the objects of an import other items with the same keys. It usually repairs one that has an invalid item.
     fn overwrite_object(&mut self, files: &Files, definition: &Definition) -> Option<()> {
         let Files::Under(prefix, encoding) = files else {
             return None;
         };
-        let mut object = self
-            .machine
-            .state
-            .objects
-            .values()
-            .find(|it| it.key.starts_with(prefix))?
+        let is_invalid =
+            |object: &Object| object.items.iter().any(|it| definition.key(it).is_none());
+        let objects = self.machine.state.objects.values();
+        let mut object = objects
+            .filter(|it| it.key.starts_with(prefix))
+            .max_by_key(|it| is_invalid(it))?
             .clone();
+        self.chance(if is_invalid(&object) { 60 } else { 12 })
+            .then_some(())?;
         let keys = object.items.iter().filter_map(|it| definition.key(it));
         object.items = keys.map(|it| self.row(&it, encoding.format)).collect();
         self.apply(Operation::Upload(object))
@@ -201,7 +217,7 @@ impl Draw {
                 definition.clone(),
                 target.take(),
             ));
-            if self.chance(15) && self.overwrite_object(&files, &definition).is_some() {
+            if self.overwrite_object(&files, &definition).is_some() {
                 self.apply(Operation::Import(files, definition, None));
             }
         }

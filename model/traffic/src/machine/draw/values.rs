@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
+use super::hard::{NAMES, lookalikes, pairs};
 use super::scalars::composed;
 use super::{Burst, Draw, Plan};
 use crate::machine::definition::Attribute;
@@ -14,36 +15,10 @@ use crate::machine::{Feature, Item};
 use crate::rng::SeededRng;
 use crate::story::EXPIRES;
 
-// Values that a careless store or serialiser changes. It may also take the two of a pair for one.
-#[rustfmt::skip]
-const TEXTS: [[&str; 2]; 22] = [
-    ["Ann", "ann"], ["Ann", "Ann "], ["b", " b"], ["\u{e9}", "e\u{301}"], ["😀", "😁"], ["c\0d", "c\0e"], ["f\ng", "f\\ng"],
-    ["h i", "h%20i"], ["j+k", "j k"], ["7", "007"], ["1e3", "1000"], ["null", "NULL"], ["true", "NaN"], ["l\r\nm", "l\nm"],
-    ["n\u{2028}o", "n\u{85}o"], ["\"p\"", "p\"\"'q"], ["r\\", "r\\u0041"], ["s,t;u|v\tw", "<x>&amp;"], ["\u{ffff}", "~\u{7f}\u{1}"],
-    ["{\"N\":\"1\"}", "2020-02-02T02:02:02Z"], ["y\u{feff}", "/* 漢字 */ //"], ["${repeat:k:900}a", "${repeat:k:900}b"],
-];
-#[rustfmt::skip]
-const NUMBERS: [[&str; 2]; 11] = [
-    ["9007199254740992", "9007199254740993"], ["7.25", "7.5"], ["-3", "3"], ["0", "1E-130"], ["10", "100"], ["1.5", "1.50"],
-    ["1.0000000000000000000000000000000000001", "1.0000000000000000000000000000000000002"], ["9.9E+125", "-9.9E+125"],
-    ["-99999999999999999999999999999999999999", "18446744073709551616"], ["0.00000012", "-0.1"], ["2E+21", "2147483648"],
-];
-#[rustfmt::skip]
-const BYTES: [[&str; 2]; 8] = [
-    ["/w==", "/g=="], ["YQ==", "YQA="], ["AA==", "AAA="], ["YWFh", "ywfh"], ["//8=", "++//"], ["Cg==", "DQo="], ["WVE9PQ==", "gMM="],
-    // Longer than a line of MIME's base64.
-    ["AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8gISIjJCUmJygpKissLS4vMDEyMzQ1Njc4OTo7gA==",
-     "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8gISIjJCUmJygpKissLS4vMDEyMzQ1Njc4OTo7gQ=="],
-];
-#[rustfmt::skip]
-const NAMES: [&str; 22] = [
-    "__proto__", "constructor", "toString", "a.b", "a b", "A", "PK", "Item", "Keys", "N", "null", "true", "1", "_id", "_deleted",
-    "#a", ":a", "a\"b'c\\", "é😀", "a[0]", "a,b", "aws:rep:deleting",
-];
 /// With which a store may join the two parts of a key. The first are the most common.
 const SEPARATORS: [&str; 10] = ["#", "|", ":", "/", "", "\0", "_", "-", ",", "~"];
 /// Consecutive programs take consecutive entries, so a short run has them all.
-const KEY_TYPES: [&[&str]; 7] = [
+const KEY_TYPES: [&[&str]; 11] = [
     &["S", "S"],
     &["B", "N"],
     &["S", "N"],
@@ -51,6 +26,10 @@ const KEY_TYPES: [&[&str]; 7] = [
     &["S", "S"],
     &["S"],
     &["N", "S"],
+    &["B"],
+    &["N", "N"],
+    &["S", "B"],
+    &["N"],
 ];
 
 /// What stays the same in one program.
@@ -62,6 +41,8 @@ pub(super) struct World {
     pub index_keys: [Attribute; 2],
     /// The encoding and the key schema of each folder of uploads.
     pub folders: Vec<(Encoding, Vec<Attribute>)>,
+    /// The chance that a table has each of its possible indexes.
+    pub index_percent: u32,
     pub has_small_data: bool,
     pub has_hard_values: bool,
     pub has_rejections: bool,
@@ -98,14 +79,6 @@ pub(super) fn wide_attributes() -> Item {
         json!({ "SS": Value::from_iter(numbers().map(|it| it.0)) }),
     );
     attributes
-}
-
-fn pairs(kind: &str) -> &'static [[&'static str; 2]] {
-    match kind {
-        "S" => &TEXTS,
-        "N" => &NUMBERS,
-        _ => &BYTES,
-    }
 }
 
 pub(super) fn plain(kind: &str, number: u64) -> Value {
@@ -156,6 +129,11 @@ fn key_pool(rng: &mut SeededRng, schema: &[Attribute], pair_count: usize) -> Vec
             keys.extend(parts.map(|it| key_of(schema, it.map(|it| json!({ "S": it })))));
         }
     }
+    if let [Attribute(_, "N"), Attribute(_, "N")] = schema {
+        keys.extend(
+            [[1, 23], [12, 3], [23, 1]].map(|it| key_of(schema, it.map(|it| plain("N", it)))),
+        );
+    }
     keys
 }
 
@@ -170,10 +148,11 @@ impl World {
                 ["user.id", "name"],
             ],
         );
-        let first = (plan.seed % 7 + plan.number) as usize % KEY_TYPES.len();
+        let first = (plan.seed.wrapping_add(plan.number) % KEY_TYPES.len() as u64) as usize;
         let mut types = KEY_TYPES.into_iter().cycle().skip(first).step_by(3);
         let (types, pair_count) = match plan.burst {
             Some(Burst::Keys) => (vec![&["S", "S"][..], &["B", "N"], &["N", "B"]], usize::MAX),
+            Some(Burst::Items(..1_000) | Burst::Versions(_)) => (types.take(1).collect(), 0),
             // Its items have to fit into CSV.
             Some(_) => (
                 Vec::from_iter(types.find(|it| it.len() == 2 && !it.contains(&"B"))),
@@ -204,10 +183,15 @@ impl World {
                 Attribute("h", rng.pick("S", &["N", "B"])),
             ],
             folders: Vec::new(),
+            index_percent: match plan.burst {
+                Some(Burst::Writes) => 100,
+                Some(_) => 45,
+                None => rng.pick(15, &[45, 85]),
+            },
             has_small_data: plan.has_small_data,
             has_hard_values: rng.below(5) > 0 || plan.burst == Some(Burst::Keys),
             has_rejections: plan.burst.is_none() && rng.below(4) > 0,
-            has_table_races: plan.number % 8 == 7,
+            has_table_races: plan.number % 8 == 1,
         }
     }
 
@@ -216,54 +200,6 @@ impl World {
             .iter()
             .find(|it| it.0 == schema)
             .map_or(&[], |it| &it.1)
-    }
-}
-
-/// Values that a cheap test for a change takes for this one: they have its size, its text, its elements or its 64-bit float.
-fn lookalikes(value: &Value) -> Vec<Value> {
-    let Some((kind, inner)) = value.as_object().and_then(|it| it.iter().next()) else {
-        return Vec::new();
-    };
-    match (kind.as_str(), inner) {
-        (_, Value::Bool(flag)) => vec![json!({ "BOOL": !flag })],
-        ("L", Value::Array(list)) => vec![json!({ "L": Vec::from_iter(list.iter().rev()) })],
-        (set, Value::Array(members)) => {
-            let kind = set.get(..1).unwrap_or_default();
-            let others =
-                (0..members.len() as u64).filter_map(|it| plain(kind, it).get(kind).cloned());
-            vec![
-                json!({ set: Value::from_iter(others) }),
-                json!({ "L": Value::from_iter(members.iter().map(|it| json!({ kind: it }))) }),
-            ]
-        }
-        ("M", Value::Object(map)) => {
-            let entries = map
-                .iter()
-                .map(|(name, it)| (name, lookalikes(it).pop().unwrap_or(it.clone())));
-            vec![json!({ "M": Value::from_iter(entries) })]
-        }
-        (kind, Value::String(text)) => {
-            let pair = pairs(kind).iter().find(|it| it.contains(&text.as_str()));
-            let others = pair.into_iter().flatten().filter(|it| *it != text);
-            let close = match kind {
-                "N" => text
-                    .parse::<i32>()
-                    .ok()
-                    .map(|it| format!("{it}.00000000000000000001")),
-                "S" if !text.contains("${") => Some(text.to_ascii_uppercase()),
-                _ => None,
-            };
-            // Another spelling of a number is no change.
-            let others = others
-                .copied()
-                .chain(close.as_deref())
-                .map(|it| json!({ kind: it }))
-                .filter(|it| canonical(it) != canonical(value));
-            others
-                .chain((kind != "S").then(|| json!({ "S": text })))
-                .collect()
-        }
-        _ => Vec::new(),
     }
 }
 

@@ -39,17 +39,18 @@ impl Draw {
         Some(())
     }
 
-    /// A period with writes of only one kind, which no other write of the same items makes up for.
+    /// A period with writes of at most one kind, which no other write of the same items makes up for.
     pub(super) fn uniform_period(&mut self, table: Name) -> Option<()> {
         self.require(Feature::IncrementalExports)?;
         let from = self.machine.state.instants.len();
         self.apply_all(Operation::quiet_instant(BAND_S));
         if self.chance(40) {
             self.rewrite(table);
-        } else {
+        } else if self.chance(65) {
             self.uniform_writes(table);
         }
         self.apply_all(Operation::quiet_instant(PERIOD_S_MIN));
+        self.single_writes(table);
         let period = Scope::Period {
             from,
             to: from + 1,

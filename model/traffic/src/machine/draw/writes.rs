@@ -57,6 +57,7 @@ impl Draw {
         );
         let index_key = self.rng.choose(&self.world.index_keys)?;
         Some(match self.rng.below(15) {
+            0 if self.chance(50) => (name, Edit::SetIfAbsent(self.value(0))),
             0..=2 => (name, Edit::Set(self.value(0))),
             3..=5 => (self.rng.pick(name, &["n", "g", "h"]), Edit::Remove),
             6 | 7 => ("n", Edit::Add(self.rng.pick(1, &[-1]))),
