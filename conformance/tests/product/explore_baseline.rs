@@ -2,6 +2,7 @@
 
 use std::hash::{BuildHasher as _, RandomState};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use lookback_conformance::explore::baseline::{Build, Builds};
 use lookback_conformance::explore::campaign::{CampaignControl, Pair, Plan, TargetFactory};
@@ -25,6 +26,8 @@ enum Defect {
     LosesOldItem,
     /// Every second restore to a point in time, by chance, lacks any one item.
     LosesByChance,
+    /// The same loss in two of five restores, counted over all runs, so that no run escapes it by luck.
+    LosesAtTimes,
     CannotRestoreBackups,
     ThrottlesBackups,
     /// Each item that a Scan returns has a further attribute.
@@ -83,7 +86,9 @@ fn respond(defects: &[Defect], restoring: &mut Vec<Value>, mut call: Call<'_>) -
             if let (Some(time), true) = (call.input.get_mut("RestoreDateTime"), has(IgnoresTime)) {
                 *time = json!(call.now_us as f64 / 1e6 - 0.001);
             }
-            if has(LosesOldItem) || (has(LosesByChance) && chance(2) == 0) {
+            static COUNT: AtomicUsize = AtomicUsize::new(0);
+            let is_due = has(LosesAtTimes) && COUNT.fetch_add(1, Ordering::Relaxed) % 5 < 2;
+            if is_due || has(LosesOldItem) || (has(LosesByChance) && chance(2) == 0) {
                 restoring.push(call.input["TargetTableName"].clone());
             }
             call.forward_input()
@@ -248,6 +253,12 @@ async fn a_known_defect_hides_no_new_one_in_its_response() {
 async fn a_defect_that_both_builds_show_by_chance_passes() {
     let (comparison, _) = compare(&[LosesByChance], &[LosesByChance], Focus::Recovery).await;
     assert_eq!(comparison.exit_status(), 0, "{}", comparison.text(None));
+}
+
+#[tokio::test]
+async fn an_intermittent_defect_of_the_change_is_worse() {
+    let (comparison, _) = compare(&[], &[LosesAtTimes], Focus::Recovery).await;
+    assert_eq!(comparison.exit_status(), 1, "{}", comparison.text(None));
 }
 
 #[tokio::test]

@@ -1,8 +1,8 @@
 //! The gate of a change against its baseline, which sends both builds the same random programs.
 //!
 //! Every program runs on the change and then on the baseline, and each result that is worse is a [suspect](suspect). Meanwhile
-//! suspects are repeated on both builds, and those that are worse are shrunk. While a suspect recurs in every turn, no further
-//! recovery program starts, unless the run is to keep going.
+//! suspects are repeated on both builds, and those that are worse are shrunk. While one recurs on the change alone, it gets all
+//! turns, and no further recovery program starts, unless the run is to keep going.
 //!
 //! The run is not judged if only one build leaves a program without a verdict, or if nothing was compared.
 

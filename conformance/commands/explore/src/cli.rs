@@ -35,7 +35,7 @@ use crate::save::{Drafts, Saver};
 use crate::sdk::SdkCheck;
 use crate::{corpus, table};
 use args::{ExploreArgs, Focus};
-use monitor::Monitor;
+use monitor::{Monitor, recovery_progress};
 use services::Service;
 
 /// Words the table of paths as `check` does.
@@ -249,7 +249,9 @@ impl Session<'_> {
             }
         };
         let total = args.shard.share(settings.steps);
-        monitor.run_recovery(&explorer, total, recovery_phase).await;
+        monitor
+            .watch(|| recovery_progress(&explorer, total), recovery_phase)
+            .await;
         sdk.report(&mut summary, &settings.gate);
         // Expectations have to list every cause, whether or not a later run has this folder.
         if let (Some(drafts), None) = (&options.drafts, &args.expectations) {
@@ -284,15 +286,7 @@ impl Session<'_> {
             let saving = saver.save(&explorer, &pair, &plan, &control.ended, |it| {
                 saved::print_event(args, it)
             });
-            let progress = || {
-                format!(
-                    "{}/{} findings shrunk, {}",
-                    saver.done.load(Ordering::Relaxed),
-                    saver.total(),
-                    saver.progress.text()
-                )
-            };
-            monitor.watch(progress, saving).await?;
+            monitor.watch(|| saver.progress(), saving).await?;
             if saver.total() > 0 && settings.ends_at.is_some_and(|it| Instant::now() >= it) {
                 print(
                     "\nthe time ran out while shrinking; more --minutes may give shorter cases\n",

@@ -3,6 +3,7 @@
 //! A program that moves a clock needs a process to itself. If Lookback starts the service, it starts further processes, so that
 //! the programs that wait in real time overlap with those that work.
 
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -29,6 +30,7 @@ pub(crate) struct Instances {
     queue: tokio::sync::Mutex<()>,
     returned: Notify,
     clock_error: OnceLock<String>,
+    request_count: Arc<AtomicU64>,
 }
 
 #[derive(Default)]
@@ -48,18 +50,23 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-struct Watched(Arc<Instance>, Arc<Silence>);
+struct Watched {
+    target: Arc<dyn Target>,
+    silence: Arc<Silence>,
+    request_count: Arc<AtomicU64>,
+}
 
 impl Wrapper for Watched {
     fn inner(&self) -> &dyn Target {
-        &*self.0
+        &*self.target
     }
 
     fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
         Box::pin(async move {
-            *lock(&self.1) = None;
+            self.request_count.fetch_add(1, Ordering::Relaxed);
+            *lock(&self.silence) = None;
             let answer = self.inner().call(request).await;
-            *lock(&self.1) = Some(Instant::now());
+            *lock(&self.silence) = Some(Instant::now());
             answer
         })
     }
@@ -77,13 +84,18 @@ pub(crate) struct Lease<'a> {
 
 impl Lease<'_> {
     pub fn factory(&self) -> TargetFactory {
-        match self.process.clone().flatten() {
-            Some(instance) => {
-                let watched = Arc::new(Watched(instance, self.silence.clone()));
-                Arc::new(move || watched.clone())
-            }
+        let factory: TargetFactory = match self.process.clone().flatten() {
+            Some(instance) => Arc::new(move || instance.clone()),
             None => self.owner.first.clone(),
-        }
+        };
+        let (silence, request_count) = (self.silence.clone(), self.owner.request_count.clone());
+        Arc::new(move || {
+            Arc::new(Watched {
+                target: factory(),
+                silence: silence.clone(),
+                request_count: request_count.clone(),
+            })
+        })
     }
 }
 
@@ -120,6 +132,7 @@ impl Instances {
             queue: Default::default(),
             returned: Notify::new(),
             clock_error: OnceLock::new(),
+            request_count: Arc::default(),
         }
     }
 
@@ -148,6 +161,11 @@ impl Instances {
             instance,
             count_max,
         )))
+    }
+
+    /// How many requests programs have sent to DynamoDB's API.
+    pub fn request_count(&self) -> u64 {
+        self.request_count.load(Ordering::Relaxed)
     }
 
     fn state(&self) -> MutexGuard<'_, State> {

@@ -139,7 +139,7 @@ pub struct Saver<'a> {
     others: Vec<Open<'a>>,
     /// How many findings have been saved so far.
     pub done: AtomicU64,
-    pub(crate) progress: Progress,
+    progress: Progress,
 }
 
 /// Where the findings are shrunk, and until when.
@@ -181,6 +181,15 @@ impl<'a> Saver<'a> {
     /// The number of selected findings.
     pub fn total(&self) -> u64 {
         self.selected.len() as u64
+    }
+
+    pub(crate) fn progress(&self) -> String {
+        match (self.done.load(Ordering::Relaxed), self.total()) {
+            (done, total) if done < total => {
+                format!("{done}/{total} findings shrunk, {}", self.progress.text())
+            }
+            _ => "writing the tests of the findings that are not shrunk".to_owned(),
+        }
     }
 
     /// The number of new causes that a larger `findings_max` would select too.

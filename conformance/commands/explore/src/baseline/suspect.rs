@@ -57,6 +57,20 @@ impl Suspect {
         })
     }
 
+    /// About how long one repetition takes.
+    fn cost_ms(&self) -> u64 {
+        let (Sample::Case { case, .. }, [_, Run::Case(change)]) =
+            (&self.first.sample, &self.first.runs)
+        else {
+            return 0;
+        };
+        let share = self
+            .loss
+            .step
+            .map_or(1.0, |it| it as f64 / case.steps.len() as f64);
+        (1000.0 * share * change.run.took_s) as u64
+    }
+
     fn charge(&self) -> Charge {
         match (&self.loss.check, self.loss.tier) {
             (None, _) => Charge::NoVerdict,
@@ -93,6 +107,7 @@ impl Loss {
 impl State {
     /// Passes the waiting suspects to the trial. While one with the same cause recurs, another would only cost time.
     fn admit(&mut self, keeps_going: bool) {
+        self.waiting.sort_by_key(|it| (it.loss.tier, it.cost_ms()));
         for suspect in std::mem::take(&mut self.waiting) {
             let title = &suspect.loss.title;
             let is_needless = match suspect.charge() {
@@ -100,7 +115,10 @@ impl State {
                 Charge::NoVerdict => self.has(Standing::Undecided, title),
                 _ => self.has(Standing::Worse, title),
             };
-            let is_promising = |key| !self.trial.is_rare(key) && !self.trial.needs_whole_run(key);
+            let is_promising = |key| {
+                (!self.trial.is_rare(key) || self.trial.recurs(key))
+                    && !self.trial.needs_whole_run(key)
+            };
             let mut open = self.open.iter();
             if open.any(|(key, it)| it.loss.title == *title && is_promising(key)) {
                 self.waiting.push(suspect);
@@ -111,6 +129,18 @@ impl State {
                 self.open.insert(self.suspect_count, suspect);
             }
         }
+    }
+
+    /// The cheapest suspect that is likely to fail the gate. The others wait, because they need only two turns after its proof.
+    fn likely_regression(&self) -> Option<usize> {
+        let recurring = self.open.iter().filter(|(key, it)| {
+            !self.trial.is_red()
+                && self.trial.recurs(key)
+                && it.charge() != Charge::NoVerdict
+                && !self.trial.needs_whole_run(key)
+        });
+        let cheapest = recurring.min_by_key(|(key, it)| (self.trial.is_rare(key), it.cost_ms()));
+        cheapest.map(|(key, _)| *key)
     }
 
     /// Makes entries of the suspects that have their standing.
@@ -136,6 +166,19 @@ impl State {
 }
 
 impl Builds<'_> {
+    /// What is being repeated, for a progress display.
+    pub(crate) fn progress(&self) -> Option<String> {
+        let state = self.state();
+        let repeating = format!("repeating {}", counted(state.open.len(), "difference"));
+        match state.likely_regression() {
+            Some(key) => Some(format!(
+                "confirming a regression ({})",
+                state.trial.evidence(&key)
+            )),
+            None => (!state.open.is_empty()).then_some(repeating),
+        }
+    }
+
     /// Decides about every suspect, until the search has ended.
     pub(super) async fn take_turns(&self) -> Result<(), CommandError> {
         while !self.control.ended.load(Ordering::Relaxed) {
@@ -144,13 +187,14 @@ impl Builds<'_> {
                 let mut state = self.state();
                 state.close();
                 state.admit(self.plan.keeps_going);
-                let recurs = state
-                    .open
-                    .keys()
-                    .any(|it| state.trial.has_always_recurred(it));
+                let likely = state.likely_regression();
                 self.is_search_paused
-                    .send_replace(recurs && !self.plan.keeps_going && !state.trial.is_red());
-                state.trial.next_turns(1, has_searched).pop()
+                    .send_replace(likely.is_some() && !self.plan.keeps_going);
+                let turn = likely.map(|key| Turn {
+                    scope: Scope::Alone,
+                    suspects: vec![key],
+                });
+                turn.or_else(|| state.trial.next_turns(1, has_searched).pop())
             };
             match turn {
                 Some(turn) => self.take_turn(&turn).await?,

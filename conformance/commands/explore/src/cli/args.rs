@@ -105,7 +105,7 @@ pub struct ExploreArgs {
     pub focus: Option<Focus>,
     /// Replay the cases in this folder first, and save new findings there
     ///
-    /// Each is saved as a case and, once it is shrunk, as a pytest file.
+    /// Each is saved as a case at once, and as a pytest file at the end of the run.
     #[arg(long, value_name = "DIR", conflicts_with = "traces")]
     pub regressions: Option<PathBuf>,
     /// The service that gives the expected responses: a URL, or model
@@ -381,6 +381,7 @@ impl ExploreArgs {
             ("choices", self.choices.and_then(value_name)),
             ("seed", Some(seed.to_string())),
             ("steps", self.steps.map(|it| it.to_string())),
+            ("jobs", self.jobs.map(|it| it.to_string())),
             ("minutes", self.minutes.map(|it| it.to_string())),
             (
                 "shard",

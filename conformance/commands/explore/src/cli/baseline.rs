@@ -14,7 +14,7 @@ use lookback_service::owned::supervise;
 
 use super::Session;
 use super::args::Focus;
-use super::monitor::Monitor;
+use super::monitor::{Monitor, recovery_progress};
 use super::services::Service;
 use crate::baseline::{Build, Builds, Saved};
 use crate::campaign::{CampaignResult, Pair};
@@ -110,9 +110,11 @@ impl Session<'_> {
             }
         });
         let total = args.shard.share(settings.steps);
-        monitor
-            .run_recovery(&changed.explorer, total, recovery)
-            .await?;
+        let progress = || {
+            let search = recovery_progress(&changed.explorer, total);
+            Vec::from_iter([search].into_iter().chain(builds.progress())).join(", ")
+        };
+        monitor.watch(progress, recovery).await?;
         let started = Instant::now();
         if focus != Focus::Recovery {
             let total = args.shard.share(plan.steps);

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use lookback_cases::run::Shared;
-use lookback_command::Signals;
+use lookback_command::{Signals, counted};
 
 use crate::campaign::CampaignControl;
 use crate::recovery::Explorer;
@@ -52,21 +52,6 @@ impl Monitor {
         self.watch(|| counts(unit, done, total), phase).await
     }
 
-    /// Like [`Self::run`], for the steps of recovery programs and the paths that they have judged.
-    pub async fn run_recovery<T>(
-        &mut self,
-        explorer: &Explorer,
-        total: u64,
-        phase: impl Future<Output = T>,
-    ) -> T {
-        let progress = || {
-            let (judged, all) = explorer.judged_paths();
-            let steps = counts("recovery steps", &explorer.progress, total);
-            format!("{steps}, {judged} of {all} paths judged")
-        };
-        self.watch(progress, phase).await
-    }
-
     pub async fn watch<T>(
         &mut self,
         progress: impl Fn() -> String,
@@ -109,6 +94,14 @@ impl Monitor {
         bar.finish_and_clear();
         result
     }
+}
+
+/// Steps count when their program ends, which may take a minute. Until then, the requests show that the run is not stuck.
+pub fn recovery_progress(explorer: &Explorer, total: u64) -> String {
+    let (judged, all) = explorer.judged_paths();
+    let steps = counts("recovery steps", &explorer.progress, total);
+    let requests = counted(explorer.instances.request_count(), "request");
+    format!("{steps}, {requests}, {judged} of {all} paths judged")
 }
 
 /// A total that no run can reach stands for no limit.

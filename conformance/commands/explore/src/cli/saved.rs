@@ -58,7 +58,7 @@ pub fn print_rest(args: &ExploreArgs, saver: &Saver<'_>) {
     if let (1.., Some(folder)) = (unshrunk, &args.regressions) {
         let cases = counted(unshrunk, "case");
         print(&format!(
-            "\nsaved, but not fully shrunk: {cases} in {}; the next run goes on, with all of them if it has --shrink {unshrunk}\n",
+            "\nsaved, but not fully shrunk: {cases} in {}; to continue, run again with --shrink {unshrunk}\n",
             folder.display()
         ));
     }

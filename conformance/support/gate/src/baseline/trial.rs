@@ -239,10 +239,11 @@ impl<K: Ord + Clone> Trial<K> {
         self.settled == Some(Standing::Worse)
     }
 
-    /// Whether a suspect has had turns, and has shown in each, on the change alone.
-    pub fn has_always_recurred(&self, key: &K) -> bool {
-        let suspect = self.suspects.get(key);
-        suspect.is_some_and(|it| it.turns.worse > 0 && it.turns.is_steady())
+    /// Whether a suspect has shown on the change alone, and so often that its remaining turns are likely to prove it.
+    pub fn recurs(&self, key: &K) -> bool {
+        self.suspects.get(key).is_some_and(|Suspect { turns, .. }| {
+            turns.worse > 0 && turns.wrong_on_baseline == 0 && 3 * turns.worse >= turns.tried
+        })
     }
 
     /// Whether a suspect has stayed away from a turn, so that its turns should do more work.

@@ -174,3 +174,22 @@ fn a_suspect_that_is_never_judged_again_does_not_pass() {
     }
     assert_eq!(trial.standing(&()), Some(Standing::Undecided));
 }
+
+#[test]
+fn a_suspect_recurs_unless_it_is_rare_or_shows_on_the_baseline() {
+    let (right, worse, both) = ([false; 2], [false, true], [true; 2]);
+    for (turns, recurs) in [
+        (&[][..], false),
+        (&[worse], true),
+        (&[right, right, worse], true),
+        (&[worse, right, right, right], false),
+        (&[worse, worse, both], false),
+    ] {
+        let mut trial = Trial::default();
+        trial.raise(0, Charge::Grave, Scope::Alone);
+        for pair in turns {
+            trial.note(&0, Scope::Alone, Some(pair.map(Badness::of)));
+        }
+        assert_eq!(trial.recurs(&0), recurs, "{turns:?}");
+    }
+}
