@@ -51,6 +51,7 @@ const FEATURES: &[Feature] = &[
     feature("imports", &["import"], &["ImportTable", "DescribeImport"], ""),
     feature("ion", &[], &["ExportTableToPointInTime", "ImportTable"], r#"Format":"ION""#),
     feature("csv", &[], &["ImportTable"], r#"Format":"CSV""#),
+    feature("zstd", &[], &["ImportTable"], r#"Type":"ZSTD""#),
     feature("transactions", &[], &["TransactWriteItems", "TransactGetItems"], ""),
     feature("ttl", &["ttl"], &["UpdateTimeToLive"], ""),
     feature("tags", &["tag"], &["TagResource", "UntagResource", "ListTagsOfResource"], ""),

@@ -284,6 +284,9 @@ impl Explorer {
     /// Adds one program's results to `summary`. Its findings count only if the reference model passes the same case.
     fn record(&self, summary: &mut Summary, execution: &Execution, model_failure: Option<String>) {
         summary.programs += 1;
+        summary
+            .broken_features
+            .extend(execution.broken_feature().map(str::to_owned));
         summary.steps += step_count(execution.program.as_ref(), &execution.script);
         for judged in execution.judged(&self.settings.gate) {
             summary.count(&judged);

@@ -79,6 +79,8 @@ pub(crate) struct Execution {
     pub program: Option<Program>,
     /// The steps of the test case, each with the program step that it came from (its origin).
     pub script: Arc<Script>,
+    /// The feature of which it is the probe.
+    probed: Option<Feature>,
     pub case: Case,
     pub run: CaseResult,
 }
@@ -161,7 +163,10 @@ impl Explorer {
         let executions = combined.filter_map(
             |(
                 Planned {
-                    program, script, ..
+                    program,
+                    script,
+                    probed,
+                    ..
                 },
                 case,
             )| {
@@ -169,6 +174,7 @@ impl Explorer {
                 Some(Execution {
                     program,
                     script,
+                    probed,
                     case,
                     run,
                 })
@@ -347,6 +353,25 @@ impl Execution {
             None if !is_broken => Support::Works,
             _ => Support::Broken,
         }
+    }
+
+    /// The name for `--lacks` of the feature whose probe this is, if it has failed.
+    pub(super) fn broken_feature(&self) -> Option<&'static str> {
+        let feature = self.probed.filter(|it| {
+            self.inconclusive_verdict().is_none() && self.support(*it) == Support::Broken
+        })?;
+        Some(match feature {
+            Feature::Backups => "backups",
+            Feature::PointInTime => "RestoreTableToPointInTime",
+            Feature::SystemBackups => "system-backups",
+            Feature::Exports => "exports",
+            Feature::IncrementalExports => "incremental-exports",
+            Feature::Imports => "imports",
+            Feature::IonExports | Feature::IonImports => "ion",
+            Feature::CsvImports => "csv",
+            Feature::ZstdImports => "zstd",
+            _ => return None,
+        })
     }
 
     /// The verdict and the reason, if the program ended inconclusively: it neither passed nor failed.

@@ -137,6 +137,9 @@ pub struct Summary {
     pub(crate) paths: BTreeMap<String, PathCounts>,
     /// The features that were not tested because the service does not offer them, each with the reason.
     pub left_out: BTreeMap<String, String>,
+    /// The names for `--lacks` of the features that fail even with plain items.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) broken_features: BTreeSet<String>,
     /// The findings, with those about wrong data first.
     pub findings: Vec<Finding>,
     /// The reason for each program or saved case that ended inconclusively, and for each program that also fails on the
@@ -236,6 +239,13 @@ impl fmt::Display for Summary {
                 finding.heading.as_ref().unwrap_or(&finding.cause),
                 finding.count,
                 truncate(&finding.detail)
+            )?;
+        }
+        if self.has_new_findings() && !self.broken_features.is_empty() {
+            let names = Vec::from_iter(self.broken_features.iter().cloned()).join(",");
+            writeln!(
+                out,
+                "\nhint: these features fail even with plain items; declare those that the service does not offer:\n  --lacks {names}"
             )?;
         }
         if self.findings.iter().any(|it| !it.is_new) {
