@@ -253,10 +253,13 @@ async fn all_short_cases_run_within_the_policy_and_their_recordings_replay() {
     assert_eq!(
         Vec::from_iter(beyond_default.map(|it| it.id.as_str())),
         [
+            "data-backup/story-time-to-live-off",
             "data-incremental/situation-backups",
-            "data-incremental/situation-tables"
+            "data-incremental/situation-tables",
+            "data-pitr/story-time-to-live-off"
         ]
     );
+    assert!(cases.iter().all(|it| it.waits_s() <= 14_400.0));
     // Each batch has its own server, because its cases move the clock.
     let batches = cases.chunks(25).map(async |cases| {
         let gateway = Gateway::start(
