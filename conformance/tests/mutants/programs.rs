@@ -76,6 +76,17 @@ pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
             );
         }
     });
+    let whole_day = mutant("period-of-a-whole-day-is-empty", "").edits_request(|body| {
+        let [from_s, to_s] = ["From", "To"]
+            .map(|it| body.number(&format!("/IncrementalExportSpecification/Export{it}Time")));
+        if from_s
+            .zip(to_s)
+            .is_some_and(|(from_s, to_s)| to_s - from_s > 86_399.0)
+        {
+            body["FilterSpecification"] =
+                json!({ "FilterExpression": "attribute_exists(nothing)" });
+        }
+    });
     let periods = [Feature::PointInTime, Feature::RecoveryPeriods];
     let rows = [
         (
@@ -96,6 +107,11 @@ pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
         (
             open_period,
             [Feature::IncrementalExports, Feature::OpenPeriods],
+            RecoveryPath::Incremental,
+        ),
+        (
+            whole_day,
+            [Feature::IncrementalExports, Feature::Transactions],
             RecoveryPath::Incremental,
         ),
         (short_window, periods, RecoveryPath::PointInTime),

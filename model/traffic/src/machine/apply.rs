@@ -72,6 +72,9 @@ impl Machine {
                 self.restore(source, name, overrides)?
             }
             Operation::Export(export) => self.export(export)?,
+            Operation::ExportExactPeriod(name, from, seconds) => {
+                self.export_exact_period(name, from, seconds)?
+            }
             Operation::FailingExport(name) => self.failing_export(name)?,
             Operation::Upload(ref object) => self.upload(object)?,
             Operation::Import(ref files, ref definition, name) => {

@@ -51,7 +51,7 @@ pub fn plans(has_small_data: bool) -> impl Strategy<Value = Plan> {
 type Choice = fn(&mut Draw, Name) -> Option<()>;
 
 /// Each with the number of its cards in the deck.
-const CHOICES: [(Choice, usize); 32] = [
+const CHOICES: [(Choice, usize); 33] = [
     (Draw::single_writes, 10),
     (Draw::batch, 3),
     (Draw::transaction, 3),
@@ -64,6 +64,7 @@ const CHOICES: [(Choice, usize); 32] = [
     (Draw::pause, 6),
     (Draw::edge, 1),
     (Draw::uniform_period, 1),
+    (Draw::exact_period, 1),
     (Draw::hours, 1),
     (Draw::days, 2),
     (Draw::end_of_window, 1),

@@ -39,6 +39,8 @@ pub(super) enum Operation {
     /// Starts a restore. Without a name, the copy is only compared.
     Restore(Source, Option<Name>, Overrides),
     Export(Export),
+    /// Waits for the end of a period that begins at an instant and lasts exactly so many seconds, and exports it.
+    ExportExactPeriod(Name, Number, i64),
     /// An export to a bucket that does not exist.
     FailingExport(Name),
     Upload(Object),

@@ -52,6 +52,8 @@ pub(super) enum Action {
 pub(super) enum Edit {
     Set(Value),
     SetIfAbsent(Value),
+    /// Takes the value that another attribute had before the update (ITEM-047).
+    SetFrom(&'static str),
     Remove,
     Add(i64),
     AddToSet(&'static str),
@@ -64,7 +66,7 @@ pub(super) enum Edit {
 
 impl Edit {
     /// `None` if the item has no such attribute as the edit needs.
-    fn apply(&self, name: &str, item: &mut Item) -> Option<()> {
+    fn apply(&self, name: &str, before: &Item, item: &mut Item) -> Option<()> {
         let old = item.remove(name);
         let typed = |kind: &str| old.as_ref()?.get(kind);
         let set_without = |member: &str| {
@@ -75,6 +77,7 @@ impl Edit {
             Self::Remove => return Some(()),
             Self::Set(value) => value.clone(),
             Self::SetIfAbsent(value) => old.as_ref().unwrap_or(value).clone(),
+            Self::SetFrom(other) => before.get(*other)?.clone(),
             Self::Add(_) | Self::AddToSet(_) if old.is_none() => self.operand()?,
             Self::Add(step) => {
                 json!({ "N": (typed("N")?.as_str()?.parse::<i64>().ok()? + step).to_string() })
@@ -102,7 +105,7 @@ impl Edit {
 
     fn operand(&self) -> Option<Value> {
         match self {
-            Self::Remove | Self::RemoveFirst => None,
+            Self::SetFrom(_) | Self::Remove | Self::RemoveFirst => None,
             Self::Set(value) | Self::SetIfAbsent(value) | Self::SetEntry(value) => {
                 Some(value.clone())
             }
@@ -117,6 +120,7 @@ impl Edit {
         match self {
             Self::Set(_) => ("SET", format!("{path} = :{name}")),
             Self::SetIfAbsent(_) => ("SET", format!("{path} = if_not_exists({path}, :{name})")),
+            Self::SetFrom(other) => ("SET", format!("{path} = {other}")),
             Self::SetEntry(_) => ("SET", format!("{path}.k = :{name}")),
             Self::Append(_) => ("SET", format!("{path} = list_append({path}, :{name})")),
             Self::Remove => ("REMOVE", path.to_owned()),
@@ -152,10 +156,11 @@ impl Action {
             Self::ConditionCheck(_) => old.cloned(),
             Self::Update(..) if old.is_some_and(|it| it.contains_key(LARGE)) => return None,
             Self::Update(key, edits) => {
-                let mut item = old.unwrap_or(key).clone();
+                let before = old.unwrap_or(key);
+                let mut item = before.clone();
                 edits
                     .iter()
-                    .try_for_each(|(name, it)| it.apply(name, &mut item))?;
+                    .try_for_each(|(name, it)| it.apply(name, before, &mut item))?;
                 // No clause says whether an update that only removes creates its item.
                 Some((old.is_some() || item != *key).then_some(item)?)
             }

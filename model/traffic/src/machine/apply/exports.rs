@@ -6,7 +6,7 @@ use super::{call, full_name, variable};
 use crate::machine::history::{Contents, canonical};
 use crate::machine::operation::{Export, Name, Number, Scope};
 use crate::machine::state::{
-    BAND_S, DAY_S, Exported, JOB_S_MAX, Job, PERIOD_S_MIN, Snapshot, State,
+    BAND_S, DAY_S, Exported, JOB_S_MAX, Job, PERIOD_S_MIN, Snapshot, State, Time,
 };
 use crate::machine::{Item, Machine};
 use crate::recovery::situation::Path;
@@ -36,7 +36,10 @@ impl State {
         to: Number,
     ) -> Option<[i64; 2]> {
         let (from, to) = (self.recoverable(name, from)?, self.recoverable(name, to)?);
-        let is_valid = to.s_min - from.s_min > PERIOD_S_MIN && to.s_max - from.s_max < DAY_S;
+        let (shortest_s, longest_s) = (to.s_min - from.s_min, to.s_max - from.s_max);
+        // Only an instant that is computed from the other one can be right at a limit.
+        let margin_s = i64::from(shortest_s != longest_s);
+        let is_valid = shortest_s - margin_s >= PERIOD_S_MIN && longest_s + margin_s <= DAY_S;
         is_valid.then_some([from.s_min, to.s_min])
     }
 
@@ -188,6 +191,49 @@ impl Machine {
             self.wait(BAND_S);
         }
         Some(())
+    }
+
+    pub(super) fn export_exact_period(
+        &mut self,
+        name: Name,
+        from: Number,
+        seconds: i64,
+    ) -> Option<()> {
+        let (start, to) = (
+            self.state.recoverable(name, from)?,
+            self.state.instants.len(),
+        );
+        let end = Time {
+            s_min: start.s_min + seconds,
+            s_max: start.s_max + seconds,
+        };
+        // However slow the requests were, every write so far has to lie before the end.
+        (self.state.now.s_max + BAND_S < end.s_max).then_some(())?;
+        self.wait_after(Some(end.s_min), BAND_S);
+        self.push(json!({ "let": { format!("instant{to}"): { "$add": [variable("instant", from), seconds] } } }));
+        self.state.instants.push(end);
+        self.state
+            .table_mut(name)?
+            .recovery
+            .as_mut()?
+            .instants
+            .push(to);
+        let exported = self.export(Export::plain(
+            name,
+            Scope::Period {
+                from,
+                to,
+                has_old_images: true,
+            },
+        ));
+        // Nothing else may use the instant, because the waits around a computed one cannot be shrunk.
+        self.state
+            .table_mut(name)?
+            .recovery
+            .as_mut()?
+            .instants
+            .retain(|it| *it != to);
+        exported
     }
 
     /// The catalogue checks how it fails. Here it only has to leave later exports alone.

@@ -150,7 +150,9 @@ impl Draw {
             ("l", Edit::RemoveFirst),
             ("m", Edit::SetEntry(plain("N", 2))),
         ];
-        let updates = edits.map(|it| Action::Update(key.clone(), [it].into()));
+        let swap = [("a", Edit::SetFrom("n")), ("n", Edit::SetFrom("a"))];
+        let edits = edits.map(|it| [it].into()).into_iter().chain([swap.into()]);
+        let updates = Vec::from_iter(edits.map(|it| Action::Update(key.clone(), it)));
         let whole = [
             Action::Put(key.clone()),
             Action::Put(self.editable_item(key)),
@@ -158,7 +160,7 @@ impl Draw {
         ];
         match route {
             Route::Batch => whole.into(),
-            Route::Legacy => updates.into(),
+            Route::Legacy => updates,
             Route::Single | Route::Statement => [&whole[..], &updates].concat(),
             Route::Transaction { .. } => {
                 [&whole[..], &updates, &[Action::ConditionCheck(key.clone())]].concat()

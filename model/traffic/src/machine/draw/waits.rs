@@ -60,6 +60,18 @@ impl Draw {
         self.apply(Operation::Export(export))
     }
 
+    /// The shortest or the longest period that an export may have.
+    pub(super) fn exact_period(&mut self, table: Name) -> Option<()> {
+        self.require(Feature::IncrementalExports)?;
+        let (from, seconds) = (
+            self.machine.state.instants.len(),
+            self.rng.pick(PERIOD_S_MIN, &[DAY_S]),
+        );
+        self.apply_all(Operation::quiet_instant(BAND_S));
+        self.batch(table);
+        self.apply(Operation::ExportExactPeriod(table, from, seconds))
+    }
+
     /// Nearly the longest period, with writes at both ends. Midnight is likely to lie between them.
     pub(super) fn hours(&mut self, table: Name) -> Option<()> {
         self.apply_all(Operation::quiet_instant(BAND_S));
