@@ -70,11 +70,31 @@ impl Pass {
 pub fn applied(sequence: &Sequence, edits: &[Edit]) -> Option<Sequence> {
     let mut edited = sequence.clone();
     edits.iter().rev().for_each(|edit| edit(&mut edited));
+    mirror_repetitions(sequence, &mut edited);
     // What an import of nothing does is another question, and one with weaker evidence.
     let lacks_source = |it: &Sequence| {
         it.calls("ImportTable") && !it.steps.iter().any(|it| it.has("put") || it.has("export"))
     };
     tidied(edited, &sequence.tables()).filter(|it| !lacks_source(it) || lacks_source(sequence))
+}
+
+/// A request that is repeated with its token has to stay the same, so an edit of one applies to all.
+fn mirror_repetitions(original: &Sequence, edited: &mut Sequence) {
+    fn token(step: &Value) -> Option<&Value> {
+        step.pointer("/in/ClientRequestToken")
+            .or(step.pointer("/in/ClientToken"))
+    }
+    for first in original.steps.iter().filter(|it| token(it).is_some()) {
+        let is_related = |step: &Value| token(step) == token(first);
+        let differs = |step: &&Value| is_related(step) && step.at("in") != first.at("in");
+        if let [None, Some(changed)] =
+            [original, edited].map(|it| it.steps.iter().find(differs).cloned())
+        {
+            for step in edited.steps.iter_mut().filter(|it| is_related(it)) {
+                step.set("in", changed.at("in").clone());
+            }
+        }
+    }
 }
 
 /// Small parts of a sequence that most bugs need no more than: what its check depends on, at first for one wrong key alone.

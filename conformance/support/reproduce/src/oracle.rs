@@ -17,7 +17,7 @@ use lookback_traffic::story::without_statements;
 use serde_json::{Value, json};
 
 use crate::json::{Json, each_string};
-use crate::sequence::{GROUP, Sequence};
+use crate::sequence::{GROUP, Sequence, WINNER};
 use crate::{step, tidy};
 
 pub use expected::FROM_MODEL;
@@ -151,6 +151,28 @@ pub async fn allows(variant: u64, case: &Case) -> bool {
         .await
         .map(|it| it.0.verdict);
     verdict.is_some_and(|it| it == Verdict::Pass || (variant > 0 && it != Verdict::Fail))
+}
+
+/// Whether a sequence passes whichever client wins its races. On the model, the last one always does.
+pub async fn allows_any_winner(sequence: &Sequence) -> bool {
+    let is_race = |group: &[Value]| group.iter().all(|it| it.has(WINNER));
+    let clients_max = sequence
+        .groups()
+        .filter(|it| is_race(it))
+        .map(<[_]>::len)
+        .max();
+    for shift in 1..clients_max.unwrap_or(0) {
+        let steps = sequence.groups().flat_map(|group| {
+            let shift = if is_race(group) { shift } else { 0 };
+            group.iter().cycle().skip(shift).take(group.len()).cloned()
+        });
+        let case = sequence.with_steps(steps.collect()).case("");
+        match case {
+            Some(case) if allows(0, &case).await => {}
+            _ => return false,
+        }
+    }
+    true
 }
 
 /// The sequence with the outcomes that its writes now have, and the items that its check now finds.

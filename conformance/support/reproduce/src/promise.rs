@@ -77,6 +77,14 @@ impl Reproduction {
             && numbers.any(|text| Number::parse(text).is_ok_and(|it| it.to_string() != text))
     }
 
+    /// The compression of its import, if the failure needs one. The files of an export are compressed in any case.
+    fn compression(&self) -> Option<&'static str> {
+        let is_needed = self.is_minimal && !self.sequence.calls("ExportTableToPointInTime");
+        ["GZIP", "ZSTD"]
+            .into_iter()
+            .find(|it| is_needed && self.sequence.mentions(it))
+    }
+
     fn loses_digits(&self) -> bool {
         self.is_minimal && self.has_wrong_live_items() && has_long_number(self.sequence.check())
     }
@@ -96,6 +104,7 @@ impl Reproduction {
             Some(clause) => clause,
             None if sequence.is_scenario => reported,
             None if self.has_wrong_live_items() && self.has_respelled_key() => "ITEM-023",
+            None if self.compression().is_some() => "IMPORT-027",
             None if self.loses_digits() => "ITEM-007",
             None if self.has_wrong_live_items() => feature.unwrap_or("ITEM-024"),
             None if is_of_items && finding.recovery_path().is_none() && finding.got.is_error() => {
@@ -141,8 +150,15 @@ impl Reproduction {
             } else {
                 "import"
             };
+            let input = self.compression().or(["CSV", "ION"]
+                .into_iter()
+                .find(|it| self.sequence.mentions(it)));
+            let input = input
+                .filter(|_| self.is_minimal)
+                .map(|it| format!(" of {it} files"))
+                .unwrap_or_default();
             return format!(
-                "an {job} ends as FAILED{}{code}",
+                "an {job}{input} ends as FAILED{}{code}",
                 if code.is_empty() { "" } else { " with " }
             );
         } else if finding.insight == Some(Insight::NoDataFile) {

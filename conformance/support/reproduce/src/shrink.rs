@@ -223,6 +223,7 @@ impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
         .then_some(())?;
         let (failure, other_failures) = self.run(&sequence, &best.failure, true).await;
         let failure = failure.filter(|_| other_failures.len() <= best.other_failures.len())?;
+        oracle::allows_any_winner(&sequence).await.then_some(())?;
         let case = sequence.case(self.clause)?;
         for &variant in &self.variants {
             (!is_worth_asking(variant, &case) || oracle::allows(variant, &case).await)

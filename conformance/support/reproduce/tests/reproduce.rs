@@ -19,6 +19,13 @@ use serde_json::{Value, json};
 /// Edits a response, given the operation, the request, and the number of restores so far.
 type Defect = fn(&str, &Value, usize, &mut Value);
 
+const LIMITS: Limits<'static> = Limits {
+    tries_max: 500,
+    has_movable_clock: true,
+    stops: &|| false,
+    progress: &|_, _| {},
+};
+
 struct Defective(Model, Defect, AtomicUsize);
 
 impl Wrapper for Defective {
@@ -36,6 +43,9 @@ impl Wrapper for Defective {
                 Ordering::Relaxed,
             );
             self.1(&request.operation, &input, restores, &mut body);
+            if body.get("__type").is_some() {
+                answer.status = 400;
+            }
             answer.body = body.to_string().into();
             Ok(answer)
         })
@@ -54,13 +64,7 @@ async fn run(case: Case, defect: Defect) -> Option<CaseResult> {
 async fn shrunk(case: &Case, defect: Defect) -> Result<Reproduction, NotReproduced> {
     let failure =
         Failure::all_of(&run(case.clone(), defect).await.unwrap().failure.unwrap()).remove(0);
-    let limits = Limits {
-        tries_max: 500,
-        has_movable_clock: true,
-        stops: &|| false,
-        progress: &|_, _| {},
-    };
-    let shrunk = Box::pin(reproduce(case, &failure, limits, |it| run(it, defect))).await?;
+    let shrunk = Box::pin(reproduce(case, &failure, LIMITS, |it| run(it, defect))).await?;
     println!("{}\n{}", shrunk.title(), shrunk.outline());
     Ok(shrunk)
 }
@@ -165,6 +169,131 @@ async fn lost_digits_cite_the_clause_about_numbers_and_two_findings_get_the_same
         first.calls(),
         shrunk(&round_trip(&[plain]), defect).await.unwrap().calls()
     );
+}
+
+#[tokio::test]
+async fn a_failed_import_is_named_by_the_compression_only_if_it_needs_that() {
+    fn fail(body: &mut Value, compression: Option<&str>) {
+        if let Some(import) = body.get_mut("ImportTableDescription")
+            && import["ImportStatus"] == "COMPLETED"
+            && compression.is_none_or(|it| import["InputCompressionType"] == it)
+        {
+            import["ImportStatus"] = json!("FAILED");
+            import["FailureCode"] = json!("Unreadable");
+            import["FailureMessage"] = json!("cannot read it");
+        }
+    }
+    let mut case = of_catalogue("import/compressed-with-zstd");
+    // A case that was written for one clause would keep it.
+    case.clauses.clear();
+    let defects: [(Defect, _, _); 2] = [
+        (
+            |_, _, _, body| fail(body, Some("ZSTD")),
+            "an import of ZSTD files ends",
+            "IMPORT-027",
+        ),
+        (
+            |_, _, _, body| fail(body, None),
+            "an import ends",
+            "IMPORT-030",
+        ),
+    ];
+    for (defect, title, clause) in defects {
+        let shrunk = shrunk(&case, defect).await.unwrap();
+        assert!(shrunk.title().starts_with(title), "{}", shrunk.title());
+        assert_eq!(shrunk.clause("IMPORT-030"), clause);
+    }
+}
+
+/// The table gets a further item once it has one with the attribute `v`.
+const ADDS_ITEM: Defect = |_, _, _, body| {
+    if let Some(Value::Array(items)) = body.get_mut("Items")
+        && items.iter().any(|it| it.get("v").is_some())
+    {
+        items.push(json!({ "pk": { "S": "extra" } }));
+    }
+};
+
+/// Shrinks a case on a service that has [`ADDS_ITEM`] only in the cases that meet a condition.
+async fn shrunk_while(case: &Case, condition: fn(&Value) -> bool) -> Value {
+    let failure =
+        Failure::all_of(&run(case.clone(), ADDS_ITEM).await.unwrap().failure.unwrap()).remove(0);
+    let service = |case: Case| {
+        let defect: Defect = if condition(&case.source) {
+            ADDS_ITEM
+        } else {
+            |_, _, _, _| {}
+        };
+        run(case, defect)
+    };
+    Box::pin(reproduce(case, &failure, LIMITS, service))
+        .await
+        .unwrap()
+        .calls()
+}
+
+#[tokio::test]
+async fn a_shrunk_race_passes_whichever_client_wins() {
+    let item = |version: &str| json!({ "pk": { "S": "a" }, "v": { "S": version } });
+    let put = |version| json!({ "call": "PutItem", "in": { "TableName": "${t}", "Item": item(version) } });
+    let key = json!({ "TableName": "${t}", "Key": { "pk": { "S": "a" } }, "ConsistentRead": true });
+    let mut update =
+        json!({ "TableName": "${t}", "Key": key["Key"], "UpdateExpression": "SET v = :v" });
+    update["ExpressionAttributeValues"] = json!({ ":v": { "S": "two" } });
+    let mut file = own(vec![
+        put("one"),
+        json!({ "call": "UpdateItem", "in": update }),
+        json!({ "call": "GetItem", "in": key, "bind": { "winner": "/Item/v/S" } }),
+        json!({ "items": "${t}", "are": [item("${winner}")] }),
+    ])
+    .source;
+    file["together"] = json!({ "0": 1 });
+    let case = load::parse("file/own", "own.json", &file.to_string()).unwrap();
+    let calls = shrunk_while(&case, |it| {
+        it.get("together").is_some() && it.to_string().contains("UpdateExpression")
+    })
+    .await;
+    let first = calls["steps"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .find(|it| it["call"] == "PutItem");
+    assert!(first.unwrap()["in"]["Item"]["v"].is_object(), "{calls}");
+}
+
+#[tokio::test]
+async fn a_request_and_its_repetition_shrink_together() {
+    let items = ["a", "b", "c"].map(|it| json!({ "pk": { "S": it }, "v": { "S": it } }));
+    let puts = items
+        .each_ref()
+        .map(|it| json!({ "Put": { "TableName": "${t}", "Item": it } }));
+    let write = json!({ "call": "TransactWriteItems", "in": { "ClientRequestToken": "${case}", "TransactItems": puts } });
+    let case = own(vec![
+        write.clone(),
+        write,
+        json!({ "items": "${t}", "contain": [], "lack": [{ "pk": { "S": "extra" } }] }),
+    ]);
+    let calls = shrunk_while(&case, |it| {
+        it.to_string().matches("ClientRequestToken").count() == 2
+    })
+    .await;
+    assert_eq!(calls.to_string().matches("\"Put\"").count(), 2, "{calls}");
+}
+
+#[tokio::test]
+async fn the_client_of_a_test_does_not_retry_the_error_under_test() {
+    let case = own(vec![
+        json!({ "call": "CreateBackup", "in": { "TableName": "${t}", "BackupName": "${case}" }, "bind": { "arn": "/BackupDetails/BackupArn" } }),
+        json!({ "call": "DescribeBackup", "in": { "BackupArn": "${arn}" } }),
+    ]);
+    let shrunk = shrunk(&case, |operation, _, _, body| {
+        if operation == "DescribeBackup" {
+            *body = json!({ "__type": "x#TableNotFoundException" });
+        }
+    });
+    let corpus = Corpus::load_selected(&Source::BuiltIn, &|_| false).unwrap();
+    let test = shrunk.await.unwrap().pytest("t", &corpus, "", "a test");
+    assert!(!test.contains("\"TableNotFoundException\": "), "{test}");
 }
 
 #[tokio::test]

@@ -274,7 +274,11 @@ impl Writer<'_> {
                 any_string(step::expectation(it), |it| it == error)
                     || (is_open && !error.starts_with("ContinuousBackups"))
             });
-            if is_expected && is_retry {
+            // The client would also repeat the failing call, in every round of its polling.
+            let reply = self.finding.and_then(|it| it.got.reply());
+            let is_under_test = reply.is_some_and(|it| it.error.as_deref() == Some(error))
+                && step::operation(step) != step::operation(self.sequence.check());
+            if (is_expected || is_under_test) && is_retry {
                 return false;
             } else if !is_expected {
                 self.delays
