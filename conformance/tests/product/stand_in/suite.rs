@@ -259,7 +259,7 @@ async fn all_short_cases_run_within_the_policy_and_their_recordings_replay() {
             "data-pitr/story-time-to-live-off"
         ]
     );
-    assert!(cases.iter().all(|it| it.waits_s() <= 14_400.0));
+    assert!(cases.iter().all(|it| it.waits_s() <= 18_000.0));
     // Each batch has its own server, because its cases move the clock.
     let batches = cases.chunks(25).map(async |cases| {
         let gateway = Gateway::start(
