@@ -10,7 +10,7 @@ use lookback_conformance::explore::exploration::Exploration;
 use lookback_conformance::explore::recovery::{Explorer, Settings, Summary, load_regressions};
 use lookback_conformance::explore::report::{Report, RunInfo};
 use lookback_conformance::explore::sdk::SdkCheck;
-use lookback_conformance::run::{Options, Verdict, run_case};
+use lookback_conformance::run::{Options, Shared, UnsupportedCapabilities, Verdict, run_case};
 use lookback_conformance::target::model::Model;
 use lookback_conformance::target::{RawAnswer, Request, Target, Unreachable};
 use lookback_conformance::tier::Tier;
@@ -265,6 +265,31 @@ async fn a_program_with_a_finding_and_an_unsupported_call_is_reported_for_both()
         }
     }
     panic!("no program is reported with both its finding and its unsupported import");
+}
+
+#[tokio::test]
+async fn a_missing_compression_gets_a_hint_that_works_and_a_wrong_restore_none() {
+    let run = async |defect, lacks: &[String]| {
+        let mut probes = settings(0);
+        probes.is_guided = true;
+        probes.shared = Arc::new(Shared::with_unsupported(
+            UnsupportedCapabilities::declare(lacks, &[]).unwrap(),
+        ));
+        let run = explore(service(defect), probes).await;
+        (run.exit_status(), run.recovery.to_string())
+    };
+    let lacks_zstd: Defect = |_, _, request| {
+        *request.get_mut("InputCompressionType")? = json!("NONE");
+        None
+    };
+    let (status, report) = run(lacks_zstd, &[]).await;
+    assert!(
+        status == 1 && report.contains("\n  --lacks zstd\n"),
+        "{report}"
+    );
+    assert_eq!(run(lacks_zstd, &["zstd".to_owned()]).await.0, 0);
+    let (status, report) = run(IGNORES_RESTORE_TIME, &[]).await;
+    assert!(status == 1 && !report.contains("--lacks"), "{report}");
 }
 
 #[test]

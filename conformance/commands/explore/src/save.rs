@@ -241,8 +241,12 @@ impl<'a> Saver<'a> {
                 && it.is_documented()
                 && !is_written
         };
-        let all = self
-            .selected
+        let mut selected = self.selected.clone();
+        if explorer.settings().ends_at.is_some() {
+            // A short case takes seconds, and must not wait for a long one that uses up the time.
+            selected.sort_by_key(|it| it.failing_step().unwrap_or(usize::MAX));
+        }
+        let all = selected
             .iter()
             .map(|it| (*it, true))
             .chain(self.others.iter().filter(lacks_test).map(|it| (*it, false)));

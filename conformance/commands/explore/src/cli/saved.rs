@@ -7,6 +7,8 @@ use crate::save::{Event, Saver};
 
 const NO_EVIDENCE: &str =
     "  No clause says which response is right, so this is kept apart from the regression tests.\n";
+const UNFINISHED: &str =
+    "  Shrinking reached its limit, so the failure may not need all of this.\n";
 
 pub fn print_event(args: &ExploreArgs, event: Event<'_>) {
     print(&match event {
@@ -24,8 +26,9 @@ pub fn print_event(args: &ExploreArgs, event: Event<'_>) {
             match test {
                 Some((shrunk, test)) => {
                     let (calls, pytest) = (counted(steps, "call"), args.pytest_command(test));
+                    let progress = if shrunk.is_minimal { "" } else { UNFINISHED };
                     format!(
-                        "\nshrunk to {calls}: {}\n{}{note}  {pytest}\n  {check}\n",
+                        "\nshrunk to {calls}: {}\n{}{progress}{note}  {pytest}\n  {check}\n",
                         shrunk.title(),
                         shrunk.outline()
                     )
@@ -58,7 +61,7 @@ pub fn print_rest(args: &ExploreArgs, saver: &Saver<'_>) {
     if let (1.., Some(folder)) = (unshrunk, &args.regressions) {
         let cases = counted(unshrunk, "case");
         print(&format!(
-            "\nsaved, but not fully shrunk: {cases} in {}; to continue, run again with --shrink {unshrunk}\n",
+            "\nsaved, but not fully shrunk: {cases} in {}; to continue without a new search, run again with --steps 0 --shrink {unshrunk}\n",
             folder.display()
         ));
     }

@@ -355,19 +355,15 @@ impl Execution {
         }
     }
 
-    /// The name for `--lacks` of the feature whose probe this is, if it has failed.
+    /// The name for `--lacks` of the feature whose probe this is, if it has failed. Features with an operation of their own are
+    /// left out: a service that accepts the operation offers it, and the hint would only hide a defect.
     pub(super) fn broken_feature(&self) -> Option<&'static str> {
         let feature = self.probed.filter(|it| {
             self.inconclusive_verdict().is_none() && self.support(*it) == Support::Broken
         })?;
         Some(match feature {
-            Feature::Backups => "backups",
-            Feature::PointInTime => "RestoreTableToPointInTime",
             Feature::SystemBackups => "system-backups",
-            Feature::Exports => "exports",
-            Feature::IncrementalExports => "incremental-exports",
-            Feature::Imports => "imports",
-            Feature::IonExports | Feature::IonImports => "ion",
+            Feature::IonImports => "ion",
             Feature::CsvImports => "csv",
             Feature::ZstdImports => "zstd",
             _ => return None,

@@ -31,6 +31,14 @@ impl Open<'_> {
         }
     }
 
+    /// The position of the failure in its recovery program.
+    pub fn failing_step(self) -> Option<usize> {
+        match self {
+            Self::Recovery(it) => it.failure.as_ref()?.0.step.index,
+            Self::Items(_) => None,
+        }
+    }
+
     pub fn is_documented(self) -> bool {
         !matches!(self, Self::Items(it) if !it.cause.is_documented())
     }
