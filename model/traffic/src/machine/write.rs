@@ -161,7 +161,7 @@ impl Action {
                 edits
                     .iter()
                     .try_for_each(|(name, it)| it.apply(name, before, &mut item))?;
-                // No clause says whether an update that only removes creates its item.
+                // Services differ in whether an update that only removes creates its item. The catalogue checks that.
                 Some((old.is_some() || item != *key).then_some(item)?)
             }
         })

@@ -11,7 +11,7 @@ use crate::recovery::situation::Path;
 use crate::story::ITSELF;
 
 /// The most items that a Query is expected to return. Patterns are slower to match than lists of items.
-const QUERIED_MAX: usize = 20;
+const QUERIED_MAX: usize = 60;
 
 impl Machine {
     /// Adds the step that says whether a path has brought the items back.

@@ -37,15 +37,17 @@ impl Draw {
             self.apply(Operation::CreateTable(table, definition))?;
             self.fill(table, keys);
             self.enable_recovery(table);
-            self.apply_all(Operation::quiet_instant(BAND_S));
-            self.fill(table, keys);
-            self.batch(table);
-            self.check_past(table, 0);
-            self.backup(table);
-            let (format, mut seen) = (self.rng.choose(&self.formats(schema))?, BTreeSet::new());
-            let keys = keys.iter().filter(|it| seen.insert(key_id(it)));
-            let items = Vec::from_iter(keys.map(|it| self.row(it, format)));
-            self.import_items(schema, Encoding::of(format, None), &items, usize::MAX);
+            let mut seen = BTreeSet::new();
+            let keys = Vec::from_iter(keys.iter().filter(|it| seen.insert(key_id(it))));
+            let changes = Vec::from_iter(keys.iter().map(|&it| match self.chance(6) {
+                true => Action::Delete(it.clone()),
+                false => Action::Put(self.item(it)),
+            }));
+            self.change_and_recover(table, &[], Write::batches(table, &changes));
+            for format in self.formats(schema) {
+                let items = Vec::from_iter(keys.iter().map(|it| self.row(it, format)));
+                self.import_items(schema, Encoding::of(format, None), &items, usize::MAX);
+            }
         }
         self.known_tables = tables.len();
         Some(())

@@ -151,7 +151,7 @@ impl World {
         let first = (plan.seed.wrapping_add(plan.number) % KEY_TYPES.len() as u64) as usize;
         let mut types = KEY_TYPES.into_iter().cycle().skip(first).step_by(3);
         let (types, pair_count) = match plan.burst {
-            Some(Burst::Keys) => (vec![&["S", "S"][..], &["B", "N"], &["N", "B"]], usize::MAX),
+            Some(Burst::Keys) => (vec![&["S", "S"][..], &["B", "B"], &["N", "N"]], usize::MAX),
             Some(Burst::Items(..1_000) | Burst::Versions(_)) => (types.take(1).collect(), 0),
             // Its items have to fit into CSV.
             Some(_) => (
