@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use lookback_protocol::key::Key;
-use lookback_protocol::time::{DAY_US, SECOND_US};
+use lookback_protocol::number::Number;
+use lookback_protocol::time::DAY_US;
 use lookback_protocol::value::{AttributeValue, Item};
 
 use super::chain::Position;
@@ -60,13 +61,13 @@ impl Expiry {
         (*due_us <= now_us).then(|| (*due_us, key.clone()))
     }
 
-    /// When this version will be deleted, or `None` if its TTL attribute is missing, is not a usable integer, or was
+    /// When this version will be deleted, or `None` if its TTL attribute is missing, is no number, or was
     /// more than five years in the past when the version was written or TTL was enabled.
     fn due_us(&self, key: &Key, at: Position, item: &Item) -> Option<i64> {
         let Some(AttributeValue::N(number)) = item.get(&self.attribute) else {
             return None;
         };
-        let expires_us = number.to_i64()?.checked_mul(SECOND_US)?;
+        let expires_us = microseconds(number)?;
         let earliest_deletion_us = at.instant_us.max(self.since_us);
         if expires_us < earliest_deletion_us.saturating_sub(EXPIRY_AGE_US_MAX) {
             return None;
@@ -77,9 +78,22 @@ impl Expiry {
     }
 }
 
+/// A number of seconds in any spelling, rounded up so that no item is deleted early. `None` is a time that never comes, or one
+/// before 1970.
+fn microseconds(seconds: &Number) -> Option<i64> {
+    let (is_negative, coefficient, exponent) = seconds.parts();
+    let exponent = i32::from(exponent) + 6;
+    let power = 10_u128.checked_pow(exponent.unsigned_abs());
+    let magnitude = match exponent {
+        0.. => coefficient.checked_mul(power?)?,
+        _ => coefficient.div_ceil(power.unwrap_or(u128::MAX)),
+    };
+    i64::try_from(magnitude).ok().filter(|_| !is_negative)
+}
+
 #[cfg(test)]
 mod tests {
-    use lookback_protocol::number::Number;
+    use lookback_protocol::time::SECOND_US;
 
     use super::*;
 
@@ -123,9 +137,22 @@ mod tests {
     }
 
     #[test]
-    fn only_numbers_of_whole_seconds_expire_an_item() {
+    fn a_number_expires_an_item_in_every_spelling() {
+        for spelling in [
+            "1800000100.5",
+            "180000010e1",
+            "1.8000001005E+9",
+            "1800000100.0000000000000000000000000001",
+        ] {
+            assert_eq!(due_s(number(spelling)), Some(NOW_S + 101), "{spelling}");
+        }
+    }
+
+    #[test]
+    fn other_types_and_absurd_times_expire_nothing() {
         assert_eq!(due_s(AttributeValue::S("1800000100".to_owned())), None);
-        assert_eq!(due_s(number("1800000100.5")), None);
-        assert_eq!(due_s(number("9e30")), None);
+        for time in ["9e30", "9e125", "1e-130", "0", "-1800000100.5"] {
+            assert_eq!(due_s(number(time)), None, "{time}");
+        }
     }
 }
