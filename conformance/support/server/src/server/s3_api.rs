@@ -5,13 +5,14 @@
 //! access key (see [`lookback_reference::Caller::account_of`]), or to the shared account that [`Accounts`](super::Accounts)
 //! assigns to that key.
 //!
-//! Conditions and checksums are checked as S3 does, and other operations return `NotImplemented`. A policy's denials, expiry
-//! by prefix and days, archived objects and customers' keys are enforced. Other settings have no effect:
+//! Conditions and checksums are checked as S3 does. An operation, parameter or header that `served` does not declare gets
+//! `NotImplemented`, as does a read that needs an earlier version, a replica or a bucket's ACL. A policy's denials, lifecycle
+//! rules, archived objects and customers' keys are enforced. Other settings have no effect:
 //!
 //! - An object's ACL is ignored, and listings show its storage class as STANDARD. Its encryption is reported, but the bytes stay
 //!   unencrypted, and an export to another S3 asks for none.
 //! - A bucket's other settings are only stored, up to 1 MiB each. `effects` logs those that could decide a recovery.
-//! - A bucket's ACL always reads as private, and Object Lock as off. ListObjectVersions shows one version of each object.
+//! - Object Lock always reads as off, and every object has the version `null`.
 
 mod access;
 mod attributes;
@@ -25,10 +26,12 @@ mod listing;
 mod objects;
 mod operations;
 mod parts;
+mod policy;
 pub mod request;
 mod route;
 mod routing;
 mod s3_control;
+mod served;
 mod settings;
 mod tags;
 

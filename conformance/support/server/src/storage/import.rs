@@ -30,6 +30,7 @@ use tokio::runtime::Handle;
 use super::error::StoreError;
 use super::export::{account_of_arn, check_bucket_owner};
 use super::protection::Protection;
+use super::store::gaps::Keys;
 use super::store::{Bytestream, Store};
 use super::transfers::ModelHandle;
 
@@ -78,7 +79,10 @@ fn list_source(store: &Store, due: &DueImport, runtime: &Handle) -> Result<Sourc
     let arn = description.import_arn.as_deref().unwrap_or_default();
     check_bucket_owner(store, &bucket, account_of_arn(arn), owner)?;
     store.authorize(account_of_arn(arn), "ListBucket", &bucket, "")?;
-    runtime.block_on(store.expire(&bucket, description.start_time.map(|it| it.0)))?;
+    runtime.block_on(store.apply_lifecycle(&bucket, description.start_time.map(|it| it.0)))?;
+    if let Some(why) = store.lost_replica(&bucket, Keys::Prefix(prefix.unwrap_or_default())) {
+        return Err(StoreError::Broken(why));
+    }
     let objects = runtime.block_on(store.list(&bucket, prefix.unwrap_or_default()))?;
     // An empty object, such as a console's folder marker, contributes nothing even if it should be compressed (IMPORT-021). It
     // counts only where it lacks a header line (IMPORT-059).

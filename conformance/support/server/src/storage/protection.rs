@@ -22,9 +22,11 @@ impl Protection {
     }
 
     pub fn is_archived(&self) -> bool {
-        matches!(
-            self.storage_class.as_deref(),
-            Some("GLACIER" | "DEEP_ARCHIVE")
-        )
+        self.storage_class.as_deref().is_some_and(is_archive)
     }
+}
+
+/// Whether an object of this storage class has to be restored before it can be read.
+pub fn is_archive(storage_class: &str) -> bool {
+    matches!(storage_class, "GLACIER" | "DEEP_ARCHIVE")
 }

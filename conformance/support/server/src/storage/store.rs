@@ -1,7 +1,9 @@
 //! Bucket and object operations, independent of the storage location.
 
 mod buckets;
-pub(crate) mod rules;
+pub(crate) mod gaps;
+pub(crate) mod lifecycle;
+mod rules;
 #[cfg(test)]
 mod tests;
 
@@ -200,6 +202,7 @@ impl Store {
     ) -> Result<String, StoreError> {
         let modified_us = upload.modified_us.or(self.clock_us());
         let encryption = upload.encryption.take();
+        self.note_write(bucket, key).await;
         let md5 = upload
             .finish()
             .await
@@ -397,6 +400,12 @@ impl Store {
     /// # Errors
     /// There is no such bucket.
     pub async fn delete(&self, bucket: &str, key: &str) -> Result<(), StoreError> {
+        self.note_lost_version(bucket, key);
+        self.delete_version(bucket, key).await
+    }
+
+    /// Like [`Self::delete`], but S3 would keep nothing of the object in a versioned bucket either.
+    pub(crate) async fn delete_version(&self, bucket: &str, key: &str) -> Result<(), StoreError> {
         let (store, path) = self.buckets.locate(bucket, key)?;
         self.etags.forget(&path);
         self.digests.forget(&path);

@@ -1,69 +1,167 @@
 //! Applies the rules of its buckets to an S3 request, before the operation runs.
 
 use axum::http::request::Parts;
-use percent_encoding::percent_decode_str;
+use s3s::S3Result;
 use s3s::dto::CopySource;
 
-use super::request::Signer;
+use super::convert::{not_implemented, to_s3_error};
+use super::objects::check_version;
+use super::request::{Signer, parameter};
+use crate::storage::store::gaps::Keys;
 use crate::storage::{Store, StoreError};
 
-/// What a policy calls an operation.
-fn action(operation: &str) -> Option<&str> {
-    Some(match operation {
+/// The settings that IAM calls by another name than their operations do, or whose deletion needs the permission to put them.
+/// Operations are matched by the start of their name after the verb.
+const SETTINGS: [(&str, &str); 13] = [
+    ("BucketAccelerate", "AccelerateConfiguration"),
+    ("BucketAnalytics", "AnalyticsConfiguration"),
+    ("BucketCors", "BucketCORS"),
+    ("BucketEncryption", "EncryptionConfiguration"),
+    (
+        "BucketIntelligentTiering",
+        "IntelligentTieringConfiguration",
+    ),
+    ("BucketInventory", "InventoryConfiguration"),
+    ("BucketLifecycle", "LifecycleConfiguration"),
+    ("BucketMetrics", "MetricsConfiguration"),
+    ("BucketNotification", "BucketNotification"),
+    ("BucketOwnershipControls", "BucketOwnershipControls"),
+    ("BucketReplication", "ReplicationConfiguration"),
+    ("BucketTagging", "BucketTagging"),
+    ("PublicAccessBlock", "BucketPublicAccessBlock"),
+];
+
+/// What a policy calls an operation, on an object's current version or on one that the request names.
+pub fn action(operation: &str, names_version: bool) -> Option<String> {
+    let action = match operation {
         // The owner's root user can always repair a policy, and DeleteObjects is judged key by key.
-        "CreateBucket" | "GetBucketPolicy" | "PutBucketPolicy" | "DeleteBucketPolicy"
-        | "DeleteObjects" => return None,
+        "CreateBucket" | "ListBuckets" | "GetBucketPolicy" | "PutBucketPolicy"
+        | "DeleteBucketPolicy" | "DeleteObjects" => return None,
         "HeadBucket" | "ListObjects" | "ListObjectsV2" => "ListBucket",
         "ListObjectVersions" => "ListBucketVersions",
-        "HeadObject" => "GetObject",
+        "ListMultipartUploads" => "ListBucketMultipartUploads",
+        "ListParts" => "ListMultipartUploadParts",
+        "HeadObject" | "GetObjectAttributes" | "GetObjectTorrent" | "SelectObjectContent" => {
+            "GetObject"
+        }
         "CopyObject"
         | "CreateMultipartUpload"
         | "UploadPart"
         | "UploadPartCopy"
         | "CompleteMultipartUpload" => "PutObject",
-        "PutBucketLifecycle" | "PutBucketLifecycleConfiguration" | "DeleteBucketLifecycle" => {
-            "PutLifecycleConfiguration"
-        }
+        "GetObjectLockConfiguration" => "GetBucketObjectLockConfiguration",
+        "PutObjectLockConfiguration" => "PutBucketObjectLockConfiguration",
+        "CreateBucketMetadataConfiguration" => "CreateBucketMetadataTableConfiguration",
+        "GetBucketMetadataConfiguration" => "GetBucketMetadataTableConfiguration",
+        "DeleteBucketMetadataConfiguration" => "DeleteBucketMetadataTableConfiguration",
         same => same,
-    })
+    };
+    let verbs = [
+        ("Get", "Get"),
+        ("List", "Get"),
+        ("Put", "Put"),
+        ("Delete", "Put"),
+    ];
+    let of_setting = verbs.iter().find_map(|(verb, permitted)| {
+        let noun = action.strip_prefix(verb)?;
+        let (_, setting) = SETTINGS.iter().find(|it| noun.starts_with(it.0))?;
+        Some(format!("{permitted}{setting}"))
+    });
+    let is_of_version = names_version
+        && ["Object", "Tagging", "Acl"]
+            .iter()
+            .any(|it| action.ends_with(it));
+    Some(of_setting.unwrap_or_else(|| match is_of_version {
+        true => action.replace("Object", "ObjectVersion"),
+        false => action.to_owned(),
+    }))
 }
 
-/// `key` is encoded as in the path.
+/// What a request does to one bucket or object.
+struct Access<'a> {
+    operation: &'a str,
+    bucket: &'a str,
+    key: &'a str,
+    version: Option<&'a str>,
+    owner_header: &'a str,
+}
+
 pub async fn admit(
     store: &Store,
     parts: &Parts,
     operation: &str,
-    bucket: &str,
-    key: &str,
-) -> Result<(), StoreError> {
-    let header = |name: &str| parts.headers.get(name)?.to_str().ok();
-    let account = parts.extensions.get().map_or("", |Signer(it)| it);
-    let key = percent_decode_str(key).decode_utf8_lossy();
-    let source = header("x-amz-copy-source").and_then(|it| CopySource::parse(it).ok());
-    let mut accesses = vec![(
-        action(operation),
+    (bucket, key): (&str, &str),
+) -> S3Result<()> {
+    let version = parameter(&parts.uri, "versionId");
+    let own = Access {
+        operation,
         bucket,
-        &*key,
-        "x-amz-expected-bucket-owner",
-    )];
-    if let Some(CopySource::Bucket { bucket, key, .. }) = &source {
-        accesses.push((
-            Some("GetObject"),
+        key,
+        version: version.as_deref(),
+        owner_header: "x-amz-expected-bucket-owner",
+    };
+    own.admit(store, parts).await?;
+    let source = header(parts, "x-amz-copy-source").and_then(|it| CopySource::parse(it).ok());
+    if let Some(CopySource::Bucket {
+        bucket,
+        key,
+        version_id,
+    }) = &source
+    {
+        let of_source = Access {
+            operation: "GetObject",
             bucket,
             key,
-            "x-amz-source-expected-bucket-owner",
-        ));
-    }
-    for (action, bucket, key, owner_header) in accesses {
-        if let Some(expected) = header(owner_header)
-            && store.bucket(bucket)?.owner.is_some_and(|it| it != expected)
-        {
-            return Err(StoreError::Denied(bucket.to_owned()));
-        }
-        if let Some(action) = action {
-            store.authorize(account, action, bucket, key)?;
-        }
-        store.expire(bucket, None).await?;
+            version: version_id.as_deref(),
+            owner_header: "x-amz-source-expected-bucket-owner",
+        };
+        of_source.admit(store, parts).await?;
     }
     Ok(())
+}
+
+fn header<'a>(parts: &'a Parts, name: &str) -> Option<&'a str> {
+    parts.headers.get(name)?.to_str().ok()
+}
+
+impl Access<'_> {
+    async fn admit(&self, store: &Store, parts: &Parts) -> S3Result<()> {
+        let Self { bucket, key, .. } = *self;
+        self.authorize(store, parts).map_err(to_s3_error)?;
+        store
+            .apply_lifecycle(bucket, None)
+            .await
+            .map_err(to_s3_error)?;
+        check_version(store, (bucket, key), self.version)?;
+        let prefix = parameter(&parts.uri, "prefix").unwrap_or_default();
+        let listed = Keys::Prefix(&prefix);
+        let gap = match self.operation {
+            "GetObject" | "HeadObject" | "GetObjectTagging" => {
+                store.lost_replica(bucket, Keys::One(key))
+            }
+            "ListObjects" | "ListObjectsV2" => store.lost_replica(bucket, listed),
+            "ListObjectVersions" => {
+                (store.lost_version(bucket, listed)).or_else(|| store.lost_replica(bucket, listed))
+            }
+            _ => None,
+        };
+        gap.map_or(Ok(()), |why| Err(not_implemented(&why)))
+    }
+
+    fn authorize(&self, store: &Store, parts: &Parts) -> Result<(), StoreError> {
+        let in_url = parameter(&parts.uri, self.owner_header);
+        if let Some(expected) = header(parts, self.owner_header).or(in_url.as_deref())
+            && store
+                .bucket(self.bucket)?
+                .owner
+                .is_some_and(|it| it != expected)
+        {
+            return Err(StoreError::Denied(self.bucket.to_owned()));
+        }
+        let account = parts.extensions.get().map_or("", |Signer(it)| it);
+        match action(self.operation, self.version.is_some()) {
+            Some(action) => store.authorize(account, &action, self.bucket, self.key),
+            None => Ok(()),
+        }
+    }
 }

@@ -29,6 +29,7 @@ const STORED_HEADERS: [&str; 6] = [
 ];
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
 pub struct Attributes {
     pub headers: BTreeMap<String, String>,
     pub tags: Tags,

@@ -21,6 +21,12 @@ pub fn to_s3_error(error: StoreError) -> S3Error {
     S3Error::with_message(code, text)
 }
 
+/// Refuses a request that would get a wrong answer here.
+pub fn not_implemented(why: &str) -> S3Error {
+    let advice = "Skip this call in tests, or keep the buckets in another S3 emulator: lookback serve --s3 URL";
+    S3Error::with_message(S3ErrorCode::NotImplemented, format!("{why}. {advice}"))
+}
+
 /// The object's ETag.
 pub fn etag(info: &ObjectInfo) -> Option<ETag> {
     Some(ETag::Strong(info.etag.clone()))
@@ -131,6 +137,29 @@ pub fn list_output_v2(input: ListObjectsV2Input, mut page: Page) -> ListObjectsV
         max_keys: max_keys_or_default(input.max_keys),
         encoding_type: encoding.clone(),
         ..Default::default()
+    }
+}
+
+/// The ListBuckets response, from all of the caller's buckets in the order of their names.
+pub fn page_of_buckets(input: ListBucketsInput, mut buckets: Vec<Bucket>) -> ListBucketsOutput {
+    let prefix = input.prefix.as_deref().unwrap_or_default();
+    buckets.retain(|it| {
+        it.name
+            .as_ref()
+            .is_some_and(|name| name.starts_with(prefix))
+            && it.name > input.continuation_token
+            && (input.bucket_region.is_none() || it.bucket_region == input.bucket_region)
+    });
+    let page_size = input.max_buckets.and_then(|it| usize::try_from(it).ok());
+    let page_size = page_size.map_or(usize::MAX, |it| it.max(1));
+    let is_truncated = buckets.len() > page_size;
+    buckets.truncate(page_size);
+    let last = buckets.last().filter(|_| is_truncated);
+    ListBucketsOutput {
+        continuation_token: last.and_then(|it| it.name.clone()),
+        buckets: Some(buckets),
+        prefix: input.prefix,
+        owner: None,
     }
 }
 

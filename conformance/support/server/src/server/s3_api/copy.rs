@@ -9,7 +9,7 @@ use super::attributes::Attributes;
 use super::conditions::{self, ReadPreconditions};
 use super::convert::to_s3_error;
 use super::digests::Digests;
-use super::objects::{Objects, as_body, check_version};
+use super::objects::{Objects, as_body};
 use super::parts::{MultipartUploads, receive};
 use crate::storage::store::Bytestream;
 
@@ -152,18 +152,12 @@ fn is_replace_directive(directive: Option<&str>) -> S3Result<bool> {
 }
 
 fn source_bucket_and_key(source: &CopySource) -> S3Result<(&str, &str)> {
-    let CopySource::Bucket {
-        bucket,
-        key,
-        version_id,
-    } = source
-    else {
+    let CopySource::Bucket { bucket, key, .. } = source else {
         return Err(s3_error!(
             NotImplemented,
             "Lookback has no access points: give CopySource as BUCKET/KEY"
         ));
     };
-    check_version(version_id.as_deref())?;
     Ok((&**bucket, &**key))
 }
 

@@ -8,12 +8,14 @@ use object_store::GetRange;
 use s3s::dto::*;
 use s3s::{S3Request, S3Response, S3Result, s3_error};
 
+use super::access::action;
 use super::attributes::Attributes;
 use super::conditions::{ReadPreconditions, check_write};
-use super::convert::{NULL_VERSION_ID, etag, signed_size, to_s3_error};
+use super::convert::{NULL_VERSION_ID, etag, not_implemented, signed_size, to_s3_error};
 use super::request::Signer;
 use super::tags::Tags;
 use crate::storage::store::Bytestream;
+use crate::storage::store::gaps::Keys;
 use crate::storage::{ObjectInfo, Store, StoreError, Upload};
 
 /// Extracts the preconditions of a GetObject or HeadObject request.
@@ -34,8 +36,11 @@ pub fn as_body(content: Bytestream) -> s3s::Body {
     ))
 }
 
-/// Rejects a request for any version other than the current one.
-pub fn check_version(id: Option<&str>) -> S3Result<()> {
+/// Rejects a request for any version other than the only one that an object has had.
+pub fn check_version(store: &Store, (bucket, key): (&str, &str), id: Option<&str>) -> S3Result<()> {
+    if let Some(why) = id.and_then(|_| store.lost_version(bucket, Keys::One(key))) {
+        return Err(not_implemented(&why));
+    }
     match id {
         None | Some(NULL_VERSION_ID) => Ok(()),
         Some(_) => Err(s3_error!(
@@ -43,6 +48,14 @@ pub fn check_version(id: Option<&str>) -> S3Result<()> {
             "Invalid version id specified: Lookback keeps no earlier versions"
         )),
     }
+}
+
+fn content_range(range: &std::ops::Range<u64>, size: u64) -> String {
+    format!(
+        "bytes {}-{}/{size}",
+        range.start,
+        range.end.saturating_sub(1)
+    )
 }
 
 /// The object operations of the S3 API.
@@ -120,9 +133,11 @@ impl Objects {
         let info = info.map_err(to_s3_error)?;
         preconditions!(input).check_read(&info)?;
         let attributes = self.attributes(&input.bucket, &input.key).await?;
+        let range = input.range.map(|it| it.check(info.size)).transpose()?;
         let output = HeadObjectOutput {
             accept_ranges: Some("bytes".to_owned()),
-            content_length: signed_size(info.size),
+            content_length: signed_size(range.as_ref().map_or(info.size, |it| it.end - it.start)),
+            content_range: range.map(|it| content_range(&it, info.size)),
             e_tag: etag(&info),
             last_modified: Some(info.modified.into()),
             ..Default::default()
@@ -153,14 +168,7 @@ impl Objects {
         let length = byte_range
             .as_ref()
             .map_or(info.size, |byte_range| byte_range.end - byte_range.start);
-        let content_range = byte_range.map(|byte_range| {
-            format!(
-                "bytes {}-{}/{}",
-                byte_range.start,
-                byte_range.end.saturating_sub(1),
-                info.size
-            )
-        });
+        let content_range = byte_range.map(|it| content_range(&it, info.size));
         let status = content_range
             .is_some()
             .then_some(axum::http::StatusCode::PARTIAL_CONTENT);
@@ -182,22 +190,32 @@ impl Objects {
         &self,
         request: S3Request<DeleteObjectInput>,
     ) -> S3Result<S3Response<DeleteObjectOutput>> {
-        let DeleteObjectInput {
-            bucket,
-            key,
-            if_match,
-            ..
-        } = request.input;
+        let input = request.input;
+        self.delete(
+            (&input.bucket, &input.key),
+            input.version_id.is_some(),
+            input.if_match,
+        )
+        .await?;
+        Ok(S3Response::new(DeleteObjectOutput::default()))
+    }
+
+    async fn delete(
+        &self,
+        (bucket, key): (&str, &str),
+        names_version: bool,
+        if_match: Option<IfMatch>,
+    ) -> S3Result<()> {
         let _guard = self.write_lock.lock().await;
         if if_match.is_some() {
-            let current = self.head_if_exists(&bucket, &key).await?;
+            let current = self.head_if_exists(bucket, key).await?;
             check_write(current.as_ref(), if_match.as_ref(), None)?;
         }
-        self.store
-            .delete(&bucket, &key)
-            .await
-            .map_err(to_s3_error)?;
-        Ok(S3Response::new(DeleteObjectOutput::default()))
+        let deleted = match names_version {
+            true => self.store.delete_version(bucket, key).await,
+            false => self.store.delete(bucket, key).await,
+        };
+        deleted.map_err(to_s3_error)
     }
 
     pub async fn delete_objects(
@@ -206,28 +224,43 @@ impl Objects {
     ) -> S3Result<S3Response<DeleteObjectsOutput>> {
         let account = request.extensions.get().map_or("", |Signer(it)| it);
         let DeleteObjectsInput { bucket, delete, .. } = request.input;
+        self.store.bucket(&bucket).map_err(to_s3_error)?;
         for object in &delete.objects {
-            check_version(object.version_id.as_deref())?;
+            check_version(
+                &self.store,
+                (&bucket, &object.key),
+                object.version_id.as_deref(),
+            )?;
+            if object.size.is_some() || object.last_modified_time.is_some() {
+                return Err(not_implemented(
+                    "Lookback does not serve deletions on the condition of a size or a time",
+                ));
+            }
         }
         let (mut deleted, mut errors) = (Vec::new(), Vec::new());
         for object in delete.objects {
-            if let Err(denial) = self
-                .store
-                .authorize(account, "DeleteObject", &bucket, &object.key)
-            {
+            let names_version = object.version_id.is_some();
+            let action = action("DeleteObject", names_version).unwrap_or_default();
+            let if_match = object.e_tag.map(|it| match it.value() {
+                "*" => ETagCondition::Any,
+                _ => ETagCondition::ETag(it),
+            });
+            let result = match self.store.authorize(account, &action, &bucket, &object.key) {
+                Ok(()) => {
+                    self.delete((&bucket, &object.key), names_version, if_match)
+                        .await
+                }
+                Err(denial) => Err(to_s3_error(denial)),
+            };
+            if let Err(error) = result {
                 errors.push(Error {
-                    code: Some("AccessDenied".to_owned()),
-                    message: Some(denial.to_string()),
+                    code: Some(error.code().as_str().to_owned()),
+                    message: error.message().map(str::to_owned),
                     key: Some(object.key),
                     version_id: object.version_id,
                 });
                 continue;
             }
-            let _guard = self.write_lock.lock().await;
-            self.store
-                .delete(&bucket, &object.key)
-                .await
-                .map_err(to_s3_error)?;
             deleted.push(DeletedObject {
                 key: Some(object.key),
                 version_id: object.version_id,

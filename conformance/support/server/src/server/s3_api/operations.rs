@@ -79,6 +79,14 @@ fn signer<T>(request: &S3Request<T>) -> Option<&str> {
     signer.map(|Signer(account)| account.as_str())
 }
 
+/// Whether the headers of a request give anybody but the owner access to a bucket.
+fn grants_access<T>(request: &S3Request<T>) -> bool {
+    request.headers.iter().any(|(name, value)| {
+        name.as_str().starts_with("x-amz-grant-")
+            || (name == "x-amz-acl" && value != BucketCannedACL::PRIVATE)
+    })
+}
+
 /// Whether the account owns the bucket. A bucket without a known owner belongs to every account.
 fn is_owned_by(bucket: &crate::storage::store::Bucket, account: Option<&str>) -> bool {
     bucket.owner.is_none() || bucket.owner.as_deref() == account
@@ -90,19 +98,19 @@ impl S3 for Operations {
         &self,
         request: S3Request<ListBucketsInput>,
     ) -> S3Result<S3Response<ListBucketsOutput>> {
+        let signer = signer(&request);
+        let mut owned = self.store.buckets();
+        owned.retain(|(_, stored)| is_owned_by(stored, signer));
         let bucket = |(name, stored): (String, crate::storage::store::Bucket)| Bucket {
+            bucket_region: self.settings.with(&name, |it| it.region().to_owned()).ok(),
             name: Some(name),
             creation_date: Some(stored.created.into()),
-            ..Bucket::default()
         };
-        let signer = signer(&request);
-        let mut buckets = self.store.buckets();
-        buckets.retain(|(_, stored)| is_owned_by(stored, signer));
-        let buckets = buckets.into_iter().map(bucket).collect();
-        Ok(S3Response::new(ListBucketsOutput {
-            buckets: Some(buckets),
-            ..Default::default()
-        }))
+        let buckets = owned.into_iter().map(bucket).collect();
+        Ok(S3Response::new(convert::page_of_buckets(
+            request.input,
+            buckets,
+        )))
     }
 
     async fn create_bucket(
@@ -132,8 +140,10 @@ impl S3 for Operations {
             created => {
                 created.map_err(to_s3_error)?;
                 let initial = request.extensions.get::<Settings>().cloned();
-                self.settings
-                    .with(name, |settings| *settings = initial.unwrap_or_default())?;
+                self.settings.with(name, |settings| {
+                    *settings = initial.unwrap_or_default();
+                    settings.has_acl = grants_access(&request);
+                })?;
             }
         }
         let location = Some(format!("/{name}"));
@@ -173,6 +183,11 @@ impl S3 for Operations {
             .store
             .bucket(&request.input.bucket)
             .map_err(to_s3_error)?;
+        if self.settings.with(&request.input.bucket, |it| it.has_acl)? {
+            return Err(convert::not_implemented(
+                "Lookback does not keep the ACL that this bucket was given",
+            ));
+        }
         let owner = bucket.owner.as_deref().or(signer(&request));
         Ok(S3Response::new(convert::private_acl(
             owner.unwrap_or_default(),
@@ -183,14 +198,15 @@ impl S3 for Operations {
         &self,
         request: S3Request<PutBucketAclInput>,
     ) -> S3Result<S3Response<PutBucketAclOutput>> {
-        let input = request.input;
-        self.store.bucket(&input.bucket).map_err(to_s3_error)?;
-        if input
-            .acl
-            .is_none_or(|it| it.as_str() != BucketCannedACL::PRIVATE)
-        {
-            self.store
-                .note_unenforced(&input.bucket, "acl", "it always reads as private");
+        let has_acl = grants_access(&request) || request.input.acl.is_none();
+        let bucket = &request.input.bucket;
+        self.settings.with(bucket, |it| it.has_acl = has_acl)?;
+        if has_acl {
+            self.store.note_unenforced(
+                bucket,
+                "acl",
+                "it is not kept, and GetBucketAcl is refused",
+            );
         }
         Ok(S3Response::new(PutBucketAclOutput::default()))
     }

@@ -38,6 +38,10 @@ pub(super) fn query(uri: &Uri) -> url::form_urlencoded::Parse<'_> {
     url::form_urlencoded::parse(uri.query().unwrap_or_default().as_bytes())
 }
 
+pub(super) fn parameter(uri: &Uri, name: &str) -> Option<String> {
+    query(uri).find_map(|it| (it.0 == name).then(|| it.1.into_owned()))
+}
+
 /// The access key of a Signature Version 2 request. Only S3 accepts these, and boto3 uses them for presigned URLs.
 fn sigv2_access_key(parts: &Parts) -> Option<String> {
     let header = parts.headers.get(header::AUTHORIZATION);

@@ -1,4 +1,4 @@
-//! Names the operation of an S3 request by the API model.
+//! Names the operation of an S3 request by the API model, also one that is not served. The model ages, so it never decides what is.
 
 use std::sync::LazyLock;
 
@@ -7,25 +7,18 @@ use serde_json::Value;
 
 use super::request::query;
 
-/// The identifying parameters of the operations that `s3s` gets. It skips one that it does not know, and would take a newer
-/// operation for DeleteBucket or PutObject.
-const LIBRARY_PARAMETERS: [&str; 9] = [
-    "acl",
-    "delete",
-    "list-type",
-    "location",
-    "partNumber",
-    "tagging",
-    "uploadId",
-    "uploads",
-    "versions",
-];
+/// What the path of a request names.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Resource {
+    Service,
+    Bucket,
+    Object,
+}
 
 pub struct Route {
     pub operation: String,
     method: String,
-    /// 0 for the service, 1 for a bucket, and 2 for an object.
-    depth: usize,
+    resource: Resource,
     parameters: Vec<String>,
 }
 
@@ -48,7 +41,11 @@ impl Route {
         Some(Self {
             operation: operation.to_owned(),
             method: method.to_owned(),
-            depth: uri.matches('*').count(),
+            resource: match uri.matches('*').count() {
+                0 => Resource::Service,
+                1 => Resource::Bucket,
+                _ => Resource::Object,
+            },
             parameters: query(&uri.parse().ok()?)
                 .map(|it| it.0.into_owned())
                 .collect(),
@@ -56,20 +53,13 @@ impl Route {
     }
 
     /// The most specific route that fits. A copy has the same one as an upload.
-    pub fn of(parts: &Parts, bucket: &str, key: &str) -> Option<&'static Self> {
-        let depth = [bucket, key].iter().filter(|it| !it.is_empty()).count();
+    pub fn of(parts: &Parts, resource: Resource) -> Option<&'static Self> {
         let is_given = |name: &String| query(&parts.uri).any(|it| it.0 == *name);
         let fitting = ROUTES.iter().filter(|it| {
-            it.depth == depth
+            it.resource == resource
                 && it.method == parts.method.as_str()
                 && it.parameters.iter().all(is_given)
         });
         fitting.max_by_key(|it| it.parameters.len())
-    }
-
-    pub fn is_for_library(&self) -> bool {
-        self.parameters
-            .iter()
-            .all(|it| LIBRARY_PARAMETERS.contains(&it.as_str()))
     }
 }

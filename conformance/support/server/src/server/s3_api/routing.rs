@@ -1,17 +1,18 @@
 //! Routes an S3 request to the handler for bucket settings, to the one for S3 Control, or to the `s3s` library.
 
 use axum::body::{Body, Bytes};
-use axum::http::{Method, StatusCode};
+use axum::http::StatusCode;
+use axum::http::request::Parts;
 use axum::response::Response;
+use percent_encoding::percent_decode_str;
 use s3s::service::S3Service;
-use s3s::{HttpRequest, HttpResponse, S3Error, S3Result, s3_error};
+use s3s::{HttpRequest, S3Result, s3_error};
 
 use super::access::admit;
-use super::convert::to_s3_error;
-use super::objects::check_version;
-use super::request::query;
-use super::route::Route;
+use super::convert::not_implemented;
+use super::route::{Resource, Route};
 use super::s3_control;
+use super::served::{Served, undeclared_for_setting};
 use super::settings::{BucketSettings, Settings, Subresource};
 use crate::server::{body, xml};
 
@@ -44,36 +45,38 @@ async fn route(
             &read_document(body).await?,
         ));
     }
-    let path = parts.uri.path().strip_prefix('/').unwrap_or_default();
-    let (bucket, key) = path.split_once('/').unwrap_or((path, ""));
-    let route = Route::of(&parts, bucket, key);
-    if let Some(route) = route {
-        admit(&buckets.store, &parts, &route.operation, bucket, key)
-            .await
-            .map_err(to_s3_error)?;
+    // `s3s` also decodes the path before it splits it.
+    let path = percent_decode_str(parts.uri.path()).decode_utf8_lossy();
+    let path = path.strip_prefix('/').unwrap_or_default().to_owned();
+    let (bucket, key) = path.split_once('/').unwrap_or((&path, ""));
+    let resource = match (bucket, key) {
+        ("", "") => Resource::Service,
+        (_, "") => Resource::Bucket,
+        _ => Resource::Object,
+    };
+    let (operation, handling) = identify(&parts, resource);
+    if let Some(operation) = operation {
+        admit(&buckets.store, &parts, operation, (bucket, key)).await?;
     }
-    if bucket.is_empty() || !key.is_empty() {
-        let version = query(&parts.uri).find_map(|(name, id)| (name == "versionId").then_some(id));
-        check_version(version.as_deref())?;
-    } else if let Some(subresource) = Subresource::for_request(&parts) {
-        let document = read_document(body).await?;
-        return buckets.answer(bucket, subresource, &parts, &document);
-    } else if parts.method == Method::PUT && query(&parts.uri).all(|(name, _)| name == "x-id") {
-        // This is CreateBucket. `x-id` is only the operation name, which some SDKs add.
-        let document = read_document(body).await?;
-        parts
-            .extensions
-            .insert(Settings::from_create_bucket_body(&document)?);
-        body = document.into();
-    }
-    if let Some(route) = route.filter(|it| !it.is_for_library()) {
-        return Err(not_served(&route.operation));
+    match handling {
+        Handling::Refused(what) => {
+            return Err(not_implemented(&format!(
+                "Lookback does not serve {what} of S3"
+            )));
+        }
+        Handling::Setting(setting) => {
+            return buckets.answer(bucket, setting, &parts, &read_document(body).await?);
+        }
+        Handling::Library if operation == Some("CreateBucket") => {
+            let document = read_document(body).await?;
+            let settings = Settings::from_create_bucket_body(&document)?;
+            parts.extensions.insert(settings);
+            body = document.into();
+        }
+        Handling::Library => {}
     }
     match service.call(HttpRequest::from_parts(parts, body)).await {
-        Ok(response) => match unimplemented_operation(&response) {
-            Some(name) => Err(not_served(&name)),
-            None => Ok(response.map(Body::new)),
-        },
+        Ok(response) => Ok(response.map(Body::new)),
         Err(error) => {
             tracing::warn!(?error, "a request to S3 could not be answered");
             Err(s3_error!(
@@ -84,26 +87,37 @@ async fn route(
     }
 }
 
-fn not_served(operation: &str) -> S3Error {
-    s3_error!(
-        NotImplemented,
-        "Lookback does not serve {} of S3. Skip this call in tests, or keep the buckets in another S3 emulator: \
-         lookback serve --s3 URL",
-        operation
-    )
+enum Handling {
+    Setting(&'static Subresource),
+    Library,
+    /// With what is not served, in words.
+    Refused(String),
+}
+
+/// The name of a request's operation, if that is certain, and who responds.
+fn identify(parts: &Parts, resource: Resource) -> (Option<&'static str>, Handling) {
+    let named = Route::of(parts, resource).map(|it| it.operation.as_str());
+    let setting = Subresource::for_request(parts).filter(|_| resource == Resource::Bucket);
+    let refusal = match (named, setting, Served::closest(parts, resource)) {
+        (Some(name), Some(setting), _) if !Served::exists(name) => {
+            match undeclared_for_setting(parts, setting) {
+                None => return (named, Handling::Setting(setting)),
+                Some(extra) => format!("{extra} with {name}"),
+            }
+        }
+        (Some(name), ..) if !Served::exists(name) => {
+            return (named, Handling::Refused(name.to_owned()));
+        }
+        (_, _, Some(served)) => match served.undeclared(parts) {
+            None => return (Some(served.name), Handling::Library),
+            Some(extra) => format!("{extra} with {}", served.name),
+        },
+        _ => format!("{} {}", parts.method, parts.uri),
+    };
+    (None, Handling::Refused(refusal))
 }
 
 async fn read_document(content: s3s::Body) -> S3Result<Bytes> {
     let read = body::read(Body::new(content), DOCUMENT_BYTES_MAX).await;
     read.map_err(|error| s3_error!(InvalidRequest, "{}", error))
-}
-
-/// The operation's name, if the response is the "not implemented" error of a default `s3s` handler.
-fn unimplemented_operation(response: &HttpResponse) -> Option<String> {
-    if response.status() != StatusCode::NOT_IMPLEMENTED {
-        return None;
-    }
-    let bytes = response.body().bytes()?;
-    let (_, message) = std::str::from_utf8(&bytes).ok()?.split_once("<Message>")?;
-    Some(message.split_once(" is not implemented")?.0.to_owned())
 }

@@ -5,7 +5,9 @@ use axum::http::{Method, StatusCode};
 use axum::response::{IntoResponse, Response};
 use s3s::{S3Result, s3_error};
 
+use super::convert::not_implemented;
 use super::request::query;
+use super::served::undeclared;
 use super::settings::BucketSettings;
 use super::tags::{BUCKET_TAGS_MAX, Tags, tag_set, validate};
 use crate::server::{other_services, xml};
@@ -16,13 +18,17 @@ pub fn is_s3_control(parts: &Parts) -> bool {
 }
 
 pub fn answer(buckets: &BucketSettings, parts: &Parts, body: &[u8]) -> Response {
-    let result = match tagged_bucket(parts) {
-        Some(bucket) => buckets
+    let extra = undeclared(parts, &[&["tagKeys", "x-id"]], &[&["x-amz-account-id"]]);
+    let result = match (tagged_bucket(parts), extra) {
+        (Some(_), Some(extra)) => Err(not_implemented(&format!(
+            "Lookback does not serve {extra} of S3 Control"
+        ))),
+        (Some(bucket), None) => buckets
             .with(&bucket, |settings| {
                 tag_operation(&mut settings.tags, parts, body)
             })
             .flatten(),
-        None => {
+        (None, _) => {
             let operation = format!("{} {}", parts.method, parts.uri.path());
             Err(s3_error!(
                 NotImplemented,

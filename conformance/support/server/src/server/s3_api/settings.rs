@@ -8,12 +8,12 @@ use axum::http::{HeaderValue, Method, StatusCode};
 use axum::response::{IntoResponse, Response};
 use lookback_reference::Caller;
 use s3s::dto::*;
-use s3s::{S3Error, S3ErrorCode, S3Result, s3_error};
+use s3s::{S3Error, S3ErrorCode, S3Result};
 
 use super::convert::to_s3_error;
-use super::effects;
 use super::request::query;
 use super::tags::{self, BUCKET_TAGS_MAX, Tags};
+use super::{effects, policy};
 use crate::server::tagging::Resources;
 use crate::server::xml;
 use crate::storage::Store;
@@ -29,6 +29,8 @@ pub struct Settings {
     pub tags: Tags,
     /// Whether it has or had tags. The tagging service lists such a bucket.
     was_tagged: bool,
+    /// Whether it was given an ACL other than the private one.
+    pub has_acl: bool,
     /// The configuration documents that clients have put, by [`Subresource::name`].
     documents: BTreeMap<&'static str, String>,
     /// The value of [`TRANSITION_SIZE_HEADER`] that came with the lifecycle configuration.
@@ -36,6 +38,18 @@ pub struct Settings {
 }
 
 impl Settings {
+    pub fn region(&self) -> &str {
+        self.region.as_deref().unwrap_or("us-east-1")
+    }
+
+    pub fn document(&self, setting: &str) -> Option<&str> {
+        self.documents.get(setting).map(String::as_str)
+    }
+
+    pub fn archives_small_objects(&self) -> bool {
+        (self.transition_size.as_ref()).is_some_and(|it| it == "varies_by_storage_class")
+    }
+
     /// Reads the body of CreateBucket. `s3s` would drop its tags.
     pub fn from_create_bucket_body(body: &[u8]) -> S3Result<Self> {
         let (mut region, mut tag_set) = (None::<String>, TagSet::new());
@@ -97,7 +111,7 @@ impl BucketSettings {
         let tagged = buckets.iter().filter(|(name, settings)| {
             let is_own = |owner: Option<String>| owner.is_none_or(|it| it == caller.account);
             settings.was_tagged
-                && settings.region.as_deref().unwrap_or("us-east-1") == caller.region
+                && settings.region() == caller.region
                 && self.store.bucket(name).is_ok_and(|it| is_own(it.owner))
         });
         tagged
@@ -116,9 +130,7 @@ impl BucketSettings {
         self.with(bucket, |settings| {
             let response = setting.answer(settings, parts, body)?;
             if parts.method != Method::GET {
-                let region = settings.region.as_deref().unwrap_or("us-east-1");
-                let document = settings.documents.get(setting.name).map_or("", |it| it);
-                effects::apply(&self.store, (bucket, region), setting.name, document);
+                effects::apply(&self.store, bucket, settings, setting.name);
             }
             Ok(response)
         })?
@@ -133,7 +145,7 @@ type Validator = fn(&[u8]) -> S3Result<()>;
 
 /// A setting that is a document at `/BUCKET?NAME`.
 pub struct Subresource {
-    name: &'static str,
+    pub name: &'static str,
     /// What a new bucket returns: a document, or the code of an HTTP 404 error.
     initial: Result<&'static str, &'static str>,
     /// Validates the body of a PUT. `None` makes the setting read-only.
@@ -154,7 +166,7 @@ const fn subresource(
 
 #[rustfmt::skip]
 const SUBRESOURCES: &[Subresource] = &[
-    subresource("policy", Some(validate_policy), Err("NoSuchBucketPolicy")),
+    subresource("policy", Some(policy::validate), Err("NoSuchBucketPolicy")),
     subresource("cors", Some(validate::<CORSConfiguration>), Err("NoSuchCORSConfiguration")),
     subresource("website", Some(validate::<WebsiteConfiguration>), Err("NoSuchWebsiteConfiguration")),
     subresource("lifecycle", Some(validate::<BucketLifecycleConfiguration>), Err("NoSuchLifecycleConfiguration")),
@@ -176,16 +188,6 @@ const SUBRESOURCES: &[Subresource] = &[
 
 fn validate<T: for<'a> s3s::xml::Deserialize<'a>>(body: &[u8]) -> S3Result<()> {
     xml::parse(body, T::deserialize).map(drop)
-}
-
-fn validate_policy(body: &[u8]) -> S3Result<()> {
-    match serde_json::from_slice::<serde_json::Value>(body) {
-        Ok(policy) if policy.get("Statement").is_some() => Ok(()),
-        _ => Err(s3_error!(
-            MalformedPolicy,
-            "A policy is a JSON object with a Statement"
-        )),
-    }
 }
 
 impl Subresource {
@@ -218,10 +220,7 @@ impl Subresource {
     }
 
     fn get(&self, settings: &Settings) -> S3Result<Response> {
-        let document = settings
-            .documents
-            .get(self.name)
-            .map_or(self.initial, |document| Ok(document.as_str()));
+        let document = settings.document(self.name).map_or(self.initial, Ok);
         let document = document.map_err(|code| {
             let message = format!("The bucket has no {} configuration", self.name);
             let mut error = S3Error::with_message(S3ErrorCode::Custom(code.into()), message);

@@ -302,10 +302,12 @@ async fn s3_control_changes_the_tags_that_a_bucket_was_created_with() {
 async fn bucket_settings_are_validated_and_deleted_with_their_bucket() {
     let server = start_with_bucket().await;
     let versioning = "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>";
+    let policy =
+        r#"{"Statement":{"Effect":"Allow","Principal":"*","Action":"s3:*","Resource":"*"}}"#;
     for (line, body, status, text) in [
         ("PUT /files?cors", "<Other/>", 400, "MalformedXML"),
         ("PUT /files?policy", "{", 400, "MalformedPolicy"),
-        ("PUT /files?policy", r#"{"Statement":[]}"#, 200, ""),
+        ("PUT /files?policy", policy, 200, ""),
         ("GET /files/?policy=", "", 200, "Statement"),
         ("PUT /files?versioning", versioning, 200, ""),
         ("GET /files?versioning", "", 200, "Enabled"),

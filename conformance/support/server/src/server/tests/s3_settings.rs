@@ -12,6 +12,10 @@ use crate::storage::Location;
 const ITEM: &str = r#"{"Item":{"id":{"S":"a"}}}"#;
 const EXPIRY: &str = "<LifecycleConfiguration><Rule><Status>Enabled</Status><Filter><Prefix>old/</Prefix></Filter>\
     <Expiration><Days>2</Days></Expiration></Rule></LifecycleConfiguration>";
+const VERSIONING: &str =
+    "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>";
+const REPLICATION: &str = "<ReplicationConfiguration><Role>r</Role><Rule><Status>Enabled</Status><Prefix>new/</Prefix>\
+    <Destination><Bucket>arn:aws:s3:::files</Bucket></Destination></Rule></ReplicationConfiguration>";
 
 /// A server with the objects `old/a` and `new/a` in the bucket `files`.
 struct Files(Running);
@@ -176,11 +180,8 @@ async fn the_server_says_once_what_it_does_not_enforce() {
     let policy = json!({"Statement": {"Effect": "Deny", "Principal": "*", "Action": "*", "Condition": {"Bool": {"aws:SecureTransport": "false"}}}});
     for (name, body) in [
         ("policy", &*policy.to_string()),
-        ("lifecycle", &EXPIRY.replace("Expiration", "Transition")),
-        (
-            "versioning",
-            "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>",
-        ),
+        ("replication", REPLICATION),
+        ("versioning", VERSIONING),
         ("acl", "<AccessControlPolicy/>"),
     ] {
         for _ in 0..2 {
@@ -198,4 +199,225 @@ async fn the_server_says_once_what_it_does_not_enforce() {
         .put("/noted?acl", &[("x-amz-acl", "private")], "")
         .await;
     files.put("/noted/a", &[], ITEM).await;
+}
+
+#[tokio::test]
+async fn a_request_with_anything_undeclared_is_refused_and_changes_nothing() {
+    let folder = tempfile::tempdir().unwrap();
+    let files = Files::open(Location::Folder(folder.path().into())).await;
+    files.put("/empty", &[], "").await;
+    let mut requests = Vec::new();
+    for method in ["GET", "PUT", "POST", "DELETE"] {
+        for path in ["/", "/empty", "/files/new/a", "/files%2Fnew/a"] {
+            for query in [
+                "annotation&annotationName=a",
+                "future",
+                "tagging&future=1",
+                "policy&future",
+                "x-id=Future",
+                "x-amz-copy-source=files/b",
+            ] {
+                requests.push((format!("{method} {path}?{query}"), ("accept", "*/*")));
+            }
+            for header in [
+                "x-amz-future",
+                "x-amz-write-offset-bytes",
+                "x-amz-if-match-size",
+                "if-future",
+                "content-range",
+            ] {
+                requests.push((format!("{method} {path}"), (header, "1")));
+            }
+        }
+    }
+    for line in [
+        "GET /files?list-type=3",
+        "GET /files/new/a?partNumber=2",
+        "PUT /files/new/a?partNumber=1",
+        "DELETE /empty?versioning",
+    ] {
+        requests.push((line.to_owned(), ("accept", "*/*")));
+    }
+    requests.push((
+        "PUT /files/new/a".to_owned(),
+        ("x-amz-trailer", "x-amz-checksum-future"),
+    ));
+    for (line, header) in requests {
+        assert_eq!(
+            files.status(&line, &[header]).await,
+            501,
+            "{line} {header:?}"
+        );
+    }
+    let presigned = "GET /files/new/a?x-id=GetObject&X-Amz-Content-Sha256=UNSIGNED-PAYLOAD&x-amz-checksum-mode=ENABLED&partNumber=1";
+    let harmless = [("x-amz-user-agent", "sdk"), ("x-amzn-trace-id", "1")];
+    assert_eq!(send(&files.0, presigned, &harmless, b"").await.text(), ITEM);
+    assert_eq!(files.status("GET /empty", &[]).await, 200);
+}
+
+#[tokio::test]
+async fn declared_filters_and_conditions_are_obeyed() {
+    let files = Files::open(Location::Memory).await;
+    files.put("/files-2", &[], "").await;
+    files.put("/other", &[], "").await;
+    for (query, names) in [
+        ("prefix=o", &["other"][..]),
+        ("max-buckets=1&continuation-token=files", &["files-2"]),
+        ("bucket-region=eu-west-1", &[]),
+    ] {
+        let text = send(&files.0, &format!("GET /?{query}"), &[], b"")
+            .await
+            .text();
+        let listed = text
+            .split("<Name>")
+            .skip(1)
+            .filter_map(|it| it.split('<').next());
+        assert_eq!(Vec::from_iter(listed), names, "{query}");
+    }
+    let list = br#"<Delete><Object><Key>old/a</Key><ETag>"0"</ETag></Object></Delete>"#;
+    let deleted = send(&files.0, "POST /files?delete", &[], list).await;
+    assert!(
+        deleted.text().contains("PreconditionFailed"),
+        "{}",
+        deleted.text()
+    );
+    assert_eq!(files.status("GET /files/old/a", &[]).await, 200);
+}
+
+#[tokio::test]
+async fn a_request_that_needs_a_lost_version_is_refused() {
+    for loss in ["PUT /files/old/a", "DELETE /files/old/a"] {
+        let files = Files::open(Location::Memory).await;
+        files.put("/files?versioning", &[], VERSIONING).await;
+        files.put("/files/b", &[], ITEM).await;
+        assert_eq!(
+            files.status("DELETE /files/b?versionId=null", &[]).await,
+            204
+        );
+        assert_eq!(files.status("GET /files?versions", &[]).await, 200);
+        files.status(loss, &[]).await;
+        files
+            .put(
+                "/files?versioning",
+                &[],
+                &VERSIONING.replace("Enabled", "Suspended"),
+            )
+            .await;
+        for (line, status) in [
+            ("GET /files?versions", 501),
+            ("GET /files/old/a?versionId=null", 501),
+            ("DELETE /files/old/a?versionId=null", 501),
+            ("GET /files?versions&prefix=new", 200),
+            ("GET /files", 200),
+        ] {
+            assert_eq!(files.status(line, &[]).await, status, "{loss}, {line}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_read_that_needs_a_replica_or_an_acl_is_refused() {
+    let files = Files::open(Location::Memory).await;
+    files
+        .put("/source", &[("x-amz-acl", "public-read")], "")
+        .await;
+    files.put("/source?replication", &[], REPLICATION).await;
+    files.put("/source/old/b", &[], ITEM).await;
+    files.put("/source/new/b", &[], ITEM).await;
+    for (line, status) in [
+        ("GET /source?acl", 501),
+        ("GET /files?list-type=2", 501),
+        ("GET /files/new/b", 501),
+        ("GET /files/new/a", 200),
+        ("GET /files?prefix=old", 200),
+    ] {
+        assert_eq!(files.status(line, &[]).await, status, "{line}");
+    }
+    assert_eq!(files.import("new").await["ImportStatus"], "FAILED");
+    files.status("DELETE /source?replication", &[]).await;
+    assert_eq!(files.status("GET /files", &[]).await, 200);
+}
+
+#[tokio::test]
+async fn lifecycle_rules_obey_tags_sizes_and_dates_and_archive_objects() {
+    let tag = "<Tag><Key>a</Key><Value>b</Value></Tag>";
+    let size = "<ObjectSizeGreaterThan>1</ObjectSizeGreaterThan>";
+    let expiry = "<Expiration><Date>2001-01-01T00:00:00Z</Date></Expiration>";
+    let archive = "<Transition><Days>1</Days><StorageClass>GLACIER</StorageClass></Transition>";
+    for (filter, action, statuses) in [
+        (tag, expiry, [404, 200]),
+        (size, archive, [200, 403]),
+        // Both objects are below the default size of a transition.
+        ("", archive, [200, 200]),
+    ] {
+        let files = Files::open(Location::Memory).await;
+        files
+            .put("/files/b", &[("x-amz-tagging", "a=b")], "1")
+            .await;
+        let rule =
+            format!("<Rule><Status>Enabled</Status><Filter>{filter}</Filter>{action}</Rule>");
+        files
+            .put(
+                "/files?lifecycle",
+                &[],
+                &format!("<LifecycleConfiguration>{rule}</LifecycleConfiguration>"),
+            )
+            .await;
+        files.advance(72).await;
+        let found = [
+            files.status("GET /files/b", &[]).await,
+            files.status("GET /files/old/a", &[]).await,
+        ];
+        assert_eq!(found, statuses, "{rule}");
+    }
+}
+
+#[tokio::test]
+async fn a_policy_names_actions_as_iam_does() {
+    let files = Files::open(Location::Memory).await;
+    for (line, action) in [
+        ("GET /files?uploads", "ListBucketMultipartUploads"),
+        ("GET /files/new/a?uploadId=1", "ListMultipartUploadParts"),
+        ("GET /files?lifecycle", "GetLifecycleConfiguration"),
+        ("GET /files?encryption", "GetEncryptionConfiguration"),
+        ("GET /files?object-lock", "GetBucketObjectLockConfiguration"),
+        ("DELETE /files?tagging", "PutBucketTagging"),
+        (
+            "DELETE /files?publicAccessBlock",
+            "PutBucketPublicAccessBlock",
+        ),
+        ("DELETE /files?website", "DeleteBucketWebsite"),
+        ("GET /files/new/a?versionId=null", "GetObjectVersion"),
+        (
+            "GET /files/new/a?tagging&versionId=null",
+            "GetObjectVersionTagging",
+        ),
+    ] {
+        for (element, is_denied) in [("Action", true), ("NotAction", false)] {
+            let policy = json!({"Statement": {"Effect": "Deny", "Principal": "*", element: format!("s3:{action}"), "Resource": "*"}});
+            files.put("/files?policy", &[], &policy.to_string()).await;
+            assert_eq!(
+                files.status(line, &[]).await == 403,
+                is_denied,
+                "{line}, {element}"
+            );
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_misspelt_policy_is_rejected() {
+    let files = Files::open(Location::Memory).await;
+    let statement = r#"{"Effect":"Deny","Principal":"*","Action":"s3:GetObject","Resource":"*"}"#;
+    for (right, wrong) in [
+        ("Deny", "deny"),
+        ("Resource", "Resources"),
+        ("s3:", ""),
+        ("Principal", "Sid"),
+        (statement, ""),
+    ] {
+        let policy = format!(r#"{{"Statement":[{}]}}"#, statement.replace(right, wrong));
+        let raw = send(&files.0, "PUT /files?policy", &[], policy.as_bytes()).await;
+        assert!(raw.text().contains("MalformedPolicy"), "{policy}");
+    }
 }

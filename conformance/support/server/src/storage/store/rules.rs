@@ -1,14 +1,13 @@
-//! The policies and expiries of buckets, which bind exports and imports as well as S3 calls.
+//! The settings of buckets, which bind exports and imports as well as S3 calls.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::time::SystemTime;
 
 use lookback_reference::{Access, AccessPolicy};
 
-use super::{Store, StoreError, system_time};
-
-const DAY_S: u64 = 86_400;
+use super::gaps::Gaps;
+use super::lifecycle::LifecycleRule;
+use super::{Store, StoreError};
 
 pub(super) type RulesByBucket = Mutex<BTreeMap<String, Rules>>;
 
@@ -16,24 +15,11 @@ pub(super) type RulesByBucket = Mutex<BTreeMap<String, Rules>>;
 pub(super) struct Rules {
     /// With the ARN of its bucket.
     policy: Option<(AccessPolicy, String)>,
-    expiries: Vec<Expiry>,
+    pub lifecycle: Vec<LifecycleRule>,
     /// Objects expire at midnight, so one search a day is enough.
-    searched_day: u64,
+    pub searched_day: u64,
+    pub gaps: Gaps,
     notes: BTreeSet<String>,
-}
-
-/// The objects with this prefix are deleted at the first midnight in UTC at which they are older than `days`.
-#[derive(Clone, Debug)]
-pub(crate) struct Expiry {
-    pub prefix: String,
-    pub days: u64,
-}
-
-fn day(time: SystemTime) -> u64 {
-    time.duration_since(SystemTime::UNIX_EPOCH)
-        .unwrap_or_default()
-        .as_secs()
-        / DAY_S
 }
 
 impl Store {
@@ -95,36 +81,6 @@ impl Store {
         if !is_allowed && owner.is_some_and(|it| it != account) {
             let reason = format!("on AWS it has to allow s3:{action} to the account {account}");
             self.note_unenforced(bucket, "policy", &reason);
-        }
-        Ok(())
-    }
-
-    pub(crate) fn set_expiries(&self, bucket: &str, expiries: Vec<Expiry>) {
-        // They may be the user's only copy, and a moved clock makes any file old.
-        if self.buckets.folder().is_some() && !expiries.is_empty() {
-            return self.note_unenforced(bucket, "lifecycle", "files in a folder never expire");
-        }
-        let mut all = self.rules();
-        let rules = all.entry(bucket.to_owned()).or_default();
-        (rules.expiries, rules.searched_day) = (expiries, 0);
-    }
-
-    /// Deletes the objects that have expired by this time, or else by now.
-    pub(crate) async fn expire(&self, bucket: &str, at_us: Option<i64>) -> Result<(), StoreError> {
-        let today = day(at_us.map_or_else(|| self.now(), system_time));
-        let expiries = match self.rules().get(bucket) {
-            Some(rules) if rules.searched_day < today => rules.expiries.clone(),
-            _ => return Ok(()),
-        };
-        for Expiry { prefix, days } in expiries {
-            for object in self.list(bucket, &prefix).await? {
-                if day(object.modified) + days < today {
-                    self.delete(bucket, &object.key).await?;
-                }
-            }
-        }
-        if let Some(rules) = self.rules().get_mut(bucket) {
-            rules.searched_day = today;
         }
         Ok(())
     }
