@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use lookback_client::ledger::Ledger;
 use lookback_client::pagination::{Cursors, EndlessListing, cursor};
-use lookback_client::retry::Backoff;
+use lookback_client::retry::{Backoff, after_lost_connection, is_read};
 use lookback_client::wait::{Wait, is_active};
 use lookback_traffic::program::{FIRST_TABLE, Program, ProgramStep, Reading, SECOND_TABLE};
 use serde_json::{Map, Value, json};
@@ -305,7 +305,12 @@ impl Side {
             target: Some(format!("DynamoDB_20120810.{operation}")),
             ..Request::default()
         };
-        let answer = self.target.call(&request).await.map(Answer::new);
+        let send = || self.target.call(&request);
+        let answer = match send().await {
+            first if is_read(operation) => after_lost_connection(first, send).await,
+            first => first,
+        };
+        let answer = answer.map(Answer::new);
         self.ledger().note(&request, answer.as_ref().ok());
         match answer {
             Ok(answer) => Outcome::Answer(Box::new(answer)),

@@ -6,7 +6,7 @@ use std::time::{Duration, SystemTime};
 
 use hyper::header::{HeaderName, HeaderValue};
 
-use crate::retry::Backoff;
+use crate::retry::{Backoff, after_lost_connection};
 use crate::transport::{Transport, TransportError};
 use crate::{ChildLink, Unreachable};
 
@@ -141,7 +141,7 @@ impl HttpClient {
         })
     }
 
-    /// As [`HttpClient::request`], for a request that is safe to repeat: an occasional HTTP 500 or a throttle is retried.
+    /// As [`HttpClient::request`], for a request that is safe to repeat: a lost connection, an occasional HTTP 500 or a throttle is retried.
     pub(crate) async fn request_retried(
         &self,
         method: &str,
@@ -151,9 +151,8 @@ impl HttpClient {
     ) -> Result<HttpResponse, Unreachable> {
         let mut backoff = Backoff::default();
         loop {
-            let answer = self
-                .request(method, url, headers.clone(), body.clone())
-                .await?;
+            let send = || self.request(method, url, headers.clone(), body.clone());
+            let answer = after_lost_connection(send().await, send).await?;
             let pause = match answer.status {
                 500 | 502 | 504 => backoff.server_error(),
                 429 | 503 => backoff.throttle(),

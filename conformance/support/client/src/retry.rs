@@ -172,6 +172,12 @@ impl Unreachable {
         }
     }
 
+    /// Whether the connection broke after the request may have been sent.
+    #[doc(hidden)]
+    pub fn is_lost_connection(&self) -> bool {
+        matches!(self, Self::Broken(_)) && self.is_transient()
+    }
+
     /// Whether another attempt may get a response. Missing credentials, a denial by a policy or by the ledger, and a broken
     /// clock stay as they are.
     #[doc(hidden)]
@@ -190,6 +196,30 @@ impl Unreachable {
     }
 }
 
+/// Whether an operation changes nothing.
+#[doc(hidden)]
+pub fn is_read(operation: &str) -> bool {
+    let starts = ["Describe", "Get", "List", "BatchGet", "TransactGet"];
+    matches!(operation, "Query" | "Scan") || starts.iter().any(|it| operation.starts_with(it))
+}
+
+/// Tries `again` at once if the connection of the `first` try broke, as an idle one does that the service has just closed.
+///
+/// If the service is gone by then, the first error stays, because that request may have caused a crash.
+#[doc(hidden)]
+pub async fn after_lost_connection<T, F: Future<Output = Result<T, Unreachable>>>(
+    first: Result<T, Unreachable>,
+    again: impl FnOnce() -> F,
+) -> Result<T, Unreachable> {
+    match first {
+        Err(error) if error.is_lost_connection() => match again().await {
+            Err(Unreachable::Refused(_)) => Err(error),
+            second => second,
+        },
+        first => first,
+    }
+}
+
 /// Sends a request that is safe to repeat. Returns the first non-transient response, or the last one if retries run out.
 ///
 /// # Errors
@@ -197,7 +227,8 @@ impl Unreachable {
 pub async fn call(target: &dyn Target, request: &Request) -> Result<Answer, Unreachable> {
     let mut backoff = Backoff::default();
     loop {
-        let answer = Answer::new(target.call(request).await?);
+        let send = || target.call(request);
+        let answer = Answer::new(after_lost_connection(send().await, send).await?);
         if !backoff.retries(target, &answer).await? {
             return Ok(answer);
         }
@@ -222,6 +253,22 @@ mod tests {
         let request = Request::of("Scan", &Value::Null);
         let answer = backoff.send(&target, &request).await;
         answer.is_ok_and(|raw| raw.status == 200)
+    }
+
+    #[tokio::test]
+    async fn a_request_is_sent_once_more_after_a_lost_connection() {
+        let reset = || Unreachable::Broken("reset".to_owned());
+        let refused = Err(Unreachable::Refused("refused".to_owned()));
+        for (second, expected) in [
+            (Ok((200, Value::Null)), Ok(200)),
+            (Err(reset()), Err(reset())),
+            (refused, Err(reset())),
+        ] {
+            let mut replies = [Err(reset()), second].into_iter();
+            let target = Scripted::new(move |_, _| replies.next().unwrap());
+            let answer = call(&target, &Request::of("Scan", &Value::Null)).await;
+            assert_eq!(answer.map(|it| it.raw.status), expected);
+        }
     }
 
     #[tokio::test(start_paused = true)]

@@ -30,6 +30,9 @@ use crate::trust;
 
 /// The most memory reserved on the basis of Content-Length, enough for a Scan page. Larger buffers grow as the bytes arrive.
 const PREALLOCATED_BYTES_MAX: u64 = 4 << 20;
+/// Emulators' web servers close an idle connection after two to five seconds, and a request that meets that is lost. Without
+/// TLS, a new connection costs little.
+const PLAIN_IDLE_MAX: Duration = Duration::from_secs(1);
 
 type Pool<C = HttpConnector> = Client<HttpsConnector<C>, HttpRequestBody>;
 
@@ -159,7 +162,11 @@ impl Transport {
                 .request(request),
             (None, _) => self
                 .http
-                .get_or_init(|| pool(tls(tcp(), RootCertStore::empty())))
+                .get_or_init(|| {
+                    let mut builder = Client::builder(TokioExecutor::new());
+                    let connector = tls(tcp(), RootCertStore::empty());
+                    builder.pool_idle_timeout(PLAIN_IDLE_MAX).build(connector)
+                })
                 .request(request),
         };
         response.await.map_err(|error| match &proxy {

@@ -1,5 +1,6 @@
 //! What each request does to the tables of a transcript.
 
+pub use lookback_client::retry::is_read;
 use std::sync::Arc;
 
 use lookback_client::{Answer, Caller, Request};
@@ -21,12 +22,6 @@ const ROUNDING_S: f64 = 0.001;
 
 const ENABLES_RECOVERY: &str = "/PointInTimeRecoverySpecification/PointInTimeRecoveryEnabled";
 const PERIOD_START: &str = "/IncrementalExportSpecification/ExportFromTime";
-
-/// Whether an operation is read-only, and so safe to repeat.
-pub fn is_read(operation: &str) -> bool {
-    let starts = ["Describe", "Get", "List", "BatchGet", "TransactGet"];
-    matches!(operation, "Query" | "Scan") || starts.iter().any(|it| operation.starts_with(it))
-}
 
 /// Whether an operation starts work that goes on after its response.
 pub fn starts_job(operation: &str) -> bool {

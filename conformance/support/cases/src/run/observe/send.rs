@@ -2,13 +2,14 @@
 
 use lookback_account::shared_bucket::needs_own_bucket;
 use lookback_client::ledger::Resource;
+use lookback_client::retry::after_lost_connection;
 use serde_json::Value;
 
 use super::control::before_request;
 use super::detour::waits_for_busy_table;
 use super::propagation;
 use super::session::Session;
-use crate::finding::{Finding, Place, StepId, Wanted, reads_items};
+use crate::finding::{Finding, Got, Place, StepId, Wanted, reads_items};
 use crate::journal::wire::{Received, Sent};
 use crate::journal::{Call, Fact, Sender, Stop, Weight};
 use crate::json::{Json, body_of};
@@ -16,7 +17,7 @@ use crate::run::Answer;
 use crate::run::observe::cursor::Cursor;
 use crate::run::schedule::attempt::AmbiguousWrite;
 use crate::run::steps::suspend::save_before_sending;
-use crate::target::{Request, Unreachable};
+use crate::target::{RawAnswer, Request, Unreachable};
 use crate::transcript::requests::is_read;
 use crate::verdict::reason::{FAULTY_CASE, Prerequisite};
 
@@ -34,6 +35,11 @@ fn is_concurrency_quota_error(answer: &Answer) -> bool {
     answer.error() == Some("LimitExceededException")
         && (message.contains("simultaneous") || message.contains("concurrent"))
         && !message.contains("per table")
+}
+
+/// The runner's own writes of items are idempotent. Those that a case has written need not be.
+fn is_repeatable(request: &Request, is_own: bool) -> bool {
+    is_read(&request.operation) || (is_own && request.operation.contains("Item"))
 }
 
 fn stop_at(at: &Cursor, error: &Unreachable) -> Stop {
@@ -67,7 +73,7 @@ impl Session<'_> {
         request: &Request,
         written: Option<&(dyn Fn(&Answer) -> bool + Sync)>,
     ) -> Result<Answer, Stop> {
-        let is_idempotent = written.is_none() && request.operation.contains("Item");
+        let is_repeatable = is_repeatable(request, written.is_none());
         let expected = |answer: &Answer| written.is_some_and(|it| it(answer));
         self.env.check_interrupted()?;
         self.env.check_offered(request)?;
@@ -129,7 +135,7 @@ impl Session<'_> {
                 let error = error("its regular response");
                 retried_error = Some(self.of_any_step(&request.operation, error));
             }
-            if answer.raw.status >= 500 && !is_idempotent && !is_read(&request.operation) {
+            if answer.raw.status >= 500 && !is_repeatable {
                 let mut failure = self.findings(vec![error("no server error")]);
                 self.output.show(self.env, &self.at, &mut failure);
                 server_error = Some(AmbiguousWrite {
@@ -164,6 +170,7 @@ impl Session<'_> {
             Some(_) => self.env.call(request).await,
             None => self.meanwhile.call(self.env, request).await,
         };
+        let raw = self.resend_if_lost(request, is_own, raw).await;
         let wire = || {
             let answer = raw.clone().map(Received::of).map_err(Into::into);
             Box::new((Sent::of(request), answer))
@@ -216,6 +223,35 @@ impl Session<'_> {
             }
         }
         Ok(answer)
+    }
+
+    /// Sends a request again whose connection broke. A write may then have been applied twice, as after HTTP 500. If that
+    /// makes the case fail, its next attempt leaves such a write unanswered.
+    async fn resend_if_lost(
+        &mut self,
+        request: &Request,
+        is_own: bool,
+        first: Result<RawAnswer, Unreachable>,
+    ) -> Result<RawAnswer, Unreachable> {
+        let is_repeatable = is_repeatable(request, is_own);
+        if !first.as_ref().is_err_and(Unreachable::is_lost_connection)
+            || self.env.journal.is_replay()
+            || !(is_repeatable || self.attempt.is_without_ambiguous_writes())
+        {
+            return first;
+        }
+        self.created.note(request, None);
+        let second = after_lost_connection(first, || self.env.service.call(request)).await;
+        if second.is_ok() && !is_repeatable {
+            let got = Got::NoResponse { has_crashed: false };
+            let lost = Finding::new(Place::Status, Wanted::words("a response"), got);
+            self.attempt.ambiguous_write = Some(AmbiguousWrite {
+                path: self.at.path.clone(),
+                failure: self.findings(vec![lost]),
+                status: 0,
+            });
+        }
+        second
     }
 
     /// Deletes the backups that CreateBackup made in attempts that got HTTP 5xx: a case that counts a hundred backups would

@@ -34,7 +34,7 @@ const CASE_NUMBER_STRIDE: usize = 100_000;
 /// How many numbers the attempts of one run of a case may take.
 pub(super) const NUMBER_SPAN: usize = ATTEMPTS_MAX * CASE_NUMBER_STRIDE;
 
-/// A write that got HTTP 5xx and was retried, so that it may have been applied twice.
+/// A write that got HTTP 5xx or lost its connection, and was retried, so that it may have been applied twice.
 #[derive(Clone, Debug)]
 pub struct AmbiguousWrite {
     /// The position of the step, as indices into the case's nested steps.
@@ -42,7 +42,7 @@ pub struct AmbiguousWrite {
     /// The failure to report if the step gets a server error in [`CONSECUTIVE_500S_MAX`] consecutive attempts, the last time
     /// HTTP 500.
     pub failure: Findings,
-    /// The HTTP status of the server error.
+    /// The HTTP status of the server error, or 0 without a response.
     pub status: u16,
 }
 
@@ -166,6 +166,11 @@ struct Unrepeated {
 }
 
 impl Attempt {
+    /// Whether no write may have been applied twice, in this attempt or in the one before.
+    pub fn is_without_ambiguous_writes(&self) -> bool {
+        self.ambiguous_write.is_none() && self.plan.server_error_streak.is_none()
+    }
+
     /// Adds the wrong items of an earlier attempt that this one has not found again.
     pub fn with_unrepeated(&self, journal: &JournalWriter, run: CaseResult) -> CaseResult {
         let mut all = run.failure.clone().unwrap_or_default();

@@ -60,6 +60,25 @@ async fn a_throttled_request_is_retried_and_never_fails_the_case() {
 }
 
 #[tokio::test]
+async fn a_lost_connection_neither_ends_nor_fails_a_case() {
+    let lost = || Err(Unreachable::Broken("reset".to_owned()));
+    let write = r#"[{"call": "PutItem", "in": {"TableName": "${case}-t"}}]"#;
+    let applied_twice = || error(400, "ConditionalCheckFailedException");
+    for (steps, answers, verdict) in [
+        (LIST_TABLES_STEPS, vec![lost(), ok()], Verdict::Pass),
+        (LIST_TABLES_STEPS, vec![lost(), lost(), ok()], Verdict::Indeterminate),
+        (write, vec![lost(), ok()], Verdict::Pass),
+        // The next attempt decides.
+        (write, vec![lost(), applied_twice(), ok()], Verdict::Pass),
+        (write, vec![lost(), applied_twice()], Verdict::Fail),
+        (write, vec![lost(), applied_twice(), lost(), applied_twice()], Verdict::Indeterminate),
+    ] {
+        let run = run_steps(&ScriptedTarget::new(answers.clone()), steps).await;
+        assert_eq!(run.verdict, verdict, "{answers:?}");
+    }
+}
+
+#[tokio::test]
 async fn a_time_out_is_indeterminate() {
     let run = list_tables([Err(Unreachable::Timeout(30))]).await;
     assert_eq!(run.verdict, Verdict::Indeterminate);
