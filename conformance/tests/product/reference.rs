@@ -98,6 +98,18 @@ fn an_unreadable_baseline_is_reported_before_the_run() {
 }
 
 #[test]
+fn a_build_in_place_of_an_earlier_report_gets_the_right_option() {
+    for (value, option) in [
+        ("http://127.0.0.1:1", "--baseline-endpoint"),
+        ("main/emulator --port {port}", "--baseline-cmd"),
+    ] {
+        let output = lookback(&["check", "--in-process", "--baseline", value]);
+        assert_eq!(output.status, Some(2));
+        assert!(output.err.contains(option), "{}", output.err);
+    }
+}
+
+#[test]
 fn an_unwritable_report_is_reported_before_the_run() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().to_string_lossy();

@@ -28,6 +28,20 @@ const JOBS: usize = 8;
 /// The default limit on the instances of a started service with a movable clock.
 const INSTANCES: usize = 16;
 
+/// The option that was meant, if the value of `--baseline` is no file but a build.
+fn option_for_build(value: &std::path::Path) -> Option<&'static str> {
+    let text = value.to_string_lossy();
+    let is_address = text.contains("://")
+        || text
+            .rsplit_once(':')
+            .is_some_and(|it| it.1.parse::<u16>().is_ok());
+    match value.exists() {
+        false if text.contains("{port}") => Some("--baseline-cmd COMMAND"),
+        false if is_address => Some("--baseline-endpoint URL"),
+        _ => None,
+    }
+}
+
 impl CheckArgs {
     /// Whether the target is a service outside this process.
     pub(super) fn is_external(&self) -> bool {
@@ -45,10 +59,13 @@ impl CheckArgs {
         selection: &Selection,
         case_files: &[CaseFile],
     ) -> Result<Output, CommandError> {
-        let baseline = self
-            .baseline
-            .as_deref()
-            .map(|path| ReportFile::read_judged_baseline(path, selection.tier));
+        let baseline = self.baseline.as_deref();
+        if let Some(option) = baseline.and_then(option_for_build) {
+            return Err(CommandError(format!(
+                "--baseline takes the file of an earlier report; to compare with another build, give {option}"
+            )));
+        }
+        let baseline = baseline.map(|path| ReportFile::read_judged_baseline(path, selection.tier));
         let output = Output {
             // A case that is requested by id shows its differences even if they are known.
             verbose: self.verbose || (!selection.ids.is_empty() && self.failed.is_none()),
