@@ -10,16 +10,17 @@ permissions:
 jobs:
   gate:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 150 # without a cache, the action first compiles Lookback, for about 35 CPU minutes
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
+        with: { submodules: recursive }
       - uses: OWNER/REPOSITORY/.github/actions/check@COMMIT # yours: where you keep a copy of Lookback
         with:
           baseline-ref: HEAD^ # a pull request is checked out as its merge, whose first parent is main
           profile: gate # the data of smoke and all cheap cases; quick has more generated data
           build-cmd: make # yours: it runs in both checkouts, and must write only there
           start-cmd: ./emulator --port {port} # yours: it starts the build of its folder, and stays in the foreground
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: always()
         with:
           name: lookback

@@ -17,19 +17,19 @@ jobs:
       fail-fast: false
       matrix:
         shard: ${{ fromJSON((github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '[0, 1, 2, 3, 4, 5, 6, 7]' || '[0]') }}
-    timeout-minutes: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 240 || 90 }}
+    timeout-minutes: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 330 || 120 }}
     env:
       MODE: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 'full' || 'gate' }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         # The packages' tests of earlier releases are taken from the history.
         with: { fetch-depth: 0 }
       - id: python
-        uses: actions/setup-python@v5
+        uses: actions/setup-python@v7
         with: { python-version: "3.11" }
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with: { node-version: "20" }
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
       - run: rustup toolchain install 1.95 --profile minimal --component clippy,rustfmt && rustup default 1.95
       # It keeps only the dependencies. A checkout has new file times, so the workspace's own crates are compiled in any case.
       - uses: Swatinem/rust-cache@v2
@@ -37,7 +37,7 @@ jobs:
           key: ${{ env.MODE }}
           cache-on-failure: true
       # A virtual environment links to the exact Python that made it. The files that are hashed name what is installed.
-      - uses: actions/cache@v4
+      - uses: actions/cache@v6
         with:
           path: .peers
           key: >-
@@ -50,21 +50,32 @@ jobs:
       - run: .ci/run "$MODE"
         env:
           SHARD: ${{ matrix.shard }}/${{ strategy.job-total }}
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: always()
         with:
           name: reports-${{ matrix.shard }}
           path: |
             target/reports/
             !target/reports/*/bin/
+  # No clock can be moved here, which the README and the tests have to allow for.
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 150
+    steps:
+      - uses: actions/checkout@v7
+      - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
+      - uses: Swatinem/rust-cache@v2
+        with: { cache-on-failure: true }
+      - run: cargo run --locked -- check --filter 'data-*/story-short'
+      - run: cargo test --locked --no-fail-fast
   container:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 150
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-python@v5
+      - uses: actions/checkout@v7
+      - uses: actions/setup-python@v7
         with: { python-version: "3.11" }
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v6
         with: { go-version: stable, cache: false }
       - run: conformance/packages/test container

@@ -21,7 +21,7 @@ jobs:
           - { machine: darwin-arm64, runner: macos-15, target: aarch64-apple-darwin, wheel: macosx_11_0_arm64 }
           - { machine: win32-x64, runner: windows-2025, target: x86_64-pc-windows-msvc, wheel: win_amd64 }
     runs-on: ${{ matrix.runner }}
-    timeout-minutes: 60
+    timeout-minutes: 240
     defaults:
       run:
         shell: bash
@@ -29,10 +29,10 @@ jobs:
       LOOKBACK_PROGRAMS: ${{ github.workspace }}/programs
       EXE: ${{ matrix.machine == 'win32-x64' && '.exe' || '' }}
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-python@v5
+      - uses: actions/checkout@v7
+      - uses: actions/setup-python@v7
         with: { python-version: "3.12" }
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with: { node-version: "20" }
       - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95 && rustup target add ${{ matrix.target }}
       - if: endsWith(matrix.target, 'musl')
@@ -57,7 +57,7 @@ jobs:
       - run: npm install --omit=optional && node pack.mjs "../../../programs/lookback$EXE" ../../../dist ${{ matrix.machine }}
         working-directory: conformance/packages/node
       - run: tar -C programs -czf dist/lookback-${{ matrix.machine }}.tar.gz .
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.machine }}
           path: dist/
@@ -70,7 +70,7 @@ jobs:
     permissions:
       id-token: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
       - run: mkdir wheels && mv ./*/*.whl wheels/
       - uses: pypa/gh-action-pypi-publish@release/v1
         with: { packages-dir: wheels }
@@ -82,8 +82,8 @@ jobs:
     permissions:
       id-token: write
     steps:
-      - uses: actions/download-artifact@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/download-artifact@v8
+      - uses: actions/setup-node@v7
         with: { node-version: "24" }
       # Each machine packs the main package, too; it is the same everywhere.
       - env:
@@ -107,8 +107,8 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/download-artifact@v4
+      - uses: actions/checkout@v7
+      - uses: actions/download-artifact@v8
         with: { path: made }
       - run: gh release create "v$(cargo pkgid -p lookback-conformance | sed 's/.*[@#]//')" --target "$GITHUB_SHA" made/*/*.tar.gz
         env:

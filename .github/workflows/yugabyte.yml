@@ -12,11 +12,11 @@ permissions:
 jobs:
   soak:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 150
     env:
       TAG: ${{ inputs.tag }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: rustup toolchain install 1.95 --profile minimal --target x86_64-unknown-linux-musl && rustup default 1.95
       - uses: Swatinem/rust-cache@v2
         with: { cache-on-failure: true }
@@ -39,7 +39,7 @@ jobs:
             --max-wait 1800 --json /reports/yugabyte.json --html /reports/yugabyte.html'
       - if: always()
         run: docker logs yugabyte >reports/server.log 2>&1; docker rm --force yugabyte; sudo chmod -R a+rX reports
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: always()
         with:
           name: reports

@@ -9,7 +9,7 @@ inputs:
     description: A shell command that starts the service on port {port} of 127.0.0.1. Lookback moves its clock, and stops it
     default: ""
   baseline-ref:
-    description: The commit or branch to compare with; HEAD^ is what a pull request is merged into. It is checked out in another folder, where build-cmd and start-cmd run too
+    description: The commit or branch to compare with; HEAD^ is what a pull request is merged into. It is checked out with its submodules in another folder, where build-cmd and start-cmd run too
     default: ""
   build-cmd:
     description: With baseline-ref, a shell command that builds the service inside its checkout
@@ -46,7 +46,7 @@ runs:
       run: '"$GITHUB_ACTION_PATH/key" >>"$GITHUB_OUTPUT"'
     - id: cached
       if: steps.program.outputs.key != ''
-      uses: actions/cache/restore@v4
+      uses: actions/cache/restore@v6
       with:
         path: ${{ runner.temp }}/lookback
         key: ${{ steps.program.outputs.key }}
@@ -54,7 +54,7 @@ runs:
       run: '"$GITHUB_ACTION_PATH/install"'
     # At the end of the job, it would be saved only if the gate passes.
     - if: steps.program.outputs.key != '' && steps.cached.outputs.cache-hit != 'true'
-      uses: actions/cache/save@v4
+      uses: actions/cache/save@v6
       with:
         path: ${{ runner.temp }}/lookback
         key: ${{ steps.program.outputs.key }}
