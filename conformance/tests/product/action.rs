@@ -44,9 +44,10 @@ fn every_gate_gets_both_builds_and_the_worst_status_counts() {
     let output = job(
         r#"BASELINE_REF=$(git -C ../origin rev-parse HEAD~2) GATES='check explore soak bench' "$0""#,
     );
-    let others = ["explore", "soak", "bench"].map(|it| format!("{it} main change\n"));
-    let check = "check main change --accept=c/d --accept=a/b --accept=$(false)\n";
-    let expected = check.to_owned() + &others.concat();
+    let builds = "main change --accept=c/d --accept=a/b --accept=$(false)";
+    let hint = r#"hint: to merge the change whatever explore finds, add "explore" to a line Lookback-Accept: in a commit message"#;
+    let expected =
+        format!("check {builds}\nexplore {builds}\n{hint}\nsoak main change\nbench main change\n");
     assert!(
         output.out.ends_with(&expected),
         "{}{}",
@@ -54,6 +55,28 @@ fn every_gate_gets_both_builds_and_the_worst_status_counts() {
         output.err
     );
     assert_eq!(output.status, Some(1));
+}
+
+#[test]
+fn one_line_accepts_whole_gates() {
+    for (names, status) in [("explore", 3), ("a/b, explore, soak", 0)] {
+        let output = job(&format!(
+            r#"git -c user.name=test -c user.email=test@example.invalid commit --quiet --allow-empty -m 'Lookback-Accept: {names}'
+            BASELINE_REF=HEAD^ GATES='check explore soak' "$0""#
+        ));
+        assert_eq!(output.status, Some(status), "{}{}", output.out, output.err);
+    }
+}
+
+#[test]
+fn the_baseline_gets_its_submodules() {
+    let output = job(
+        r#"export GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=protocol.file.allow GIT_CONFIG_VALUE_0=always
+        git submodule --quiet add "$PWD/../origin" part
+        for it in 1 2; do git -c user.name=test -c user.email=test@example.invalid commit --quiet --allow-empty -m $it; done
+        BASELINE_REF=HEAD^ BUILD_CMD='cp part/source built' "$0""#,
+    );
+    assert_eq!(output.status, Some(0), "{}{}", output.out, output.err);
 }
 
 #[test]

@@ -35,6 +35,7 @@ enum Defect {
     /// Each item that a Scan returns has another further attribute.
     ScanAddsAnother,
     CreatesNoTable,
+    RejectsBatchWrites,
 }
 use Defect::*;
 
@@ -77,6 +78,7 @@ fn respond(defects: &[Defect], restoring: &mut Vec<Value>, mut call: Call<'_>) -
     let has = |defect| defects.contains(&defect);
     let rejection = |error: &str| response(400, &json!({ "__type": format!("x#{error}") }));
     match call.operation {
+        "BatchWriteItem" if has(RejectsBatchWrites) => rejection("ValidationException"),
         "CreateTable" if has(CreatesNoTable) => rejection("ValidationException"),
         "RestoreTableFromBackup" if has(CannotRestoreBackups) => {
             rejection("UnknownOperationException")
@@ -144,6 +146,15 @@ async fn compare(
     change: &'static [Defect],
     focus: Focus,
 ) -> (Comparison, Vec<usize>) {
+    compare_accepting(baseline, change, focus, &[]).await
+}
+
+async fn compare_accepting(
+    baseline: &'static [Defect],
+    change: &'static [Defect],
+    focus: Focus,
+    accepted_cases: &[&str],
+) -> (Comparison, Vec<usize>) {
     let seed = std::env::var("PROPTEST_RNG_SEED").map_or(7, |seed| seed.parse().unwrap());
     let build = |name, defects| {
         let mut settings = Settings::default();
@@ -172,6 +183,11 @@ async fn compare(
     let control = CampaignControl::default();
     let builds = Builds::new(&change, &baseline, Tier::Wording, &plan, &control);
     let search = async {
+        let cases = accepted_cases.iter().map(|id| {
+            let corpus = lookback_conformance::corpus::shared().unwrap();
+            corpus.cases.iter().find(|it| it.id == *id).unwrap().clone()
+        });
+        builds.accept(&[], cases.collect()).await?;
         match focus {
             Focus::Recovery => builds.explore_recovery(&mut Summary::default()).await,
             Focus::Items => builds.explore_items(Default::default()).await.map(drop),
@@ -259,6 +275,17 @@ async fn a_defect_that_both_builds_show_by_chance_passes() {
 async fn an_intermittent_defect_of_the_change_is_worse() {
     let (comparison, _) = compare(&[], &[LosesAtTimes], Focus::Recovery).await;
     assert_eq!(comparison.exit_status(), 1, "{}", comparison.text(None));
+}
+
+#[tokio::test]
+async fn an_accepted_case_covers_its_own_regression_and_no_other() {
+    let case = ["item/batch-writes-two-tables"];
+    let (comparison, _) = compare_accepting(&[], &[RejectsBatchWrites], Focus::Items, &case).await;
+    assert_eq!(comparison.exit_status(), 0, "{}", comparison.text(None));
+    assert!(!titles(&comparison, Standing::Accepted).is_empty());
+    let change = &[RejectsBatchWrites, ScanAddsAttribute];
+    let (comparison, _) = compare_accepting(&[], change, Focus::Items, &case).await;
+    assert_eq!(titles(&comparison, Standing::Worse), ["Scan differs at /Items"]);
 }
 
 #[tokio::test]

@@ -6,6 +6,7 @@
 //!
 //! The run is not judged if only one build leaves a program without a verdict, or if nothing was compared.
 
+mod accept;
 mod build;
 mod findings;
 pub(crate) mod parts;
@@ -68,6 +69,8 @@ struct State {
     /// Those that it has not decided, by their keys there.
     open: BTreeMap<usize, Suspect>,
     suspect_count: usize,
+    /// The names of the regressions that pass.
+    accepted: BTreeSet<String>,
     /// The results that are unsteady, each with the position of its sample in `sent`.
     acquitted: BTreeSet<(usize, Option<CheckId>)>,
     /// What is decided, by standing, tier and title.
@@ -249,7 +252,7 @@ impl<'a> Builds<'a> {
 
     async fn note(&self, sent: Arc<Sent>) {
         let (sample, [baseline, change]) = (&sent.sample, &sent.runs);
-        let losses = change.losses(baseline, self.tier).into_iter();
+        let losses = self.state().losses(change, baseline, self.tier).into_iter();
         let (worse, others): (Vec<_>, Vec<_>) =
             losses.partition(|it| it.standing == Standing::Worse);
         let why_invalid = match sample {

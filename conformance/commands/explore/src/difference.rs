@@ -51,6 +51,17 @@ pub struct Cause {
 }
 
 impl Cause {
+    /// The status with the name of the target's error, and its message, if the target has rejected the request.
+    pub(crate) fn found_error(&self) -> Option<(String, &str)> {
+        let (error, message) = self.found.split_once(": ")?;
+        let usual_status = if error.starts_with("HTTP ") {
+            ""
+        } else {
+            "HTTP 400 "
+        };
+        Some((format!("{usual_status}{error}"), message))
+    }
+
     /// The severity of the difference: wrong data, other behaviour, or only wording.
     pub fn tier(&self) -> Tier {
         // `normalise` adds "(order of the index)" to the response to a Query of an index: the sort keys in returned order.

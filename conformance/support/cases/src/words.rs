@@ -297,6 +297,11 @@ pub fn has_no_known_cause(finding: &Finding) -> bool {
         )
 }
 
+/// The cause of a valid request's rejection.
+pub(crate) fn rejection(operation: &str, error: &str) -> String {
+    format!("{operation} rejects a valid request with {error}")
+}
+
 /// Describes a finding without names, times or messages, so that cases with the same cause get the same text.
 pub fn cause(finding: &Finding) -> String {
     let operation = finding.operation();
@@ -345,9 +350,7 @@ pub fn cause(finding: &Finding) -> String {
             format!("DescribeTable reports {got} instead of {status}")
         }
 
-        (Wanted::Success(operation), _) => {
-            format!("{operation} rejects a valid request with {got}")
-        }
+        (Wanted::Success(operation), _) => rejection(operation, &got),
 
         (Wanted::Invalid(_), _) if finding.is_wrong_acceptance() => {
             format!("{operation} succeeds, but has to be rejected with a ValidationException")

@@ -1,10 +1,13 @@
 //! Compares two runs of one sample.
 
+use lookback_cases::baseline::cause::Cause;
 use lookback_cases::baseline::{CheckId, Defect, Results};
+use lookback_cases::finding::mask_volatile;
 use lookback_cases::tier::Tier;
 use lookback_cases::words;
 use lookback_gate::baseline::{Badness, Sides, Standing};
 
+use super::accept;
 use super::build::{Run, Sample};
 use crate::difference::Kind;
 use crate::execute::{Difference, ProgramResult};
@@ -20,6 +23,8 @@ pub(super) struct Loss {
     pub step: Option<usize>,
     pub tier: Tier,
     pub title: String,
+    /// What `--accept` calls it.
+    pub name: String,
     /// The step in words.
     pub place: String,
     pub clause: Option<String>,
@@ -37,6 +42,7 @@ impl Loss {
             check: None,
             step: None,
             tier: Tier::Behaviour,
+            name: Cause::Title(title.clone(), None).name(),
             title,
             place: truncate(place),
             clause: None,
@@ -54,14 +60,19 @@ impl Loss {
         let finding = defect.example();
         let path = finding.recovery_path();
         let sides = [&words::wanted_at_place(&finding), &words::got(&finding)];
+        let clause = (finding.clause.as_deref()).or(path.map(|it| it.guarantee_clause()));
+        let title = words::cause(&finding);
+        let cause = Cause::of(
+            &finding,
+            None,
+            mask_volatile(&title),
+            clause.unwrap_or_default(),
+        );
         Self {
             step: finding.step.index,
-            clause: (finding.clause.clone()).or(path.map(|it| it.guarantee_clause().to_owned())),
-            ..Self::new(
-                words::cause(&finding),
-                &words::step(&finding),
-                sides.map(String::as_str),
-            )
+            clause: clause.map(str::to_owned),
+            name: cause.name(),
+            ..Self::new(title, &words::step(&finding), sides.map(String::as_str))
         }
     }
 
@@ -72,10 +83,12 @@ impl Loss {
             _ => cause.to_string(),
         };
         let place = format!("{} {}", cause.operation, difference.request);
+        let loss = Self::new(title, &place, [&difference.expected, &difference.found]);
         Self {
             step: Some(difference.step),
             difference: Some(difference.clone()),
-            ..Self::new(title, &place, [&difference.expected, &difference.found])
+            name: accept::cause_of(cause).map_or(loss.name, |it| it.name()),
+            ..loss
         }
     }
 }

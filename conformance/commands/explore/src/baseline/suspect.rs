@@ -81,7 +81,11 @@ impl Suspect {
 
     pub fn entry(&self, standing: Standing) -> Entry {
         let entry = self.loss.entry(standing, &self.first.sample);
-        entry.with("evidence", &self.evidence)
+        let entry = entry.with("evidence", &self.evidence);
+        match standing <= Standing::Undecided {
+            true => entry.with("accept", format!("--accept {}", self.loss.name)),
+            false => entry,
+        }
     }
 }
 
@@ -290,7 +294,7 @@ impl Builds<'_> {
                 .zip(&sent)
                 .enumerate()
                 .flat_map(|(number, (run, first))| {
-                    let mut losses = run.losses(&first.runs[0], self.tier);
+                    let mut losses = state.losses(run, &first.runs[0], self.tier);
                     losses.retain(|it| {
                         it.standing == Standing::Worse
                             && !state.acquitted.contains(&(number, it.check.clone()))

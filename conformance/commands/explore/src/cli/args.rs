@@ -96,6 +96,9 @@ pub struct ExploreArgs {
     pub start_cmd: Option<String>,
     #[command(flatten)]
     pub(crate) baseline: BaselineArgs,
+    /// With a baseline: allow a regression, named as in a report, or by a case of check that shows it; may be repeated
+    #[arg(long, value_name = "NAME", value_delimiter = ',', requires = "baseline_build", help_heading = KNOWN)]
+    pub(crate) accept: Vec<String>,
     #[command(flatten)]
     pub aws: AwsArgs,
     #[command(flatten)]

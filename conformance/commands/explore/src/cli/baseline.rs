@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use lookback_cases::case::Case;
+use lookback_cases::corpus::Corpus;
 use lookback_command::{
     CommandError, INTERRUPTED, Signals, columns, counted, listen, print_diagnostic,
 };
@@ -103,6 +104,7 @@ impl Session<'_> {
 
         let (mut summary, mut items) = (Summary::default(), CampaignResult::default());
         let recovery = builds.decide(async {
+            builds.accept(&args.accept, self.accepted_cases()?).await?;
             builds.replay(regression_cases, &mut summary).await?;
             match focus {
                 Focus::Items => Ok(()),
@@ -195,6 +197,18 @@ impl Session<'_> {
             true => INTERRUPTED,
             false => status,
         })
+    }
+
+    /// The built-in cases that `--accept` names.
+    fn accepted_cases(&self) -> Result<Vec<Case>, CommandError> {
+        let is_named = |id: &str| self.args.accept.iter().any(|it| it == id);
+        if self.args.accept.is_empty() {
+            return Ok(Vec::new());
+        }
+        let corpus = Corpus::load_selected(&self.corpus_source, &is_named)?;
+        Ok(Vec::from_iter(
+            corpus.cases.into_iter().filter(|it| is_named(&it.id)),
+        ))
     }
 
     /// Adds the saved case of an entry, and the command that runs it; without one, the `command` that repeats the run.

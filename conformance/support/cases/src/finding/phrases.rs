@@ -128,9 +128,7 @@ pub fn cause(finding: &Finding, operation: &str, field: &str, sides: [&str; 2]) 
     let [expected, got] = sides;
     match &finding.wanted {
         Wanted::NoSecondEffect => "TransactWriteItems ignores its ClientRequestToken".to_owned(),
-        _ if finding.is_wrong_rejection() => {
-            format!("{operation} rejects a valid request with {got}")
-        }
+        _ if finding.is_wrong_rejection() => crate::words::rejection(operation, got),
         _ if finding.is_wrong_acceptance() => format!("{operation} succeeds instead of {expected}"),
         _ if finding.is_wrong_status_or_error() => {
             format!("{operation} returns {got} instead of {expected}")

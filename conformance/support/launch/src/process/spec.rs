@@ -27,7 +27,15 @@ impl LaunchSpec {
     /// Runs a command line through the shell. The service is named after its program.
     #[doc(hidden)]
     pub fn of_shell_command(command: &str) -> Self {
-        let last_command = command.rsplit("&&").next().unwrap_or(command);
+        let mut last_command = command.rsplit("&&").next().unwrap_or(command);
+        // Other semicolons may be part of an argument.
+        while matches!(
+            last_command.split_whitespace().next(),
+            Some("cd" | "export" | "set" | ".")
+        ) && let Some((_, rest)) = last_command.trim_start().split_once([';', '\n'])
+        {
+            last_command = rest;
+        }
         let mut words = last_command.split_whitespace();
         let is_program = |word: &&str| {
             !word.contains('=')
@@ -114,6 +122,7 @@ mod tests {
             "PORT={port} bin/moto",
             "cd a && exec './moto' {port}",
             "env -i A=b moto",
+            "cd '/a b' || exit; export A=b\n moto -c 'a; b'",
         ] {
             assert_eq!(LaunchSpec::of_shell_command(command).name, "moto");
         }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use lookback_cases::baseline::cause::Cause;
 use lookback_command::counted;
 use lookback_gate::baseline::{Entry, Sides, Standing};
 
@@ -11,44 +12,14 @@ use crate::case::Case;
 use crate::case::paths::flattened;
 use crate::check::Sighting;
 use crate::corpus::Corpus;
-use crate::finding::{Aspect, Blamed, Finding, Insight, Place, Tier, checksum, mask_volatile};
+use crate::finding::{Aspect, Finding, Insight, Tier, mask_volatile};
 use crate::pattern::difference::shortened;
 use crate::words;
 
-/// How many words of an error's message tell it from others. Its end often quotes the request.
-const MESSAGE_WORDS: usize = 14;
 /// The length limit of a message in a title, in characters.
 const TITLE_MESSAGE_CHARS_MAX: usize = 120;
 /// How many further steps of its case an entry names.
 const STEPS_MAX: usize = 3;
-
-/// What sets entries apart.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
-enum Cause {
-    /// A valid request of any operation is rejected with these words.
-    Message(String),
-    /// An invalid request of any operation is accepted, which the other build rejects with these words.
-    Unchecked(String),
-    /// The response of any operation is wrong at this pointer.
-    Member(String),
-    /// A title, and a clause if that title fits the defects of many.
-    Title(String, Option<String>),
-}
-
-impl Cause {
-    /// Commit messages hold it, so it must be the same in every run.
-    fn name(&self) -> String {
-        let text = match self {
-            Self::Message(it) => format!("rejected {it}"),
-            Self::Unchecked(it) => format!("accepted {it}"),
-            Self::Member(it) => it.clone(),
-            Self::Title(title, clause) => {
-                format!("{title} {}", clause.as_deref().unwrap_or_default())
-            }
-        };
-        format!("entry-{}", checksum("", "", &text))
-    }
-}
 
 /// The name by which `--accept` covers all differences with the cause of this one.
 pub fn name_of_cause(corpus: &Corpus, sighting: &Sighting<'_>) -> Option<String> {
@@ -59,17 +30,6 @@ struct Example<'a> {
     sighting: &'a Sighting<'a>,
     case: &'a Case,
     finding: Finding,
-}
-
-/// What tells a message from others.
-fn gist(message: &str) -> String {
-    // What follows a colon and is no sentence quotes the request, and a count of errors or "Invalid X" only introduces one.
-    let sentences = message
-        .split(": ")
-        .filter(|it| it.contains(' ') && !it.ends_with("Expression") && !it.ends_with(" detected"));
-    let words = sentences.flat_map(|it| it.split([' ', ';', '.']));
-    let plain = words.filter(|it| !it.is_empty() && it.chars().all(char::is_alphabetic));
-    String::from_iter(plain.take(MESSAGE_WORDS))
 }
 
 impl<'a> Example<'a> {
@@ -101,29 +61,13 @@ impl<'a> Example<'a> {
     }
 
     fn cause(&self) -> Cause {
-        let finding = &self.finding;
-        let message = finding.got.reply().and_then(|it| it.message.as_deref());
-        let message = gist(message.unwrap_or_default());
-        let lost_check = gist(&self.lost_check().unwrap_or_default());
-        let is_of_any_rule = finding.is_wrong_acceptance()
-            || finding.place == Place::Message
-            || (finding.shows_wrong_items()
-                && finding.blamed == Blamed::Step
-                && finding.is_of_call());
-        match finding
-            .wildcard_pointer()
-            .filter(|it| !it.is_empty() && !it.ends_with("Status"))
-        {
-            _ if finding.is_wrong_rejection() && !message.is_empty() => Cause::Message(message),
-            _ if !lost_check.is_empty() => Cause::Unchecked(lost_check),
-            Some(pointer) if finding.tier() != Some(Tier::Data) => {
-                Cause::Member(mask_volatile(&pointer))
-            }
-            _ => Cause::Title(
-                self.title(),
-                is_of_any_rule.then(|| self.clause().to_owned()),
-            ),
-        }
+        let lost_check = self.lost_check();
+        Cause::of(
+            &self.finding,
+            lost_check.as_deref(),
+            self.title(),
+            self.clause(),
+        )
     }
 
     fn title(&self) -> String {
