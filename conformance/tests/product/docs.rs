@@ -12,7 +12,7 @@ const COMMAND_TERMINATORS: [&str; 5] = ["&&", "||", "|", ">", ";"];
 
 /// How to regenerate the benchmark tables in the documentation.
 const REGENERATE_HINT: &str =
-    "run `lookback bench --report docs/benchmarks.json --into docs/results.md`";
+    "run `lookback bench --report docs/data/benchmarks.json --into docs/results.md`";
 
 /// The path and text of each Markdown file in the repository root, `docs` and `corpus`.
 fn pages() -> Vec<(PathBuf, String)> {
@@ -317,7 +317,7 @@ fn marked_section<'p>(page: &'p str, name: &str) -> Option<&'p str> {
 fn documented_benchmark_figures_match_the_measurements() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let read = |name: &str| std::fs::read_to_string(root.join(name)).unwrap();
-    let report = lookback_bench::report::Report::read(&read("docs/benchmarks.json")).unwrap();
+    let report = lookback_bench::report::Report::read(&read("docs/data/benchmarks.json")).unwrap();
     let headline = table::headline(&report);
     let page = read("docs/results.md");
     let shown = marked_section(&page, "speed");

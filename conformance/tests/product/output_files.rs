@@ -16,7 +16,7 @@ fn a_full_disk_leaves_the_old_content() {
     for command in [
         &format!("{CHECK_ARGS} --json"),
         "table --into",
-        "bench --report ../docs/benchmarks.json --into",
+        "bench --report ../docs/data/benchmarks.json --into",
         "soak --seconds 0.1 --history",
     ] {
         let folder = tempfile::tempdir().unwrap();

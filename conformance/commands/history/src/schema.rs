@@ -5,12 +5,12 @@ use lookback_checker::contract::Contract;
 use lookback_checker::history::Entry;
 use schemars::{Schema, schema_for};
 
-/// The schema of one history line, checked in at `docs/history.schema.json`.
+/// The schema of one history line, checked in at `docs/schemas/history.schema.json`.
 pub fn entry_schema() -> String {
     text(&schema_for!(Entry))
 }
 
-/// The schema of a contract, checked in at `docs/contract.schema.json`.
+/// The schema of a contract, checked in at `docs/schemas/contract.schema.json`.
 pub fn contract_schema() -> String {
     let mut schema = schema_for!(Contract);
     lookback_files::describe(schema.ensure_object(), contract::VERSION);
@@ -27,19 +27,19 @@ fn text(schema: &Schema) -> String {
 mod tests {
     #[test]
     fn the_checked_in_schema_of_a_line_is_current() {
-        let file = include_str!("../../../../docs/history.schema.json");
+        let file = include_str!("../../../../docs/schemas/history.schema.json");
         assert!(
             file == super::entry_schema(),
-            "run `cargo run -- schema history > docs/history.schema.json`"
+            "run `cargo run -- schema history > docs/schemas/history.schema.json`"
         );
     }
 
     #[test]
     fn the_checked_in_schema_of_a_contract_is_current() {
-        let file = include_str!("../../../../docs/contract.schema.json");
+        let file = include_str!("../../../../docs/schemas/contract.schema.json");
         assert!(
             file == super::contract_schema(),
-            "run `cargo run -- schema contract > docs/contract.schema.json`"
+            "run `cargo run -- schema contract > docs/schemas/contract.schema.json`"
         );
     }
 }

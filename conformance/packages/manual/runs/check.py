@@ -96,7 +96,7 @@ def case_with_data(shell: Shell, case: Part) -> None:
     shell.run("lookback check --start-cmd 'moto_server -H 127.0.0.1 -p {port}' --case-file own.json", 1, "1 missing")
 
 
-@example("generated-data", "--filter 'data-*'", '"datasets"')
+@example("cases", "--filter 'data-*'", '"datasets"')
 def generated_data(shell: Shell, check: Part, cases: Part, case: Part) -> None:
     """The page's file stands for two cases."""
     shell.serve()

@@ -14,7 +14,7 @@ def builds(shell: Shell, *, main_restore_ms: int, change_restore_ms: int) -> Non
     shell.emulator("emulator", f"--restore-ms {change_restore_ms}")
 
 
-@example("benchmarks", "--baseline-cmd", "WORSE")
+@example("results", "--baseline-cmd", "WORSE")
 def slow_restore(shell: Shell, gate: Part, sample: Part) -> None:
     """The change of the sample."""
     builds(shell, main_restore_ms=0, change_restore_ms=300)
@@ -27,10 +27,10 @@ def beside_the_reference(shell: Shell, bench: Part, sample: Part) -> None:
     shell.peer("moto", "moto_server")
     shell.run(bench, 0, "operation…connections…moto…GetItem", options="--minutes 0.01")
     shell.link("docs")
-    shell.compare(shell.run("lookback bench --report docs/benchmarks.json", 0), sample)
+    shell.compare(shell.run("lookback bench --report docs/data/benchmarks.json", 0), sample)
 
 
-@example("benchmarks", "--peers")
+@example("results", "--peers")
 def side_by_side(shell: Shell, endpoints: Part, peers: Part) -> None:
     """One emulator stands for all, of which one would have to be compiled."""
     shell.serve(8000)

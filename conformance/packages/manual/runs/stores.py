@@ -70,7 +70,7 @@ def start_postgresql(shell: Shell) -> None:
 def own_commands(shell: Shell, export: Part, dry_run: Part, soak: Part) -> None:
     """The linked profile, with 2 restores instead of 20, and a user for a run as root."""
     start_postgresql(shell)
-    profile = source("docs/postgresql-profile.toml").replace("times = 20", "times = 2")
+    profile = source("docs/data/postgresql-profile.toml").replace("times = 20", "times = 2")
     shell.script("ours.toml", f"user = 'postgres'\n{profile}")
     shell.replace("/var/lib/postgresql", str(shell.folder))
     shell.replace("/var/run/postgresql", str(shell.folder))

@@ -425,7 +425,7 @@ async fn drills_use_exactly_the_documented_actions_of_aws_backup() {
     }
     let log = service.log.lock().unwrap();
     let used = log.iter().filter(|(it, _)| aws_backup::is_operation(it));
-    let policy = include_str!("../../../../docs/drill-policy-aws-backup.json");
+    let policy = include_str!("../../../../docs/policies/drill-policy-aws-backup.json");
     let documented = policy
         .split('"')
         .filter_map(|it| it.strip_prefix("backup:"));

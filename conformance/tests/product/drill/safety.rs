@@ -75,9 +75,9 @@ fn intercept_after(
     operation_called
 }
 
-/// The IAM actions of one statement of the policy in docs/drill-policy.json.
+/// The IAM actions of one statement of the policy in docs/policies/drill-policy.json.
 fn documented_actions(statement: &str) -> BTreeSet<String> {
-    let file = include_str!("../../../../docs/drill-policy.json");
+    let file = include_str!("../../../../docs/policies/drill-policy.json");
     let policy: Value = serde_json::from_str(file).unwrap();
     let statement = policy["Statement"]
         .as_array()

@@ -25,7 +25,7 @@ fn is_of_copy(body: &Value) -> bool {
         .is_some_and(|name| name.contains("-drill-"))
 }
 
-/// An account with the table `orders` and the bucket `drills`, as in the IAM policy of docs/drill-policy.json.
+/// An account with the table `orders` and the bucket `drills`, as in the IAM policy of docs/policies/drill-policy.json.
 pub struct Account {
     pub gateway: Gateway,
     pub clock: MovableClock,

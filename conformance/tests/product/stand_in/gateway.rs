@@ -169,7 +169,7 @@ impl Gateway {
         .0
     }
 
-    /// Asserts that no resources are left, and that the IAM policy in docs/aws-policy.json allows every request made so far.
+    /// Asserts that no resources are left, and that the IAM policy in docs/policies/aws-policy.json allows every request made so far.
     /// `has_shared_bucket` selects the variant of the policy for runs with `--bucket`.
     pub async fn assert_clean(&self, has_shared_bucket: bool) {
         assert_eq!(self.leftovers().await, [""; 0]);

@@ -1,4 +1,4 @@
-//! Checks requests against the IAM policies in docs/aws-policy.json and docs/drill-policy.json.
+//! Checks requests against the IAM policies in docs/policies/aws-policy.json and docs/policies/drill-policy.json.
 
 use std::collections::BTreeSet;
 
@@ -10,10 +10,10 @@ use crate::stand_in::gateway::ACCOUNT;
 /// An IAM action and its resource.
 pub type Access = (String, String);
 
-/// The policy of docs/aws-policy.json for this AWS partition. `has_shared_bucket` selects the variant for an existing bucket
+/// The policy of docs/policies/aws-policy.json for this AWS partition. `has_shared_bucket` selects the variant for an existing bucket
 /// (`--bucket`) instead of the one for buckets that Lookback creates.
 fn documented_policy(partition: &str, has_shared_bucket: bool) -> Vec<Access> {
-    let file = include_str!("../../../../docs/aws-policy.json")
+    let file = include_str!("../../../../docs/policies/aws-policy.json")
         .replace("arn:aws:", &format!("arn:{partition}:"));
     let excluded_sid_prefix = if has_shared_bucket {
         "OwnBuckets"
@@ -59,9 +59,9 @@ pub fn denied(
     not_allowed(&documented_policy(partition, has_shared_bucket), accesses)
 }
 
-/// The accesses that the policy of docs/drill-policy.json does not allow to `lookback drill --bucket`, a trial restore.
+/// The accesses that the policy of docs/policies/drill-policy.json does not allow to `lookback drill --bucket`, a trial restore.
 pub fn denied_by_drill_policy(accesses: &BTreeSet<Access>) -> Vec<Access> {
-    let file = include_str!("../../../../docs/drill-policy.json");
+    let file = include_str!("../../../../docs/policies/drill-policy.json");
     not_allowed(&allowed_by(file, "OnlyWithoutBucket"), accesses)
 }
 
@@ -203,7 +203,7 @@ fn the_policy_allows_exactly_the_dynamodb_actions_that_the_test_cases_use() {
     let mismatched_actions = Vec::from_iter(used.symmetric_difference(&allowed));
     assert!(
         mismatched_actions.is_empty(),
-        "update the policy in docs/aws-policy.json: {mismatched_actions:?}"
+        "update the policy in docs/policies/aws-policy.json: {mismatched_actions:?}"
     );
 }
 

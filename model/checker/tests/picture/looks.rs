@@ -64,13 +64,13 @@ fn missing_metadata_is_omitted() {
     );
 }
 
-/// To regenerate: `cargo run -p lookback-checker --example picture lost-write svg > docs/lost-write.svg`.
+/// To regenerate: `cargo run -p lookback-checker --example picture lost-write svg > docs/data/lost-write.svg`.
 #[test]
 fn the_checked_in_picture_is_current() {
     let drawn = picture::svg(&lost_write());
     assert!(
-        drawn == include_str!("../../../../docs/lost-write.svg"),
-        "docs/lost-write.svg is stale"
+        drawn == include_str!("../../../../docs/data/lost-write.svg"),
+        "docs/data/lost-write.svg is stale"
     );
     assert!(drawn.len() < 30_000, "{} bytes", drawn.len());
 }

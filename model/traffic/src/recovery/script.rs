@@ -394,7 +394,7 @@ fn dataset_variable(version: Version) -> String {
     format!("${{{}}}", version_name(version))
 }
 
-/// The expected items (docs/generated-data.md): those of the newest version. For a range of several versions, the
+/// The expected items (docs/cases.md): those of the newest version. For a range of several versions, the
 /// member `or_since` also allows each item to be as it was at any time since the oldest one.
 fn expected_items(versions: VersionRange) -> Value {
     let newest = json!({ "$data": dataset_variable(versions.newest) });

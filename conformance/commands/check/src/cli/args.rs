@@ -113,7 +113,7 @@ pub struct CheckArgs {
     /// Write the report as one page of HTML (docs/reports.md)
     #[arg(long, value_name = "FILE")]
     pub html: Option<PathBuf>,
-    /// Write the report as JSON (docs/report.schema.json)
+    /// Write the report as JSON (docs/schemas/report.schema.json)
     #[arg(long, value_name = "FILE")]
     pub json: Option<PathBuf>,
     /// Print a case as an AWS CLI script, or a clause; run nothing

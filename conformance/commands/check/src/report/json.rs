@@ -1,4 +1,4 @@
-//! The report as JSON. `docs/report.schema.json` is its JSON Schema, `lookback schema report` prints it.
+//! The report as JSON. `docs/schemas/report.schema.json` is its JSON Schema, `lookback schema report` prints it.
 
 use std::collections::BTreeMap;
 
@@ -70,10 +70,10 @@ pub fn schema() -> String {
 mod tests {
     #[test]
     fn the_checked_in_schema_is_current() {
-        let file = include_str!("../../../../../docs/report.schema.json");
+        let file = include_str!("../../../../../docs/schemas/report.schema.json");
         assert!(
             file == super::schema(),
-            "run `cargo run -- schema report > docs/report.schema.json`"
+            "run `cargo run -- schema report > docs/schemas/report.schema.json`"
         );
     }
 }

@@ -156,7 +156,7 @@ mod tests {
             ["postgres", "pgbackrest", "barman"].map(|name| Profile::shipped(name).unwrap());
         for text in shipped
             .into_iter()
-            .chain([include_str!("../../../../../docs/postgresql-profile.toml")])
+            .chain([include_str!("../../../../../docs/data/postgresql-profile.toml")])
         {
             let starts: Vec<_> = text
                 .lines()

@@ -15,7 +15,7 @@ use crate::json::anywhere;
 
 /// The pseudo-operation that, as the `call` of a step, sends a dataset's next batch of writes.
 pub const WRITE: &str = "$write";
-pub(super) const HELP: &str = "see docs/generated-data.md";
+pub(super) const HELP: &str = "see `Generated data` in docs/cases.md";
 
 /// The input of `$write`.
 #[derive(Deserialize)]

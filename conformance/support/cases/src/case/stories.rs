@@ -1,4 +1,4 @@
-//! Expands a case file with a `story` field: its tables and steps are generated (docs/generated-data.md).
+//! Expands a case file with a `story` field: its tables and steps are generated (docs/cases.md).
 
 use std::collections::BTreeMap;
 

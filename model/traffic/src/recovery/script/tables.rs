@@ -30,7 +30,7 @@ impl Writer<'_> {
     }
 
     /// Sends the round of writes that follows version `previous`, then scans the table. `options` are further members
-    /// of the input of `$write`, which is built into the test runner (docs/generated-data.md).
+    /// of the input of `$write`, which is built into the test runner (docs/cases.md).
     pub(super) fn write(&mut self, table: Id, previous: Version, options: Value) -> Option<()> {
         let version = self.state.tables.get(&table)?.timeline.current().newest;
         let input =

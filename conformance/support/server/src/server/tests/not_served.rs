@@ -5,7 +5,7 @@ use lookback_protocol::wire::OPERATION_NAMES;
 use super::client::{authorization, operation, request, round_trip};
 use crate::server::{Config, Server};
 
-/// Set `LOOKBACK_UPDATE_DOCS=1` to regenerate the lists in docs/server.md.
+/// Set `LOOKBACK_UPDATE_DOCS=1` to regenerate the lists in corpus/api/not-served.md.
 #[tokio::test]
 async fn the_manual_lists_the_operations_that_are_not_served() {
     let server = Server::start(Config::default()).await.unwrap();
@@ -50,7 +50,7 @@ async fn the_manual_lists_the_operations_that_are_not_served() {
 fn check_manual(marker: &str, names: &[String]) {
     let lines: Vec<_> = names.chunks(4).map(|names| names.join(", ")).collect();
     let list = format!("\n{}\n", lines.join(",\n"));
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/server.md");
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../corpus/api/not-served.md");
     let page = std::fs::read_to_string(path).unwrap();
     let (begin, end) = (
         &*format!("<!-- {marker} -->"),
