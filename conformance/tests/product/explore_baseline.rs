@@ -285,7 +285,10 @@ async fn an_accepted_case_covers_its_own_regression_and_no_other() {
     assert!(!titles(&comparison, Standing::Accepted).is_empty());
     let change = &[RejectsBatchWrites, ScanAddsAttribute];
     let (comparison, _) = compare_accepting(&[], change, Focus::Items, &case).await;
-    assert_eq!(titles(&comparison, Standing::Worse), ["Scan differs at /Items"]);
+    assert_eq!(
+        titles(&comparison, Standing::Worse),
+        ["Scan differs at /Items"]
+    );
 }
 
 #[tokio::test]

@@ -154,10 +154,9 @@ mod tests {
     fn every_shipped_and_documented_copy_is_isolated() {
         let shipped =
             ["postgres", "pgbackrest", "barman"].map(|name| Profile::shipped(name).unwrap());
-        for text in shipped
-            .into_iter()
-            .chain([include_str!("../../../../../docs/data/postgresql-profile.toml")])
-        {
+        for text in shipped.into_iter().chain([include_str!(
+            "../../../../../docs/data/postgresql-profile.toml"
+        )]) {
             let starts: Vec<_> = text
                 .lines()
                 .filter(|it| it.starts_with("pg_ctl start") && it.contains("$LB_OUT"))

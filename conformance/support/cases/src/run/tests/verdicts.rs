@@ -66,12 +66,20 @@ async fn a_lost_connection_neither_ends_nor_fails_a_case() {
     let applied_twice = || error(400, "ConditionalCheckFailedException");
     for (steps, answers, verdict) in [
         (LIST_TABLES_STEPS, vec![lost(), ok()], Verdict::Pass),
-        (LIST_TABLES_STEPS, vec![lost(), lost(), ok()], Verdict::Indeterminate),
+        (
+            LIST_TABLES_STEPS,
+            vec![lost(), lost(), ok()],
+            Verdict::Indeterminate,
+        ),
         (write, vec![lost(), ok()], Verdict::Pass),
         // The next attempt decides.
         (write, vec![lost(), applied_twice(), ok()], Verdict::Pass),
         (write, vec![lost(), applied_twice()], Verdict::Fail),
-        (write, vec![lost(), applied_twice(), lost(), applied_twice()], Verdict::Indeterminate),
+        (
+            write,
+            vec![lost(), applied_twice(), lost(), applied_twice()],
+            Verdict::Indeterminate,
+        ),
     ] {
         let run = run_steps(&ScriptedTarget::new(answers.clone()), steps).await;
         assert_eq!(run.verdict, verdict, "{answers:?}");

@@ -50,7 +50,10 @@ async fn the_manual_lists_the_operations_that_are_not_served() {
 fn check_manual(marker: &str, names: &[String]) {
     let lines: Vec<_> = names.chunks(4).map(|names| names.join(", ")).collect();
     let list = format!("\n{}\n", lines.join(",\n"));
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../corpus/api/not-served.md");
+    let path = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../../../corpus/api/not-served.md"
+    );
     let page = std::fs::read_to_string(path).unwrap();
     let (begin, end) = (
         &*format!("<!-- {marker} -->"),
