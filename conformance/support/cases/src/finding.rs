@@ -103,6 +103,8 @@ pub(crate) const EXACT_COUNT_MAX: u64 = 100;
 /// One of the items of a [`Finding`], which can be its example.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WrongItem {
+    /// Null if the read went wrong as a whole.
+    pub key: serde_json::Value,
     /// Of its key and its [`Mismatch`].
     pub checksum: u32,
     pub wanted: Wanted,

@@ -68,9 +68,7 @@ impl Wrapper for Listener {
                 });
             }
             // The model has no PartiQL, but generated statements have an equivalent.
-            let statements = request
-                .operation
-                .contains("Execute")
+            let statements = (step::Access::of(&request.operation) == step::Access::Statement)
                 .then(|| without_statements(&parsed(&request.body)))
                 .flatten();
             let transaction = statements.map(|it| Request::of("TransactWriteItems", &it));

@@ -313,7 +313,7 @@ impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
 /// A sequence whose last read is hardly polled in real time, which each failing try would otherwise spend in full.
 fn hasty(sequence: &Sequence, has_movable_clock: bool) -> Option<Sequence> {
     let mut check = sequence.check().clone();
-    let is_listing = step::operation(&check).starts_with("List");
+    let is_listing = step::access(&check) == step::Access::Listing;
     ((check.has("until") || check.has("index")) && (step::reads_items(&check) || is_listing))
         .then_some(())?;
     let wait = json!({ "wait_s": check.at("within_s").as_f64().unwrap_or(30.0) });

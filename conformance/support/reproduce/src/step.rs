@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use lookback_cases::bind::text::{Piece, pieces};
 use lookback_cases::case::Expectation;
+pub use lookback_cases::case::operations::Access;
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 
@@ -29,31 +30,28 @@ pub fn operation(step: &Value) -> &str {
     step.text(if step.has("pages") { "pages" } else { "call" })
 }
 
+pub fn access(step: &Value) -> Access {
+    Access::of(operation(step))
+}
+
 pub fn writes_items(step: &Value) -> bool {
-    let name = operation(step);
-    (name.contains("Item") && !name.contains("Get")) || name.contains("Execute")
+    access(step).writes_items()
 }
 
 pub fn reads_items(step: &Value) -> bool {
-    let name = operation(step);
-    name.contains("GetItem") || matches!(name, "Query" | "Scan") || step.has("items")
+    access(step) == Access::ItemRead || step.has("items")
 }
 
 pub fn is_read(step: &Value) -> bool {
-    reads_items(step)
-        || ["Describe", "List", "Get"]
-            .iter()
-            .any(|it| operation(step).starts_with(it))
-        || ["table", "export", "object", "objects"]
-            .iter()
-            .any(|it| step.has(it))
+    let reads = ["items", "table", "export", "object", "objects"];
+    access(step).is_read() || reads.iter().any(|it| step.has(it))
 }
 
 /// Whether it waits for work that an earlier call has started. A correct service may need that where the model does not.
 pub fn awaits_work(step: &Value) -> bool {
     step.has("table")
         || step.has("export")
-        || (step.has("until") && operation(step).starts_with("Describe"))
+        || (step.has("until") && access(step) == Access::Description)
 }
 
 /// Why the case has no verdict if this step gets another response.

@@ -30,6 +30,9 @@ pub struct Found {
     /// Identifies the failure that the case was saved for. Until it is shrunk, it may have others too.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<String>,
+    /// How often a replay runs the case, if its failure depends on chance.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub runs: Option<u16>,
 }
 
 impl Found {
@@ -43,6 +46,7 @@ impl Found {
             pytest_crc: None,
             case_crc: None,
             failure: None,
+            runs: None,
         }
     }
 }

@@ -6,16 +6,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{Finding, Kind, Place, ReadBy, StepKind, Wanted};
+use crate::case::operations::Access;
 
-/// The operations that return items.
-const ITEM_READS: [&str; 5] = [
-    "GetItem",
-    "BatchGetItem",
-    "TransactGetItems",
-    "Query",
-    "Scan",
-];
-/// The fields of those operations' responses that hold or count the items.
+/// The fields of the responses to reads that hold or count the items.
 pub(crate) const ITEM_FIELDS: [&str; 4] = ["Item", "Items", "Responses", "Count"];
 /// The fields that hold the items in the JSON document that an `export` step builds from the exported files.
 pub(crate) const EXPORT_FIELDS: [&str; 3] = ["Items", "items", "records"];
@@ -108,7 +101,7 @@ impl Finding {
 }
 
 pub(crate) fn reads_items(operation: &str) -> bool {
-    ITEM_READS.contains(&operation)
+    Access::of(operation) == Access::ItemRead
 }
 
 /// Whether a JSON text has one of these fields as a name or at the start of a pointer.

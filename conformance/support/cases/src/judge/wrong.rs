@@ -75,6 +75,7 @@ impl Wrong {
         key.sort_all_objects();
         WrongItem {
             checksum: crc32fast::hash(json!([self.mismatch, key]).to_string().as_bytes()),
+            key,
             wanted: self.wanted.clone(),
             got: self.got.clone(),
         }

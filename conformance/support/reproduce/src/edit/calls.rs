@@ -9,7 +9,7 @@ use super::{Edit, edit, edit_step, names, remove, waits};
 use crate::json::{Json, escaped, map_strings, only_field};
 use crate::literal::substituted;
 use crate::sequence::{GROUP, Sequence, WINNER};
-use crate::step;
+use crate::step::{self, Access};
 
 /// Sends overlapping steps one after the other.
 pub fn without_overlap(sequence: &Sequence) -> Vec<Edit> {
@@ -67,7 +67,7 @@ fn slice(sequence: &mut Sequence) {
     };
     let winners = BTreeSet::from_iter(sequence.steps.iter().map(|it| it.text(WINNER)));
     let (mut needed, mut removals) = (names(sequence.check()), Vec::new());
-    let is_listing = step::operation(sequence.check()).starts_with("List");
+    let is_listing = step::access(sequence.check()) == Access::Listing;
     for (position, step) in sequence.setup().iter().enumerate().rev() {
         let is_capture = matches!(
             step::operation(step),

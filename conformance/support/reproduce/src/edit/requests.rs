@@ -248,7 +248,7 @@ pub fn without_statements(sequence: &Sequence) -> Vec<Edit> {
         .setup()
         .iter()
         .enumerate()
-        .filter(|(_, it)| step::operation(it).contains("Execute"));
+        .filter(|(_, it)| step::access(it) == step::Access::Statement);
     let edits = steps.filter_map(|(position, step)| {
         let transaction = lookback_traffic::story::without_statements(step.at("in"))?;
         Some(replace(

@@ -183,7 +183,7 @@ impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
             let fails_statement = other_failures
                 .iter()
                 .filter_map(|it| completed.steps.get(*it))
-                .any(|it| step::operation(it).contains("Execute"));
+                .any(|it| step::access(it) == step::Access::Statement);
             if fails_statement
                 && let Some(plain) =
                     edit::without_statements(&completed).filter(|it| *it != completed)

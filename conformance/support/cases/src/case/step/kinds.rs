@@ -2,14 +2,11 @@
 
 use super::Step;
 use crate::case::generated::WRITE;
+use crate::case::operations::Access;
 use crate::finding::StepKind;
 
 pub fn writes_items(operation: &str) -> bool {
-    let starts = ["PutItem", "UpdateItem", "DeleteItem", "Execute"];
-    matches!(
-        operation,
-        "BatchWriteItem" | "TransactWriteItems" | "BatchExecuteStatement"
-    ) || starts.iter().any(|it| operation.starts_with(it))
+    Access::of(operation).writes_items()
 }
 
 /// Whether a step writes items.
