@@ -77,7 +77,8 @@ def on_emulator(lookback: str, folder: Path, name: str, cases: list[str]) -> boo
     (folder / f"{name}.txt").write_text(report.stdout + report.stderr)
     times = [float(it) for it in re.findall(r"shrunk to \d+ calls? in ([\d.]+) s", report.stdout)]
     print(f"{name}: {len(times)} tests, shrunk in a median of {statistics.median(times or [0]):.1f} s", flush=True)
-    files = [folder / f"test_{re.sub('[/-]', '_', it)}.py" for it in cases]
+    written = dict(re.findall(r"(?ms)^(\S+): shrunk to .*? pytest (\S+)$", report.stdout)[::-1])
+    files = [Path(written[it]) for it in cases]
     with started(command) as url, ThreadPoolExecutor(len(files)) as pool:
         return all(list(pool.map(lambda it: fails_at_assertion(it, url), files)))
 

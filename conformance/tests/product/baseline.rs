@@ -18,7 +18,7 @@ mod table;
 const RESTORE: &str = "--case backup-create/later-writes-do-not-change-it";
 
 /// Changes a response, and may return another error instead. It is given the request, and how often it has struck.
-type Defect = fn(&str, &Value, &mut Value, &AtomicUsize) -> Option<&'static str>;
+pub type Defect = fn(&str, &Value, &mut Value, &AtomicUsize) -> Option<&'static str>;
 
 /// Takes items out of each Scan of a restored table.
 fn lose(
@@ -49,7 +49,7 @@ const LACKS_RESTORES: Defect = |operation, _, _, _| {
     (operation == "RestoreTableFromBackup").then_some("UnknownOperationException")
 };
 
-async fn service(defect: Defect) -> (Running, String) {
+pub async fn service(defect: Defect) -> (Running, String) {
     let hook = |state: Arc<(Defect, AtomicUsize)>, request: Incoming| async move {
         let mut response = request.forward(request.headers()).await.unwrap();
         let (input, mut error) = (

@@ -25,6 +25,7 @@ mod explore;
 #[cfg(unix)]
 mod explore_baseline;
 mod explore_drafts;
+mod explore_folder;
 mod explore_interrupted;
 mod explore_recovery;
 mod faulty_cases;

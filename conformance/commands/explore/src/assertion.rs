@@ -16,9 +16,10 @@ use lookback_traffic::program::{Body, ProgramStep, Reading};
 use serde_json::{Value, json};
 
 use crate::campaign::Pair;
-use crate::case_file::{call_step, requirement_id, with_case_prefix};
+use crate::case_file::{self, call_step, requirement_id, with_case_prefix};
 use crate::difference::{Cause, Kind, body};
 use crate::execute::{READ_BACK_PREFIX, is_write, read_backs};
+use crate::save::{Drafts, Entry};
 use crate::shrink::Shrunk;
 use crate::side::{Outcome, Side};
 
@@ -56,6 +57,18 @@ impl Pair {
         ))
         .await
         .ok()
+    }
+}
+
+impl Drafts {
+    pub(crate) async fn add_items(&self, pair: &Pair, unshrunk: &Shrunk) {
+        let cause = &unshrunk.difference.cause;
+        if cause.is_documented() && self.name_of(&cause.to_string()).is_none() {
+            let failing = Box::pin(failing_case(pair, unshrunk, &self.command, false)).await;
+            self.add(
+                failing.and_then(|it| Entry::new(case_file::name(&self.target, unshrunk), it)),
+            );
+        }
     }
 }
 

@@ -222,7 +222,7 @@ impl Session<'_> {
             (self.recovery_settings(seed, target)?, args.save_options());
         let folder = args.regressions.clone();
         let drafts =
-            folder.map(|it| Drafts::new(it, args.target.as_deref(), args.repeat_command(seed)));
+            folder.map(|it| Drafts::new(it, args.target.as_deref(), crate::save::origin(seed)));
         options.drafts = drafts.map(Arc::new);
         settings.drafts.clone_from(&options.drafts);
         let sdk = SdkCheck::default();
@@ -287,11 +287,6 @@ impl Session<'_> {
                 saved::print_event(args, it)
             });
             monitor.watch(|| saver.progress(), saving).await?;
-            if saver.total() > 0 && settings.ends_at.is_some_and(|it| Instant::now() >= it) {
-                print(
-                    "\nthe time ran out while shrinking; more --minutes may give shorter cases\n",
-                );
-            }
         }
         saved::print_rest(args, &saver);
         let first = target

@@ -1,4 +1,6 @@
-//! Released names that have been replaced.
+//! Released names that have been replaced or moved.
+
+pub use crate::saver::{Event, Saver};
 
 /// The former name of [`TargetFactory`](crate::campaign::TargetFactory).
 #[deprecated(note = "use `TargetFactory`")]

@@ -41,7 +41,12 @@ pub struct Exploration {
 
 impl Exploration {
     /// Combines the results of the item programs and of the recovery programs.
-    pub fn new(mut items: Report, recovery: Summary) -> Self {
+    pub fn new(mut items: Report, mut recovery: Summary) -> Self {
+        recovery.note_new_causes(
+            items
+                .unjudged()
+                .map(|it| (it.cause.to_string(), it.cause.heading())),
+        );
         items.interrupted |= recovery.interrupted;
         Self {
             items,

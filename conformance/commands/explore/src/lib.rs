@@ -5,7 +5,7 @@
 //!   minimises one, and [`assertion`] or [`case_file`] turns it into a test case.
 //! - [`exploration::Exploration`] is the report of both. [`expectations`] and [`known`] decide which differences fail a run.
 //! - `baseline` decides instead by a second build of the service.
-//! - [`save`] shrinks the new findings of a run and saves them as cases; [`corpus`] maintains the files of known differences.
+//! - [`save::Saver`] shrinks the new findings of a run, and [`save`] writes their files; [`corpus`] maintains the files of known differences.
 
 pub mod agreement;
 pub mod assertion;
@@ -31,6 +31,7 @@ pub mod normalise;
 pub mod recovery;
 pub mod report;
 pub mod save;
+mod saver;
 pub mod sdk;
 pub mod shrink;
 pub mod side;

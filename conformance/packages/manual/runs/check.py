@@ -81,7 +81,8 @@ def written_test(shell: Shell, check: Part, pytest: Part) -> None:
     """The test fails on moto, and passes on the reference server."""
     shell.hold(start_moto(shell), 8000)
     shell.pytest("pytest.ini", "")
-    shell.run(check, 1, "shrunk to", wrote=["tests/test_item_batch_writes_two_tables.py"])
+    test = "tests/test_batch_write_item_rejects_valid_request_with_validation_exception.py"
+    shell.run(check, 1, "shrunk to", wrote=[test])
     shell.run(pytest, 1, "1 failed")
     shell.serve()
     shell.run(pytest, 0, "1 passed")

@@ -8,6 +8,8 @@
 //! All requests go through [`transport`], which enforces the [`limits`]. Only the AWS SDK's credential providers use the
 //! SDK's own HTTP client.
 
+#[doc(hidden)]
+pub mod access;
 pub mod account;
 mod answer;
 #[doc(hidden)]

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use crate::access::Access;
 use crate::s3::S3Error;
 use crate::{Answer, RawAnswer, Request, Target, Unreachable};
 
@@ -199,8 +200,7 @@ impl Unreachable {
 /// Whether an operation changes nothing.
 #[doc(hidden)]
 pub fn is_read(operation: &str) -> bool {
-    let starts = ["Describe", "Get", "List", "BatchGet", "TransactGet"];
-    matches!(operation, "Query" | "Scan") || starts.iter().any(|it| operation.starts_with(it))
+    Access::of(operation).is_read()
 }
 
 /// Tries `again` at once if the connection of the `first` try broke, as an idle one does that the service has just closed.

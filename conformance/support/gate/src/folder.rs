@@ -1,6 +1,7 @@
 //! Finds the JSON files in a folder that a user keeps, such as one of cases or of saved runs.
 
 use std::fmt::Display;
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use lookback_command::{CommandError, print_diagnostic};
@@ -92,7 +93,11 @@ impl Contents {
                 self.set_aside.push(path);
                 continue;
             }
-            let kind = path.metadata().map_err(|why| error(&path, &why))?;
+            let kind = match path.metadata() {
+                // Another run has just removed it. A link that leads nowhere is still there.
+                Err(why) if why.kind() == ErrorKind::NotFound && !path.is_symlink() => continue,
+                kind => kind.map_err(|why| error(&path, &why))?,
+            };
             match (kind.is_file(), is_json) {
                 _ if kind.is_dir() => self.add_folder(option, &path, &above)?,
                 (true, true) => self.json_files.push(path),

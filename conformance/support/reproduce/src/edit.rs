@@ -17,6 +17,9 @@ use crate::step;
 use crate::symptom::Failure;
 use crate::tidy::tidied;
 
+pub use attributes::{Item, sent_items};
+pub use values::is_plain;
+
 pub type Edit = Box<dyn Fn(&mut Sequence) + Send + Sync>;
 
 /// One kind of edit.
@@ -24,16 +27,19 @@ pub type Edit = Box<dyn Fn(&mut Sequence) + Send + Sync>;
 pub enum Pass {
     /// Edits that can be combined, in the order of their places.
     Chunks(fn(&Sequence) -> Vec<Edit>),
+    /// Like `Chunks`, but only in large ones.
+    Halves(fn(&Sequence) -> Vec<Edit>),
     /// Alternatives, the best first.
     Each(fn(&Sequence) -> Vec<Edit>),
 }
 
 /// Those that make a try cheaper come first.
-pub const PASSES: [Pass; 24] = [
+pub const PASSES: [Pass; 25] = [
     Pass::Chunks(calls::without_overlap),
     Pass::Each(calls::sliced),
     Pass::Chunks(requests::decoded_sources),
     Pass::Each(quantity::numbered),
+    Pass::Halves(calls::without_calls),
     Pass::Chunks(calls::without_writes),
     Pass::Each(calls::without_ancestors),
     Pass::Chunks(calls::without_steps),
@@ -60,8 +66,18 @@ impl Pass {
     /// The shrinker begins with the last.
     pub fn edits(self, sequence: &Sequence) -> Vec<Edit> {
         match self {
-            Self::Chunks(edits) => edits(sequence),
+            Self::Chunks(edits) | Self::Halves(edits) => edits(sequence),
             Self::Each(edits) => edits(sequence).into_iter().rev().collect(),
+        }
+    }
+
+    /// How many of so many edits are applied at once: at first, and at the least.
+    pub fn chunk_sizes(self, count: usize) -> [usize; 2] {
+        const HALVES_MIN: usize = 4;
+        match self {
+            Self::Chunks(_) => [count, 1],
+            Self::Halves(_) => [count.div_ceil(2), HALVES_MIN.max(count / 8)],
+            Self::Each(_) => [1, 1],
         }
     }
 }
@@ -97,25 +113,49 @@ fn mirror_repetitions(original: &Sequence, edited: &mut Sequence) {
     }
 }
 
-/// Small parts of a sequence that most bugs need no more than: what its check depends on, at first for one wrong key alone.
+/// Small parts of a sequence that most bugs need no more than: what its check depends on, at first for the wrong item alone, or
+/// with its control.
 pub fn guesses(sequence: &Sequence, failure: &Failure) -> Vec<Sequence> {
     let sliced = applied(sequence, &calls::sliced(sequence));
-    let key = failure.key().or_else(|| first_key(sliced.as_ref()?));
-    let of_key = |it: &Sequence| {
-        let key = key.as_ref()?;
-        let plain = without_statements(&applied(it, &requests::decoded_sources(it))?)?;
-        applied(&plain, &calls::without_other_keys(&plain, key))
+    let keys = |control_count| match &sequence.subject {
+        Some(subject) => {
+            let count = if subject.needs_control {
+                control_count
+            } else {
+                0
+            };
+            let controls = subject.controls(sequence, failure, count);
+            Some([vec![subject.key.clone().into()], controls].concat())
+        }
+        None => Some(vec![first_key(sliced.as_ref()?)?]),
     };
-    let of_key = Vec::from_iter(sliced.iter().chain([sequence]).filter_map(of_key));
+    let of_keys = |it: Option<&Sequence>, control_count| {
+        let plain = without_statements(&applied(it?, &requests::decoded_sources(it?))?)?;
+        applied(
+            &plain,
+            &calls::without_other_keys(&plain, &keys(control_count)?),
+        )
+    };
+    let few = [
+        (sliced.as_ref(), 1),
+        (sliced.as_ref(), 8),
+        (Some(sequence), 1),
+    ];
+    let few = few.map(|(it, control_count)| of_keys(it, control_count));
     let light = [1 << 10, 32 << 10].map(|bytes_max| {
         let sliced = sliced.as_ref()?;
         applied(sliced, &calls::without_large_writes(sliced, bytes_max))
     });
-    of_key
-        .into_iter()
-        .chain(light.into_iter().flatten())
+    few.into_iter()
+        .chain(light)
+        .flatten()
         .chain(sliced)
         .collect()
+}
+
+/// The same steps, one after the other.
+pub fn without_overlap(sequence: &Sequence) -> Option<Sequence> {
+    applied(sequence, &calls::without_overlap(sequence))
 }
 
 /// The same writes without PartiQL, which a service may lack.

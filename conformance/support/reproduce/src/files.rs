@@ -1,50 +1,162 @@
-//! Names and writes the files of tests.
+//! Names and writes the files of tests. No file is replaced here: it may be one that somebody has kept, or that of another run.
 
+use std::fs::File;
+use std::io::{self, ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
 
 use lookback_command::{CommandError, quote};
 
 use crate::pytest::{ENDPOINT_VARIABLE, snake_case};
+use crate::reproduction::Reproduction;
 
 /// The subfolder for differences that no clause decides. By its ending, runs of the whole folder leave it out.
 pub const UNCONFIRMED: &str = "unconfirmed.skip";
+/// How the names of tests begin. pytest collects only the first kind, unless it is given a file by name.
+const COLLECTED: &str = "test";
+const UNASKED: &str = "trace";
+
+/// A folder for cases and their tests.
+#[derive(Clone, Debug)]
+pub struct Folder {
+    pub path: PathBuf,
+    prefix: &'static str,
+}
+
+impl Folder {
+    /// One that the user has named.
+    pub fn of_tests(path: PathBuf) -> Self {
+        Self {
+            path,
+            prefix: COLLECTED,
+        }
+    }
+
+    /// One that the user has not asked for, and whose tests must not join theirs.
+    pub fn of_traces(path: PathBuf) -> Self {
+        Self {
+            path,
+            prefix: UNASKED,
+        }
+    }
+
+    #[must_use]
+    pub fn unconfirmed(&self) -> Self {
+        Self {
+            path: self.path.join(UNCONFIRMED),
+            prefix: "unconfirmed",
+        }
+    }
+
+    /// Writes the test of a reproduction, unless a file of its name has the same statements. `text` makes the file for a name of
+    /// its function, which is that of the file. Returns the path, and what is there.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub fn add_test(
+        &self,
+        reproduction: &Reproduction,
+        text: impl Fn(&str) -> String,
+    ) -> Result<(PathBuf, String), CommandError> {
+        let (mut name, body) = (reproduction.name(), reproduction.body());
+        // pytest collects this ending too.
+        if name.ends_with("_test") {
+            name += "_fails";
+        }
+        let version = |number| {
+            let name = numbered(&name, '_', number);
+            (
+                self.path.join(format!("{}_{name}.py", self.prefix)),
+                text(&name),
+            )
+        };
+        write_first_free(version, |existing, _| existing.contains(&body))
+    }
+}
 
 /// Where the test of this name belongs.
 pub fn test_path(folder: &Path, name: &str) -> PathBuf {
-    // pytest collects only the files with this prefix, unless it is given one by name.
-    let prefix = if folder.ends_with(UNCONFIRMED) {
-        "unconfirmed"
-    } else {
-        "test"
-    };
-    folder.join(format!("{prefix}_{}.py", snake_case(name)))
+    folder.join(format!("{COLLECTED}_{}.py", snake_case(name)))
 }
 
 /// Whether Lookback or pytest puts this beside cases, so that nobody takes it for one.
 pub fn accompanies_cases(path: &Path) -> bool {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
-    (name.starts_with("test_") && name.ends_with(".py"))
+    let is_test = name
+        .split_once('_')
+        .is_some_and(|it| [COLLECTED, UNASKED].contains(&it.0));
+    (is_test && name.ends_with(".py"))
         || [UNCONFIRMED, ".pytest_cache"].contains(&&*name)
         || path.parent().is_some_and(|it| it.ends_with("__pycache__"))
 }
 
-/// Writes to `path`, with a number in its name if that holds something else: it may be a test that somebody has kept.
+/// Writes a case to `path`, with a number in its name if that holds something else.
 ///
 /// # Errors
 /// The file cannot be written.
 pub fn write_new(path: &Path, text: &str) -> Result<PathBuf, CommandError> {
-    let [stem, extension] =
-        [path.file_stem(), path.extension()].map(|it| it.unwrap_or_default().to_string_lossy());
-    let (mut free, joint) = (path.to_owned(), if extension == "py" { '_' } else { '-' });
-    for number in 2.. {
-        if free.symlink_metadata().is_err()
-            || lookback_command::read(&free).is_ok_and(|it| it == text)
-        {
-            break;
-        }
-        free.set_file_name(format!("{stem}{joint}{number}.{extension}"));
+    let stem = path.file_stem().unwrap_or_default().to_string_lossy();
+    let version = |number| {
+        (
+            path.with_file_name(numbered(&stem, '-', number) + ".json"),
+            text.to_owned(),
+        )
+    };
+    Ok(write_first_free(version, |existing, new| existing == new)?.0)
+}
+
+fn numbered(name: &str, joint: char, number: u32) -> String {
+    match number {
+        1 => name.to_owned(),
+        _ => format!("{name}{joint}{number}"),
     }
-    lookback_command::write(&free, text).map(|()| free)
+}
+
+/// Writes the first `version` whose path is free, unless an earlier path holds what `is_same`.
+fn write_first_free(
+    version: impl Fn(u32) -> (PathBuf, String),
+    is_same: impl Fn(&str, &str) -> bool,
+) -> Result<(PathBuf, String), CommandError> {
+    let mut number = 0;
+    loop {
+        number += 1;
+        let (path, text) = version(number);
+        let created = match path.symlink_metadata() {
+            Ok(_) => Ok(false),
+            Err(_) => create(&path, &text),
+        };
+        let unwritable = |why| {
+            CommandError(format!(
+                "cannot write {}: {why}; give another folder",
+                path.display()
+            ))
+        };
+        if created.map_err(unwritable)? {
+            return Ok((path, text));
+        }
+        let existing = path.is_file().then(|| lookback_command::read(&path).ok());
+        if let Some(existing) = existing.flatten().filter(|it| is_same(it, &text)) {
+            return Ok((path, existing));
+        }
+    }
+}
+
+/// Makes a whole file appear at once. Returns `false` if another has taken its name.
+fn create(path: &Path, text: &str) -> io::Result<bool> {
+    let folder = path
+        .parent()
+        .filter(|it| !it.as_os_str().is_empty())
+        .unwrap_or(Path::new("."));
+    std::fs::create_dir_all(folder)?;
+    let mut new = tempfile::Builder::new()
+        .prefix(".lookback-")
+        .make_in(folder, |it| File::create_new(it))?;
+    new.write_all(text.as_bytes())?;
+    new.as_file().sync_all()?;
+    match new.persist_noclobber(path) {
+        Ok(_) => Ok(true),
+        Err(taken) if taken.error.kind() == ErrorKind::AlreadyExists => Ok(false),
+        Err(other) => Err(other.error),
+    }
 }
 
 /// The command that runs a test. A service that Lookback has started has no lasting endpoint.

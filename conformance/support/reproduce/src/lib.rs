@@ -4,10 +4,13 @@
 //! | --- | --- |
 //! | `literal` | spells a case out as a `sequence` of plain steps |
 //! | `start` | ends that with the one check that has failed |
-//! | `shrink` | applies each `edit` after which the service still shows the `symptom` |
+//! | `shrink` | applies each `edit` after which the service still shows the `symptom` in the same `subject` |
 //! | `oracle`, `margins` | compute what an edited sequence has to return, and reject it if that is not promised |
 //! | `promise`, `pytest` | name what is broken, and write the test |
+//! | `defect`, `files` | give each defect one file, and leave the user's files alone |
+//! | `replay` | says which known failures remain |
 
+mod defect;
 mod edit;
 #[doc(hidden)]
 pub mod files;
@@ -18,21 +21,25 @@ mod margins;
 mod oracle;
 mod promise;
 mod pytest;
+#[doc(hidden)]
+pub mod replay;
 mod reproduction;
 mod sequence;
 mod shrink;
 mod source;
 mod start;
 mod step;
+mod subject;
 mod symptom;
 mod tidy;
 
 #[doc(hidden)]
 pub use {
+    defect::Defect,
     literal::spelled_out,
     oracle::on_model,
     pytest::test_of_whole_case,
-    reproduction::Reproduction,
+    reproduction::{Ending, Reproduction},
     sequence::case_text,
     shrink::{Limits, NotReproduced, reproduce},
     symptom::Failure,

@@ -91,6 +91,7 @@ pub fn sequence(case: &Case, last: Option<usize>) -> Option<Sequence> {
         steps,
         buckets: case.buckets.clone(),
         is_scenario: !is_generated && !case.clauses.is_empty(),
+        subject: None,
     })
 }
 

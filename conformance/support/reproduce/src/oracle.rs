@@ -29,6 +29,16 @@ const REPAIRS_MAX: usize = 2;
 /// The legal services: 0 is exact, 1 is typical, and the others are adversarial.
 pub const VARIANTS: std::ops::Range<u64> = 0..6;
 
+/// An invariant that the model or this module has broken. Nothing follows from it about the service.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Broken(pub String);
+
+impl Broken {
+    fn by(error: impl std::fmt::Display) -> Self {
+        Self(format!("the reference model could not run a case: {error}"))
+    }
+}
+
 /// What the model has to keep doing, lest a request become invalid for another reason.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Rejections {
@@ -55,10 +65,11 @@ impl Wrapper for Listener {
     }
 
     fn call<'a>(&'a self, request: &'a Request) -> Pending<'a, RawAnswer> {
-        let parsed = |bytes: &[u8]| serde_json::from_slice::<Value>(bytes).unwrap_or_default();
+        // A case may send a body that is no JSON.
+        let parsed = |bytes: &[u8]| serde_json::from_slice::<Value>(bytes).ok();
         Box::pin(async move {
             if request.operation == REPORT.0
-                && let Some(report) = parsed(&request.body).unset(REPORT.1)
+                && let Some(report) = parsed(&request.body).and_then(|mut it| it.unset(REPORT.1))
             {
                 self.report.get_or_init(|| report);
                 return Ok(RawAnswer {
@@ -69,7 +80,7 @@ impl Wrapper for Listener {
             }
             // The model has no PartiQL, but generated statements have an equivalent.
             let statements = (step::Access::of(&request.operation) == step::Access::Statement)
-                .then(|| without_statements(&parsed(&request.body)))
+                .then(|| without_statements(&parsed(&request.body)?))
                 .flatten();
             let transaction = statements.map(|it| Request::of("TransactWriteItems", &it));
             let answer = self
@@ -77,7 +88,8 @@ impl Wrapper for Listener {
                 .call(transaction.as_ref().unwrap_or(request))
                 .await?;
             if request.operation == "DescribeImport"
-                && parsed(&answer.body).text("/ImportTableDescription/ImportStatus") == "FAILED"
+                && parsed(&answer.body)
+                    .is_some_and(|it| it.text("/ImportTableDescription/ImportStatus") == "FAILED")
             {
                 self.has_failed_job.store(true, Ordering::Relaxed);
             }
@@ -89,7 +101,7 @@ impl Wrapper for Listener {
 lookback_client::target_from_wrapper!(Listener);
 
 /// Runs a case on a fresh model. Each `era` has its own names and times, which shows an expectation that depends on them.
-async fn run(case: Case, choices: Choices, era: u64) -> Option<(CaseResult, Listener)> {
+async fn run(case: Case, choices: Choices, era: u64) -> Result<(CaseResult, Listener), Broken> {
     let work = async move {
         let settings = Settings {
             choices,
@@ -104,7 +116,7 @@ async fn run(case: Case, choices: Choices, era: u64) -> Option<(CaseResult, List
             true => {
                 let started = reference::start(settings, Identities::default())
                     .await
-                    .ok()?;
+                    .map_err(Broken::by)?;
                 (Arc::new(started.endpoint), Some(started.running))
             }
             false => (Arc::new(Model::new(settings)), None),
@@ -112,7 +124,7 @@ async fn run(case: Case, choices: Choices, era: u64) -> Option<(CaseResult, List
         model
             .wait(Duration::from_secs(era * 1_000_003))
             .await
-            .ok()?;
+            .map_err(Broken::by)?;
         let listener = Listener {
             model,
             report: OnceLock::new(),
@@ -127,32 +139,30 @@ async fn run(case: Case, choices: Choices, era: u64) -> Option<(CaseResult, List
         if let Some(server) = server {
             server.shutdown().await;
         }
-        Some((result.ok()?, listener))
+        Ok((result.map_err(Broken::by)?, listener))
     };
     // The model never yields, so in the caller's task it would hold up signals and the progress display.
-    tokio::spawn(work).await.ok()?
+    tokio::spawn(work).await.map_err(Broken::by)?
 }
 
 /// The result of a case on the reference model.
 pub async fn on_model(case: &Case) -> Option<CaseResult> {
-    Some(run(case.clone(), Choices::exact(), 0).await?.0)
+    Some(run(case.clone(), Choices::exact(), 0).await.ok()?.0)
 }
 
 /// Whether one of the [`VARIANTS`] has no objection to a case.
-pub async fn allows(variant: u64, case: &Case) -> bool {
+pub async fn allows(variant: u64, case: &Case) -> Result<bool, Broken> {
     let choices = match variant {
         0 => Choices::exact(),
         1 => Choices::typical(),
         seed => Choices::adversarial(seed),
     };
-    let verdict = run(case.clone(), choices, variant + 1)
-        .await
-        .map(|it| it.0.verdict);
-    verdict.is_some_and(|it| it == Verdict::Pass || (variant > 0 && it != Verdict::Fail))
+    let verdict = run(case.clone(), choices, variant + 1).await?.0.verdict;
+    Ok(verdict == Verdict::Pass || (variant > 0 && verdict != Verdict::Fail))
 }
 
 /// Whether a sequence passes whichever client wins its races. On the model, the last one always does.
-pub async fn allows_any_winner(sequence: &Sequence) -> bool {
+pub async fn allows_any_winner(sequence: &Sequence) -> Result<bool, Broken> {
     let is_race = |group: &[Value]| group.iter().all(|it| it.has(WINNER));
     let clients_max = sequence
         .groups()
@@ -166,51 +176,83 @@ pub async fn allows_any_winner(sequence: &Sequence) -> bool {
         });
         let case = sequence.with_steps(steps.collect()).case("");
         match case {
-            Some(case) if allows(0, &case).await => {}
-            _ => return false,
+            Some(case) if allows(0, &case).await? => {}
+            _ => return Ok(false),
         }
     }
-    true
+    Ok(true)
 }
 
-/// The sequence with the outcomes that its writes now have, and the items that its check now finds.
-pub async fn completed(mut sequence: Sequence) -> Option<(Sequence, Rejections)> {
+/// The sequence with the outcomes that its writes now have, and the items that its check now finds. `None` if an edit has made it
+/// invalid.
+pub async fn completed(mut sequence: Sequence) -> Result<Option<(Sequence, Rejections)>, Broken> {
     for _ in 0..=REPAIRS_MAX {
         let templates = templates(&sequence);
-        let (result, listener) = run(
-            question(&sequence, &templates).case("")?,
-            Choices::exact(),
-            0,
-        )
-        .await?;
-        let tables = sequence.tables();
-        if let Some(findings) = &result.failure {
-            let first = findings.0.iter().filter_map(|it| it.step.index).min()?;
-            *sequence.steps.get_mut(first)? = Value::Null;
-            sequence = tidy::tidied(sequence, &tables)?;
-            continue;
-        }
-        let report = listener.report.get()?;
-        for (position, error) in report.fields("errors") {
-            settle(
-                sequence.steps.get_mut(position.parse::<usize>().ok()?)?,
-                error.as_str(),
-            );
-        }
-        let values = Vec::from_iter(report.list("templates").iter().zip(&templates));
-        expected::update(sequence.steps.last_mut()?, report.at("found"), &values)?;
-        let message = report.text("/found/message").to_owned() + report.text("/found/Message");
-        // Names of tables and times may change.
-        let words = message
-            .split(' ')
-            .filter(|it| !it.contains(|it: char| it.is_ascii_digit() || "[],".contains(it)));
-        let rejections = Rejections {
-            message_of_check: words.collect(),
-            has_failed_job: listener.has_failed_job.into_inner(),
+        let Some(case) = question(&sequence, &templates).case("") else {
+            break;
         };
-        return Some((tidy::tidied(sequence, &tables)?, rejections));
+        let (result, listener) = run(case, Choices::exact(), 0).await?;
+        let Some(findings) = &result.failure else {
+            return answered(sequence, &templates, listener);
+        };
+        let first = findings.0.iter().filter_map(|it| it.step.index).min();
+        match first.and_then(|it| without_step(sequence, it)) {
+            Some(rest) => sequence = rest,
+            None => break,
+        }
     }
-    None
+    Ok(None)
+}
+
+fn without_step(mut sequence: Sequence, position: usize) -> Option<Sequence> {
+    let tables = sequence.tables();
+    *sequence.steps.get_mut(position)? = Value::Null;
+    tidy::tidied(sequence, &tables)
+}
+
+/// Makes a sequence expect what the model has reported of its [`question`].
+fn answered(
+    mut sequence: Sequence,
+    templates: &[String],
+    listener: Listener,
+) -> Result<Option<(Sequence, Rejections)>, Broken> {
+    // A case without a verdict ends before its report.
+    let Some(report) = listener.report.get() else {
+        return Ok(None);
+    };
+    let tables = sequence.tables();
+    for (position, error) in report.fields("errors") {
+        let write = position
+            .parse::<usize>()
+            .ok()
+            .and_then(|it| sequence.steps.get_mut(it));
+        let unknown = || {
+            Broken(format!(
+                "the model reports the outcome of the unknown step {position}"
+            ))
+        };
+        settle(write.ok_or_else(unknown)?, error.as_str());
+    }
+    let values = Vec::from_iter(report.list("templates").iter().zip(templates));
+    let check = sequence
+        .steps
+        .last_mut()
+        .filter(|_| values.len() == templates.len());
+    let check =
+        check.ok_or_else(|| Broken("the model's report does not fit its case".to_owned()))?;
+    if !expected::update(check, report.at("found"), &values)? {
+        return Ok(None);
+    }
+    let message = report.text("/found/message").to_owned() + report.text("/found/Message");
+    // Names of tables and times may change.
+    let words = message
+        .split(' ')
+        .filter(|it| !it.contains(|it: char| it.is_ascii_digit() || "[],".contains(it)));
+    let rejections = Rejections {
+        message_of_check: words.collect(),
+        has_failed_job: listener.has_failed_job.into_inner(),
+    };
+    Ok(tidy::tidied(sequence, &tables).map(|it| (it, rejections)))
 }
 
 /// Makes a write expect the outcome that it has on the model. One that has only now become invalid is removed.

@@ -1,39 +1,25 @@
 //! Names a shrunk failure, and the clause that it breaks. What has survived shrinking is what the bug is about.
 
+mod clauses;
+
 use lookback_cases::blame::strength::clause_of_files;
-use lookback_cases::finding::{Got, Insight, Mismatch, RecoveryPath, Tier};
+use lookback_cases::corpus::{Clause, Corpus};
+use lookback_cases::finding::{Got, Insight, Mismatch, RecoveryPath, Tier, Wanted};
 use lookback_cases::words;
 use lookback_protocol::number::Number;
 use serde_json::Value;
 
 use crate::json::{Json, any_string};
 use crate::reproduction::Reproduction;
-use crate::step;
+use crate::step::{self, Access};
+use clauses::{FEATURES, GROUPS, LIVE_GROUPS, REJECTIONS, general_clause};
 
-/// The fields and operations that have a clause of their own, the most specific first.
-const FEATURES: [(&str, &str); 19] = [
-    ("UpdateTimeToLive", "TTL-005"),
-    ("ClientRequestToken", "ITEM-019"),
-    ("ConditionalCheckFailedException", "ITEM-014"),
-    ("FilterExpression", "ITEM-042"),
-    ("QueryFilter", "ITEM-042"),
-    ("ScanFilter", "ITEM-042"),
-    ("ProjectionExpression", "ITEM-048"),
-    ("AttributesToGet", "ITEM-048"),
-    ("Statement", "ITEM-045"),
-    ("UpdateItem", "ITEM-015"),
-    ("UpdateExpression", "ITEM-015"),
-    ("ConditionExpression", "ITEM-046"),
-    ("Expected", "ITEM-046"),
-    ("TransactWriteItems", "ITEM-018"),
-    ("BatchGetItem", "ITEM-017"),
-    ("Limit", "ITEM-022"),
-    ("Query", "ITEM-020"),
-    ("TotalSegments", "ITEM-021"),
-    ("index", "ITEM-021"),
-];
 /// A double holds this many digits.
 const SHORT_DIGITS: usize = 15;
+
+fn group_of(clause: &Clause) -> &str {
+    clause.id.rsplit_once('-').map_or("", |it| it.0)
+}
 
 fn has_long_number(value: &Value) -> bool {
     let is_long = |text: &str| {
@@ -89,37 +75,176 @@ impl Reproduction {
         self.is_minimal && self.has_wrong_live_items() && has_long_number(self.sequence.check())
     }
 
-    /// The id of the broken clause, given the one that the whole case was reported under.
-    pub fn clause<'c>(&'c self, reported: &'c str) -> &'c str {
-        let (finding, sequence) = (&self.failure.0, &self.sequence);
-        let is_of_items =
-            step::writes_items(sequence.check()) || step::reads_items(sequence.check());
-        let feature = FEATURES
-            .iter()
-            .find(|it| self.is_minimal && sequence.mentions(it.0))
-            .map(|it| it.1);
-        let import = sequence.steps.iter().rfind(|it| it.has("/in/InputFormat"));
-        match finding.clause.as_deref().or(clause_of_files(finding)) {
-            _ if reported.is_empty() => reported,
-            Some(clause) => clause,
-            None if sequence.is_scenario => reported,
-            None if self.has_wrong_live_items() && self.has_respelled_key() => "ITEM-023",
-            None if self.compression().is_some() => "IMPORT-027",
-            None if self.loses_digits() => "ITEM-007",
-            None if self.has_wrong_live_items() => feature.unwrap_or("ITEM-024"),
-            None if is_of_items && finding.recovery_path().is_none() && finding.got.is_error() => {
-                feature.unwrap_or(reported)
+    /// The id of the clause that its failing assertion is about. `cited` are those that the whole case was reported under, the most
+    /// likely first. Without any, only the reference model says what is right.
+    pub fn clause<'c>(&'c self, corpus: &Corpus, cited: &[&'c str]) -> Option<&'c str> {
+        let finding = &self.failure.0;
+        let cited = Vec::from_iter(cited.iter().copied().filter(|it| !it.is_empty()));
+        cited.first()?;
+        if let Some(clause) = clause_of_files(finding) {
+            return Some(clause);
+        }
+        let known = |id: &'c str| Some((id, corpus.clauses.get(id)?));
+        let named = finding
+            .clause
+            .as_deref()
+            .into_iter()
+            .chain(cited.iter().copied());
+        let related = Vec::from_iter(named.filter_map(known).filter(|it| self.is_related(it.1)));
+        // The author of a scenario has chosen its clauses for its checks.
+        let chosen = related
+            .first()
+            .map(|it| it.0)
+            .filter(|_| self.sequence.is_scenario);
+        if let Some(path) = self.path_of_items() {
+            let is_of_path = |it: &&(&str, &Clause)| !LIVE_GROUPS.contains(&group_of(it.1));
+            let of_path = related.iter().find(is_of_path).map(|it| it.0);
+            return chosen.and(of_path).or(Some(self.clause_of_path(path)));
+        }
+        if self.has_wrong_live_items() {
+            return chosen.or(Some(self.clause_of_live_items()));
+        }
+        let general = general_clause(self.operation(), &self.sequence);
+        let says = |words: &[&str]| {
+            let mut clauses = related.iter().copied().chain(general.and_then(known));
+            let has_word = |text: &str| {
+                text.split(|it: char| !it.is_ascii_alphanumeric())
+                    .any(|it| words.contains(&it))
+            };
+            clauses
+                .find(|(_, it)| {
+                    has_word(&it.statement) || it.facts.as_deref().is_some_and(has_word)
+                })
+                .map(|it| it.0)
+        };
+        match (finding.pointer(), &finding.wanted) {
+            (Some(pointer), wanted) => {
+                let fields = Vec::from_iter(
+                    pointer
+                        .split('/')
+                        .filter(|it| it.starts_with(char::is_uppercase)),
+                );
+                // The runner demands some fields by itself, whatever the case is about.
+                let is_chosen = finding.clause.is_none() && !matches!(wanted, Wanted::Binding(_));
+                let of_field = fields.last().and_then(|it| says(&[it]));
+                let of_listing = general.filter(|_| {
+                    fields.len() == 1 && step::access(self.sequence.check()) == Access::Listing
+                });
+                chosen
+                    .filter(|_| is_chosen)
+                    .or(of_listing)
+                    .or(of_field)
+                    .or_else(|| says(&fields))
             }
-            None => match import
-                .filter(|_| reported == RecoveryPath::Import.guarantee_clause())
-                .map(|it| it.text("/in/InputFormat"))
+            _ if step::wants_error(self.sequence.check()) => {
+                let errors = match &finding.wanted {
+                    Wanted::Error(names) => Vec::from_iter(names.iter().map(String::as_str)),
+                    _ => Vec::new(),
+                };
+                says(&errors).or(chosen).or_else(|| says(&REJECTIONS))
+            }
+            _ if step::writes_items(self.sequence.check())
+                || step::reads_items(self.sequence.check()) =>
             {
+                self.feature()
+                    .filter(|_| chosen.is_none())
+                    .or(chosen)
+                    .or(general)
+            }
+            _ => chosen.or(general),
+        }
+    }
+
+    /// The operation whose response is wrong.
+    fn operation(&self) -> &str {
+        match self.sequence.check() {
+            check if check.has("items") => "Scan",
+            check if check.has("table") => "DescribeTable",
+            check if check.has("export") => "DescribeExport",
+            check => step::operation(check),
+        }
+    }
+
+    /// Whether a clause is about the failing call, or about an earlier one whose result that call looks at.
+    fn is_related(&self, clause: &Clause) -> bool {
+        let (operation, check) = (self.operation(), self.sequence.check());
+        let Some((_, operations)) = GROUPS.iter().find(|it| it.0.contains(&group_of(clause)))
+        else {
+            // The other groups are about any operation, and so about no call that merely prepares a case.
+            return !self.failure.0.is_wrong_rejection() || clause.statement.contains(operation);
+        };
+        let looks_at_result =
+            step::is_read(check) && operations.iter().any(|it| self.sequence.calls(it));
+        let is_of_items =
+            group_of(clause) == "ITEM" && (step::writes_items(check) || step::reads_items(check));
+        operations.contains(&operation) || looks_at_result || is_of_items
+    }
+
+    /// The path that has failed to deliver its items.
+    fn path_of_items(&self) -> Option<RecoveryPath> {
+        let (finding, check) = (&self.failure.0, self.sequence.check());
+        let has_items = self.failure.mismatch().is_some() || self.failure.job_failure().is_some();
+        let of_check = match self.operation() {
+            "DescribeExport" if self.sequence.mentions("INCREMENTAL_EXPORT") => {
+                Some(RecoveryPath::Incremental)
+            }
+            "DescribeExport" => Some(RecoveryPath::Export),
+            "DescribeImport" => Some(RecoveryPath::Import),
+            _ => None,
+        };
+        let is_read = finding.tier() == Some(Tier::Data) && step::reads_items(check);
+        let path = finding.recovery_path().or(of_check);
+        path.filter(|_| has_items || is_read)
+    }
+
+    fn clause_of_path(&self, path: RecoveryPath) -> &'static str {
+        let (sequence, check) = (&self.sequence, self.sequence.check());
+        let is_stale = matches!(
+            self.failure.mismatch(),
+            Some(Mismatch::Extra | Mismatch::Changed)
+        );
+        let import = sequence.steps.iter().rfind(|it| it.has("/in/InputFormat"));
+        match path {
+            RecoveryPath::Import if check.has("index") => "IMPORT-051",
+            _ if check.has("index") || check.has("/in/IndexName") => "CONSISTENCY-008",
+            RecoveryPath::PointInTime if sequence.mentions("UseLatestRestorableTime") => {
+                "PITR-RESTORE-008"
+            }
+            RecoveryPath::Export if sequence.mentions("FilterSpecification") => "EXPORT-FULL-023",
+            RecoveryPath::Export if is_stale && sequence.mentions("ExportTime") => {
+                "EXPORT-FULL-009"
+            }
+            RecoveryPath::Incremental
+                if !matches!(
+                    self.failure.mismatch(),
+                    Some(Mismatch::Changed | Mismatch::Repeated)
+                ) =>
+            {
+                "CONSISTENCY-007"
+            }
+            RecoveryPath::Import if self.compression().is_some() => "IMPORT-027",
+            RecoveryPath::Import => match import.map(|it| it.text("/in/InputFormat")) {
                 Some("CSV") => "IMPORT-033",
                 Some("ION") => "IMPORT-031",
-                Some(_) => "IMPORT-030",
-                None => reported,
+                _ => "IMPORT-030",
             },
+            path => path.guarantee_clause(),
         }
+    }
+
+    fn clause_of_live_items(&self) -> &'static str {
+        match self.feature() {
+            _ if self.has_respelled_key() => "ITEM-023",
+            _ if self.loses_digits() => "ITEM-007",
+            feature => feature.unwrap_or("ITEM-024"),
+        }
+    }
+
+    fn feature(&self) -> Option<&'static str> {
+        let mut features = FEATURES.iter().filter(|_| self.is_minimal);
+        features
+            .find(|it| self.sequence.mentions(it.0))
+            .map(|it| it.1)
     }
 
     /// What goes wrong, without names or values.

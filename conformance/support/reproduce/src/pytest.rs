@@ -22,8 +22,6 @@ pub use steps::body;
 pub const ENDPOINT_VARIABLE: &str = "DYNAMODB_ENDPOINT";
 /// A longer wait skips the test on a real clock, as `wait` in `helpers.py` does.
 const SLEEP_S_MAX: f64 = 3600.0;
-/// How often a test runs whose failure depends on chance.
-const FLAKY_RUNS: usize = 20;
 
 /// `BackupArn` and `backup-arn` become `backup_arn`.
 pub fn snake_case(text: &str) -> String {
@@ -44,15 +42,11 @@ pub fn snake_case(text: &str) -> String {
 /// A test with every step and check of a case. It serves to check this module against the catalogue.
 pub fn test_of_whole_case(case: &Case) -> Option<String> {
     let body = body(&crate::literal::sequence(case, None)?, None);
-    Some(file(
-        &case.id,
-        std::slice::from_ref(&case.title),
-        &body,
-        false,
-    ))
+    Some(file(&case.id, std::slice::from_ref(&case.title), &body, 1))
 }
 
-fn file(name: &str, paragraphs: &[String], body: &steps::Body, is_flaky: bool) -> String {
+fn file(name: &str, paragraphs: &[String], body: &steps::Body, runs: u16) -> String {
+    let is_flaky = runs > 1;
     let used = helpers::identifiers(&body.text);
     let fixtures = [("ddb", "Client"), ("s3", "Client"), ("prefix", "str")]
         .into_iter()
@@ -63,7 +57,7 @@ fn file(name: &str, paragraphs: &[String], body: &steps::Body, is_flaky: bool) -
             .map(|(name, kind)| format!("{name}: {kind}")),
     );
     let repeat = if is_flaky {
-        format!("@pytest.mark.parametrize(\"run\", range({FLAKY_RUNS}))\n")
+        format!("@pytest.mark.parametrize(\"run\", range({runs}))\n")
     } else {
         String::new()
     };
@@ -148,7 +142,7 @@ impl Reproduction {
             name,
             &paragraphs,
             &body(&self.sequence, Some(&self.failure.0)),
-            self.is_flaky,
+            self.runs,
         )
     }
 

@@ -1,5 +1,7 @@
 //! The result of shrinking.
 
+use lookback_cases::case::Case;
+use lookback_cases::finding::mask_volatile;
 use lookback_cases::words;
 use serde_json::Value;
 
@@ -8,6 +10,23 @@ use crate::sequence::Sequence;
 use crate::symptom::Failure;
 use crate::{pytest, step};
 
+/// The most lines of a test that somebody would read: if it needs them all, and if it may not.
+const MINIMAL_LINES_MAX: usize = 100;
+const UNFINISHED_LINES_MAX: usize = 40;
+/// The most characters of a name.
+const NAME_CHARS_MAX: usize = 80;
+
+/// Why shrinking has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Ending {
+    /// The user has asked for no tries.
+    AsFound,
+    Minimal,
+    OutOfTries,
+    /// By a signal or a time limit, so that another run would have come further, or less far.
+    Stopped,
+}
+
 /// A literal case that fails on a service at its last step, and passes on the reference model.
 #[derive(Clone, Debug)]
 pub struct Reproduction {
@@ -15,16 +34,89 @@ pub struct Reproduction {
     pub failure: Failure,
     /// The runs on the service that shrinking has taken.
     pub tries: u32,
+    pub ending: Ending,
     /// Whether every edit has been tried.
     pub is_minimal: bool,
     /// Whether the failure depends on chance.
     pub is_flaky: bool,
+    /// How often it has to run in order to fail.
+    pub runs: u16,
+    /// The other defects that its edits have met, which are not shrunk.
+    pub others: Vec<Reproduction>,
 }
 
 impl Reproduction {
     /// The fields of its case file that say what it does. They are equal for two findings with the same calls.
     pub fn calls(&self) -> Value {
         self.sequence.file()
+    }
+
+    /// Whether it is worth a pytest file.
+    pub fn deserves_test(&self) -> bool {
+        let lines = || self.body().lines().count();
+        match self.ending {
+            Ending::AsFound => true,
+            Ending::Minimal => lines() <= MINIMAL_LINES_MAX,
+            Ending::OutOfTries => lines() <= UNFINISHED_LINES_MAX,
+            Ending::Stopped => false,
+        }
+    }
+
+    /// Why it does not deserve one.
+    pub fn why_no_test(&self) -> &'static str {
+        match self.ending {
+            Ending::Stopped => "shrinking was stopped, or its time ran out",
+            Ending::OutOfTries => "shrinking has used up its tries",
+            Ending::AsFound | Ending::Minimal => "it needs too many calls for a readable test",
+        }
+    }
+
+    /// A line for a report, if its failure depends on chance.
+    pub fn note_on_chance(&self) -> String {
+        match self.runs {
+            1 => String::new(),
+            runs => format!("  The failure depends on chance, so the test runs {runs} times.\n"),
+        }
+    }
+
+    /// Its title as a name of Python.
+    pub fn name(&self) -> String {
+        let mut name = String::new();
+        // The name of an error says more than its status.
+        let title = pytest::snake_case(&self.title().replace("with HTTP 400 ", "with "));
+        for word in title
+            .split('_')
+            .filter(|it| !["a", "an", "the"].contains(it))
+        {
+            if name.len() + word.len() < NAME_CHARS_MAX {
+                name += &format!("_{word}");
+            }
+        }
+        name.trim_start_matches('_').to_owned()
+    }
+
+    /// Its calls as a case that cites no clause.
+    pub fn case(&self) -> Option<Case> {
+        let mut case = self.sequence.case("")?;
+        case.clauses.clear();
+        Some(case)
+    }
+
+    /// Its case file, apart from what the command adds.
+    pub fn case_file(&self, clause: Option<&str>, origin: &str) -> Value {
+        let mut file = self.calls();
+        file.set("title", self.title());
+        file.set("clauses", Vec::from_iter(clause));
+        file.set(
+            "why",
+            format!("Found by `{origin}`: {}", self.observation()),
+        );
+        file
+    }
+
+    /// The statements of its test.
+    pub(crate) fn body(&self) -> String {
+        pytest::body(&self.sequence, Some(&self.failure.0)).text
     }
 
     /// The number of its steps, apart from waits.
@@ -45,19 +137,24 @@ impl Reproduction {
             Some(words::difference(&self.failure.0)),
             words::insight(&self.failure.0),
         ];
-        Vec::from_iter(
+        let text = Vec::from_iter(
             parts
                 .iter()
                 .flatten()
                 .map(|it| lookback_client::shortened(it, CHARS_MAX)),
         )
-        .join("; ")
+        .join("; ");
+        // A message quotes the names of this run, which would make the file of each run another one.
+        match self.failure.0.got.is_error() || self.failure.job_failure().is_some() {
+            true => mask_volatile(&text),
+            false => text,
+        }
     }
 
     /// The body of its test, for a report. Of a long one, the middle is left out.
     pub fn outline(&self) -> String {
         const LINES_MAX: usize = 30;
-        let body = pytest::body(&self.sequence, Some(&self.failure.0)).text;
+        let body = self.body();
         let mut lines = Vec::from_iter(
             body.lines()
                 .map(|it| lookback_client::shortened(it, 160) + "\n"),

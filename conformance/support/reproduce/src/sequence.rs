@@ -8,6 +8,7 @@ use lookback_cases::case::{Case, load};
 use serde_json::{Value, json};
 
 use crate::json::{Json, any_string};
+use crate::subject::Subject;
 use crate::{source, step};
 
 /// The index of the original step.
@@ -27,6 +28,8 @@ pub struct Sequence {
     pub buckets: Vec<String>,
     /// Whether its calls were chosen to test one clause, which might not apply without them.
     pub is_scenario: bool,
+    /// What its check has to find wrong.
+    pub subject: Option<Subject>,
 }
 
 impl Sequence {
@@ -45,6 +48,7 @@ impl Sequence {
             steps,
             buckets: self.buckets.clone(),
             is_scenario: self.is_scenario,
+            subject: self.subject.clone(),
         }
     }
 

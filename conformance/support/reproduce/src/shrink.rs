@@ -1,34 +1,37 @@
 //! Delta debugging: applies each kind of edit in ever smaller chunks, while the service fails in the same way.
+//!
+//! Nothing here reads a clock, so a busy machine arrives at the same case.
 
+mod chance;
 mod first;
+mod origin;
+mod service;
 
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
-use std::sync::atomic::{AtomicU32, Ordering};
-use std::time::{Duration, Instant};
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
 use lookback_cases::case::Case;
-use lookback_cases::finding::{Got, Insight};
 use lookback_cases::run::CaseResult;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::edit::{self, Edit, Pass};
-use crate::json::Json;
-use crate::oracle::{self, Rejections};
-use crate::reproduction::Reproduction;
+use crate::oracle::{self, Broken, Rejections};
+use crate::reproduction::{Ending, Reproduction};
 use crate::sequence::Sequence;
 use crate::symptom::Failure;
-use crate::{margins, step};
+use crate::{literal, margins};
 
-/// No try starts after this time. On a real clock, one try takes all the waits of its case.
-const DURATION_MAX: Duration = Duration::from_secs(120);
+/// On a real clock, no try starts once the earlier ones have waited for so long in all.
+const WAITS_S_MAX: u32 = 1500;
 /// How many candidates run at once on a real clock, so that their waits overlap.
 const REAL_CLOCK_WIDTH: usize = 6;
-/// How often a candidate runs if its failure depends on chance.
-const FLAKY_RUNS: usize = 8;
 /// Among more than so many edits, a size of chunks is given up after so many failures in a row: the bug needs the quantity.
 const MANY_EDITS: usize = 40;
 const MISSES_MAX: usize = 5;
+/// How many other defects are kept of one failure.
+const OTHERS_MAX: usize = 2;
 
 /// How much work shrinking may take.
 #[derive(Clone, Copy)]
@@ -36,26 +39,29 @@ pub struct Limits<'a> {
     /// The runs on the service, after those that confirm the failure.
     pub tries_max: u32,
     pub has_movable_clock: bool,
-    /// Whether to make do with the smallest case so far.
+    /// Whether to end early. The smallest case so far then gets no test.
     pub stops: &'a (dyn Fn() -> bool + Sync),
     /// Gets the number of tries, and that of the steps which are left.
     pub progress: &'a (dyn Fn(u32, usize) + Sync),
 }
 
 /// Why a failure has no test.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum NotReproduced {
     /// The reference model does not pass the literal case.
     ByModel,
     /// The service does not fail it in the same way.
     ByService,
     OutOfTime,
+    /// A defect of Lookback, which has to end the run.
+    Internal(String),
 }
 
 impl std::fmt::Display for NotReproduced {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         out.write_str(match self {
             Self::ByModel => "the reference model does not confirm what its calls expect",
+            Self::Internal(why) => why,
             Self::OutOfTime => "the run was stopped, or its time ran out",
             Self::ByService => {
                 "its calls alone did not fail again, so it may be flaky or need other traffic"
@@ -70,23 +76,36 @@ struct Failing {
     sequence: Sequence,
     failure: Failure,
     rejections: Rejections,
-    /// The steps before the check that the service gets wrong too. A test would stop there.
-    other_failures: BTreeSet<usize>,
+    /// What the service gets wrong before the check. A test would stop there.
+    earlier: Vec<Failure>,
+}
+
+/// What has become of a candidate.
+enum Judged {
+    Better(Box<Failing>),
+    /// Its check fails for another reason.
+    Other(Box<Failing>),
+    Rejected,
 }
 
 struct Shrinker<'a, S> {
     service: S,
     limits: Limits<'a>,
     clause: &'a str,
-    started: Instant,
     tries: AtomicU32,
+    waited_s: AtomicU32,
     /// The hashes of the candidates so far.
     tried: BTreeSet<u64>,
     /// The variants of the model that pass the first candidate, and so have to pass all.
     variants: Vec<u64>,
-    is_flaky: bool,
-    /// Whether candidates run in their [`hasty`] form.
+    /// How often a candidate may run until it fails.
+    repeats: u32,
+    /// Whether candidates run with shortened waits, and whether one has.
     is_hasty: bool,
+    was_hasty: AtomicBool,
+    /// The edits of the best case that show another defect.
+    others: Vec<Failing>,
+    broken: OnceLock<Broken>,
 }
 
 /// Shrinks a case to the calls that one of its failures needs. `service` runs a case, and returns `None` if it cannot.
@@ -99,58 +118,125 @@ pub async fn reproduce<F: Future<Output = Option<CaseResult>>>(
     limits: Limits<'_>,
     service: impl Fn(Case) -> F,
 ) -> Result<Reproduction, NotReproduced> {
-    let mut shrinker = Shrinker {
-        service,
+    let whole = literal::sequence(case, first::last_step(failure)).ok_or(NotReproduced::ByModel)?;
+    let shrinker = |is_hasty| Shrinker {
+        service: &service,
         limits,
         clause: case.clause(),
-        started: Instant::now(),
         tries: AtomicU32::new(0),
+        waited_s: AtomicU32::new(0),
         tried: BTreeSet::new(),
         variants: Vec::new(),
-        is_flaky: false,
-        is_hasty: true,
+        repeats: 1,
+        is_hasty,
+        was_hasty: AtomicBool::new(false),
+        others: Vec::new(),
+        broken: OnceLock::new(),
     };
-    let mut best = shrinker.first(case, failure).await?;
-    (shrinker.tries, shrinker.started) = (AtomicU32::new(0), Instant::now());
-    let first = best.clone();
-    let mut is_minimal = shrinker.shrink(&mut best).await;
-    shrinker.is_hasty = false;
-    // With its full time limits, what is saved has to fail again.
-    if limits.tries_max > 0
-        && !(limits.stops)()
-        && shrinker
-            .run(&best.sequence, &best.failure, true)
-            .await
-            .0
-            .is_none()
-    {
-        shrinker.is_flaky = true;
-        if hasty(&best.sequence, false).is_some()
-            && shrinker
-                .run(&best.sequence, &best.failure, true)
-                .await
-                .0
-                .is_none()
-        {
-            (best, shrinker.is_flaky, shrinker.tried) = (first, false, BTreeSet::new());
-            is_minimal = shrinker.shrink(&mut best).await;
-        }
+    let mut hasty = shrinker(limits.tries_max > 0 || limits.has_movable_clock);
+    let mut result = hasty.reproduce(&whole, failure).await;
+    // Haste can hide a failure, and can make one.
+    if matches!(result, Err(NotReproduced::ByService)) && hasty.was_hasty.into_inner() {
+        result = shrinker(false).reproduce(&whole, failure).await;
     }
-    let is_flaky = shrinker.is_flaky || best.sequence.is_concurrent();
-    Ok(Reproduction {
-        sequence: best.sequence,
-        failure: best.failure,
-        tries: shrinker.tries.into_inner(),
-        is_minimal,
-        is_flaky,
-    })
+    // The oracle corrects a wrong expectation, which a correct service then meets.
+    if matches!(result, Err(NotReproduced::ByService))
+        && oracle::on_model(case)
+            .await
+            .is_some_and(|it| it.failure.is_some())
+    {
+        return Err(NotReproduced::ByModel);
+    }
+    result
 }
 
 impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
+    async fn reproduce(
+        &mut self,
+        whole: &Sequence,
+        failure: &Failure,
+    ) -> Result<Reproduction, NotReproduced> {
+        let result = Box::pin(self.shrunk(whole, failure)).await;
+        match self.broken.take() {
+            Some(Broken(why)) => Err(NotReproduced::Internal(why)),
+            None => result,
+        }
+    }
+
+    async fn shrunk(
+        &mut self,
+        whole: &Sequence,
+        failure: &Failure,
+    ) -> Result<Reproduction, NotReproduced> {
+        let mut best = Box::pin(self.first(whole, failure)).await?;
+        if self.limits.tries_max == 0 {
+            return Ok(self.reproduction(best, Ending::AsFound, None));
+        }
+        (self.tries, self.waited_s) = (AtomicU32::new(0), AtomicU32::new(0));
+        self.repeats = self.measure(&best, chance::FIRST_RUNS).await?.repeats();
+        let mut has_origin = false;
+        let (is_minimal, rate) = loop {
+            let is_minimal = self.shrink(&mut best).await;
+            if !has_origin && let Some(origin) = Box::pin(self.origin(&best)).await {
+                (best, has_origin) = (origin, true);
+                continue;
+            }
+            let rate = self.measure(&best, chance::LAST_RUNS).await?;
+            if self.repeats > 1 || !rate.is_flaky() {
+                break (is_minimal, rate);
+            }
+            // Candidates have passed by chance.
+            (self.repeats, self.tried) = (rate.repeats(), BTreeSet::new());
+        };
+        let mut others = Vec::new();
+        for other in std::mem::take(&mut self.others) {
+            if !rate.is_flaky() && self.is_legal(&other.sequence).await {
+                others.push(self.reproduction(other, Ending::Stopped, None));
+            }
+        }
+        self.confirm_without_haste(&best).await?;
+        let ending = match is_minimal {
+            _ if self.is_stopped() => Ending::Stopped,
+            true => Ending::Minimal,
+            false => Ending::OutOfTries,
+        };
+        Ok(Reproduction {
+            others,
+            ..self.reproduction(best, ending, rate.runs_of_test())
+        })
+    }
+
+    fn reproduction(&self, failing: Failing, ending: Ending, runs: Option<u16>) -> Reproduction {
+        // A race that is always lost here may be won on another machine.
+        let runs = runs.or(failing
+            .sequence
+            .is_concurrent()
+            .then_some(chance::TEST_RUNS_MIN));
+        Reproduction {
+            sequence: failing.sequence,
+            failure: failing.failure,
+            tries: self.tries.load(Ordering::Relaxed),
+            ending,
+            is_minimal: ending == Ending::Minimal,
+            is_flaky: runs.is_some(),
+            runs: runs.unwrap_or(1),
+            others: Vec::new(),
+        }
+    }
+
+    fn is_stopped(&self) -> bool {
+        self.broken.get().is_some() || (self.limits.stops)()
+    }
+
     fn has_ended(&self) -> bool {
         self.tries.load(Ordering::Relaxed) >= self.limits.tries_max
-            || self.started.elapsed() > DURATION_MAX
-            || (self.limits.stops)()
+            || self.waited_s.load(Ordering::Relaxed) >= WAITS_S_MAX
+            || self.is_stopped()
+    }
+
+    /// The answer of the oracle. If it has none, shrinking stops.
+    fn heard<T>(&self, answer: Result<T, Broken>) -> Option<T> {
+        answer.map_err(|it| self.broken.get_or_init(|| it)).ok()
     }
 
     /// Returns whether no edit is left.
@@ -160,110 +246,130 @@ impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
             for pass in edit::PASSES {
                 self.apply(pass, best).await;
             }
-            if best.sequence == before {
+            if best.sequence != before {
+                continue;
+            }
+            // Unless an edit has made another item wrong, there is no defect to slide to, and a test needs no control.
+            let has_second_loss = self.others.iter().any(|it| it.failure.key().is_some());
+            if has_second_loss || best.sequence.subject.take().is_none() {
                 return !self.has_ended();
             }
         }
         false
     }
 
-    /// Runs a sequence on the service. Returns a failure of its check that is `like` the given one, and the other steps that fail.
-    async fn run(
-        &self,
-        sequence: &Sequence,
-        like: &Failure,
-        is_strict: bool,
-    ) -> (Option<Failure>, BTreeSet<usize>) {
-        let hasty = hasty(sequence, self.limits.has_movable_clock).filter(|_| self.is_hasty);
-        let sequence = hasty.as_ref().unwrap_or(sequence);
-        let (last, mut others) = (sequence.setup().len(), BTreeSet::new());
-        let may_repeat = self.limits.tries_max > 0 && (self.is_flaky || sequence.is_concurrent());
-        for _ in 0..if may_repeat { FLAKY_RUNS } else { 1 } {
+    /// Whether every legal service passes a sequence that the exact model passes.
+    async fn is_legal(&self, sequence: &Sequence) -> bool {
+        let allowed = async {
             let Some(case) = sequence.case(self.clause) else {
-                break;
+                return Ok(false);
             };
-            self.tries.fetch_add(1, Ordering::Relaxed);
-            let Some(result) = (self.service)(case).await else {
-                break;
-            };
-            if matches!(like.0.got, Got::NoResponse { .. }) && result.lost_its_connection() {
-                return (Some(like.clone()), others);
+            for &variant in &self.variants {
+                if is_worth_asking(variant, &case) && !oracle::allows(variant, &case).await? {
+                    return Ok(false);
+                }
             }
-            let mut failures = result
-                .failure
-                .as_ref()
-                .map(Failure::all_of)
-                .unwrap_or_default();
-            // Only the runner makes these checks, so they would not stop a test.
-            failures.retain(|it| {
-                !matches!(it.0.insight, Some(Insight::ChangedSource(_)))
-                    && (it.0.step.index == Some(last) || it.0.got != Got::OtherFormat)
-            });
-            others = failures
-                .iter()
-                .filter_map(|it| it.0.step.index)
-                .filter(|it| *it < last)
-                .collect();
-            failures.retain(|it| it.0.step.index == Some(last));
-            let same = failures.iter().find(|it| it.is_like(like));
-            let same = same.or_else(|| failures.iter().find(|it| !is_strict && it.resembles(like)));
-            if same.is_some() || (self.limits.stops)() {
-                return (same.cloned(), others);
-            }
-        }
-        (None, others)
+            oracle::allows_any_winner(sequence).await
+        };
+        self.heard(allowed.await) == Some(true)
     }
 
-    /// The candidate as the new best, if it is one.
-    async fn judge(&self, candidate: Sequence, best: &Failing) -> Option<Failing> {
-        let (sequence, rejections) = oracle::completed(candidate).await?;
-        (rejections.are_among(&best.rejections)
-            && sequence != best.sequence
-            && margins::are_kept(&sequence))
-        .then_some(())?;
-        let (failure, other_failures) = self.run(&sequence, &best.failure, true).await;
-        let failure = failure.filter(|_| other_failures.len() <= best.other_failures.len())?;
-        oracle::allows_any_winner(&sequence).await.then_some(())?;
-        let case = sequence.case(self.clause)?;
-        for &variant in &self.variants {
-            (!is_worth_asking(variant, &case) || oracle::allows(variant, &case).await)
-                .then_some(())?;
+    async fn judge(&self, candidate: Sequence, best: &Failing) -> Judged {
+        let completed = self.heard(oracle::completed(candidate).await).flatten();
+        let Some((sequence, rejections)) = completed.filter(|(sequence, rejections)| {
+            rejections.are_among(&best.rejections)
+                && *sequence != best.sequence
+                && margins::are_kept(sequence)
+        }) else {
+            return Judged::Rejected;
+        };
+        let seen = self.run(&sequence, &best.failure, true).await;
+        let failing = |sequence, failure, earlier| {
+            Box::new(Failing {
+                sequence,
+                failure,
+                rejections,
+                earlier,
+            })
+        };
+        match seen.same {
+            _ if seen.earlier.len() > best.earlier.len() => Judged::Rejected,
+            Some(same) if self.is_legal(&sequence).await => {
+                Judged::Better(failing(sequence, same, seen.earlier))
+            }
+            Some(_) => Judged::Rejected,
+            None => match seen
+                .unlike
+                .into_iter()
+                .find(|it| is_other_defect(it, &sequence, best))
+            {
+                Some(other) => Judged::Other(failing(sequence, other, seen.earlier)),
+                None => Judged::Rejected,
+            },
         }
-        Some(Failing {
-            sequence,
-            failure,
-            rejections,
-            other_failures,
-        })
     }
 
-    /// The result of some edits, unless it is unsound or has been tried.
-    fn candidate(&mut self, best: &Sequence, edits: &[Edit]) -> Option<Sequence> {
-        let candidate =
-            edit::applied(best, edits).filter(|it| it != best && margins::are_kept(it))?;
+    /// The result of some edits with its hash, unless it is unsound or has been tried.
+    fn candidate(&mut self, best: &Sequence, edits: &[Edit]) -> Option<(u64, Sequence)> {
+        let candidate = edit::applied(best, edits)
+            .filter(|it| it.steps != best.steps && margins::are_kept(it))?;
         let mut hasher = DefaultHasher::new();
-        candidate.steps.hash(&mut hasher);
-        self.tried.insert(hasher.finish()).then_some(candidate)
+        (&candidate.steps, candidate.subject.is_some()).hash(&mut hasher);
+        let hash = hasher.finish();
+        self.tried.insert(hash).then_some((hash, candidate))
+    }
+
+    /// How many runs of a sequence go on at once.
+    fn width(&self, sequence: &Sequence) -> usize {
+        match self.limits.has_movable_clock || sequence.waits_s() == 0.0 {
+            true => 1,
+            false => REAL_CLOCK_WIDTH,
+        }
+    }
+
+    /// Tries some chunks of edits side by side. Returns whether one of them has given a new best case.
+    async fn improve(&mut self, best: &mut Failing, chunks: Vec<&[Edit]>) -> bool {
+        let candidates = chunks
+            .into_iter()
+            .filter_map(|it| self.candidate(&best.sequence, it));
+        let (hashes, candidates): (Vec<_>, Vec<_>) = candidates.unzip();
+        let judged = Vec::from_iter(candidates.into_iter().map(|it| self.judge(it, best)));
+        let judged = futures::future::join_all(judged).await;
+        let mut better = None;
+        for (hash, judged) in hashes.into_iter().zip(judged) {
+            match judged {
+                Judged::Better(it) if better.is_none() => better = Some(*it),
+                // It may come up again, as an edit of a later best case.
+                Judged::Better(_) => drop(self.tried.remove(&hash)),
+                Judged::Other(other) => {
+                    self.tried.remove(&hash);
+                    let is_known = self
+                        .others
+                        .iter()
+                        .any(|it| it.failure.is_like(&other.failure));
+                    self.others
+                        .extend((!is_known && self.others.len() < OTHERS_MAX).then_some(*other));
+                }
+                Judged::Rejected => {}
+            }
+        }
+        let Some(better) = better else {
+            return false;
+        };
+        // In a case that is not minimal yet, an edit may expose the same defect in another item.
+        self.others.clear();
+        *best = better;
+        true
     }
 
     /// Works from the end, so that what remains of a numbered run is its beginning.
     async fn apply(&mut self, pass: Pass, best: &mut Failing) {
-        let width = if self.limits.has_movable_clock || best.sequence.waits_s() == 0.0 {
-            1
-        } else {
-            REAL_CLOCK_WIDTH
-        };
-        let mut edits = if self.has_ended() {
-            Vec::new()
-        } else {
-            pass.edits(&best.sequence)
-        };
-        let mut size = if matches!(pass, Pass::Chunks(_)) {
-            edits.len()
-        } else {
-            1
-        };
-        loop {
+        if self.has_ended() {
+            return;
+        }
+        let (width, mut edits) = (self.width(&best.sequence), pass.edits(&best.sequence));
+        let [mut size, size_min] = pass.chunk_sizes(edits.len());
+        while size >= size_min {
             let (mut kept, mut misses) = (0, 0);
             while kept < edits.len()
                 && !self.has_ended()
@@ -271,35 +377,15 @@ impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
                     || edits.len() <= MANY_EDITS
                     || matches!(pass, Pass::Each(_)))
             {
-                (self.limits.progress)(
-                    self.tries.load(Ordering::Relaxed),
-                    best.sequence.steps.len(),
-                );
-                let open = edits.get(..edits.len() - kept).unwrap_or_default();
-                let candidates = Vec::from_iter(
-                    open.rchunks(size)
-                        .take(width)
-                        .filter_map(|it| self.candidate(&best.sequence, it)),
-                );
                 let tries = self.tries.load(Ordering::Relaxed);
-                let judged = Vec::from_iter(candidates.into_iter().map(|it| self.judge(it, best)));
-                match futures::future::join_all(judged)
-                    .await
-                    .into_iter()
-                    .flatten()
-                    .next()
-                {
-                    Some(better) => {
-                        (*best, misses) = (better, 0);
-                        edits = pass.edits(&best.sequence);
-                    }
-                    None => {
-                        kept += size * width;
-                        misses += usize::from(
-                            self.tries.load(Ordering::Relaxed) > tries
-                                || edits.len() > 10 * MANY_EDITS,
-                        );
-                    }
+                (self.limits.progress)(tries, best.sequence.steps.len());
+                let chunks = edits.split_at(edits.len() - kept).0.rchunks(size);
+                if self.improve(best, chunks.take(width).collect()).await {
+                    (edits, misses) = (pass.edits(&best.sequence), 0);
+                } else {
+                    kept += size * width;
+                    let has_run = self.tries.load(Ordering::Relaxed) > tries;
+                    misses += usize::from(has_run || edits.len() > 10 * MANY_EDITS);
                 }
             }
             if size <= 1 || edits.is_empty() {
@@ -310,25 +396,15 @@ impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
     }
 }
 
-/// A sequence whose last read is hardly polled in real time, which each failing try would otherwise spend in full.
-fn hasty(sequence: &Sequence, has_movable_clock: bool) -> Option<Sequence> {
-    let mut check = sequence.check().clone();
-    let is_listing = step::access(&check) == step::Access::Listing;
-    ((check.has("until") || check.has("index")) && (step::reads_items(&check) || is_listing))
-        .then_some(())?;
-    let wait = json!({ "wait_s": check.at("within_s").as_f64().unwrap_or(30.0) });
-    check.set("within_s", if has_movable_clock { 0.1 } else { 1.0 });
-    Some(
-        sequence.with_steps(
-            sequence
-                .setup()
-                .iter()
-                .cloned()
-                .chain(has_movable_clock.then_some(wait))
-                .chain([check])
-                .collect(),
-        ),
-    )
+/// Whether the failure of an edit of `best` cannot be the same defect in another form.
+fn is_other_defect(failure: &Failure, edited: &Sequence, best: &Failing) -> bool {
+    match (&edited.subject, &best.sequence.subject) {
+        (Some(subject), Some(before)) if let Some(key) = failure.key() => {
+            before.is_alone_in(&best.failure) && !subject.has_key(key)
+        }
+        // An edited scenario tests no clause.
+        _ => !edited.is_scenario && failure.0.got.is_error() && !failure.is_like(&best.failure),
+    }
 }
 
 /// A large case is costly, and is about to shrink anyway, so only the exact variant and one adversarial one run it.

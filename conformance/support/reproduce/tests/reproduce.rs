@@ -1,6 +1,9 @@
 //! Shrinks failures on models with one defect each.
 #![allow(clippy::unwrap_used, clippy::indexing_slicing)]
 
+#[path = "reproduce/faithful.rs"]
+mod faithful;
+
 use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -69,6 +72,15 @@ async fn shrunk(case: &Case, defect: Defect) -> Result<Reproduction, NotReproduc
     Ok(shrunk)
 }
 
+/// The clause that the test cites, of a case that was reported under another.
+fn clause(shrunk: &Reproduction, reported: &str) -> String {
+    let corpus = Corpus::load_selected(&Source::BuiltIn, &|_| false).unwrap();
+    shrunk
+        .clause(&corpus, &[reported])
+        .unwrap_or("none")
+        .to_owned()
+}
+
 fn own(steps: Vec<Value>) -> Case {
     load::parse(
         "file/own",
@@ -127,7 +139,7 @@ async fn a_read_that_the_runner_adds_becomes_the_check() {
         .unwrap();
     assert_eq!(shrunk.call_count(), 3);
     assert!(shrunk.outline().contains("ddb.query"));
-    assert_eq!(shrunk.clause("ITEM-001"), "ITEM-020");
+    assert_eq!(clause(&shrunk, "ITEM-001"), "ITEM-020");
 }
 
 #[tokio::test]
@@ -162,7 +174,7 @@ async fn lost_digits_cite_the_clause_about_numbers_and_two_findings_get_the_same
     let plain = json!({ "pk": { "S": "two" }, "price": { "N": LONG }, "tags": { "SS": ["x"] } });
     let first = shrunk(&round_trip(&[nested]), defect).await.unwrap();
     assert_eq!(
-        (&*first.title(), first.clause("ITEM-001")),
+        (&*first.title(), &*clause(&first, "ITEM-001")),
         ("Scan returns a wrong number", "ITEM-007")
     );
     assert_eq!(
@@ -201,7 +213,7 @@ async fn a_failed_import_is_named_by_the_compression_only_if_it_needs_that() {
     for (defect, title, clause) in defects {
         let shrunk = shrunk(&case, defect).await.unwrap();
         assert!(shrunk.title().starts_with(title), "{}", shrunk.title());
-        assert_eq!(shrunk.clause("IMPORT-030"), clause);
+        assert_eq!(self::clause(&shrunk, "IMPORT-030"), clause);
     }
 }
 

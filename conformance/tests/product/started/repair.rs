@@ -95,6 +95,15 @@ fn only_the_failures_of_a_report_run_again() {
     let options = format!("--failed {}", report.display());
     let repaired = run("check", &service::command(""), &options);
     assert!(repaired.out.contains("0 fail of 1 "), "{}", repaired.out);
+    let listing =
+        "--failed: 1 case run again; 1 now passes\n  now passes         restore/all-items\n";
+    assert!(repaired.out.starts_with(listing), "{}", repaired.out);
+    let unchanged = run("check", &service::command("empty-restores"), &options);
+    assert!(
+        unchanged.out.contains("; 1 still fails\n"),
+        "{}",
+        unchanged.out
+    );
     // A failure that cannot run again must not look repaired.
     let text = std::fs::read_to_string(&report).unwrap();
     let text = text.replace("restore/all-items", "file/mine");

@@ -123,7 +123,7 @@ pub struct CheckArgs {
     pub explain: Option<String>,
     /// Shrink each failure to a test that needs only pytest and boto3
     ///
-    /// Failures with the same cause share a test, but each case that you name gets its own. Each is shrunk for up to two
+    /// Failures with the same cause share a test, but each case that you name gets its own. All shrinking ends after ten
     /// minutes. No file is replaced (docs/cases.md).
     #[arg(long, value_name = "DIR")]
     #[arg(conflicts_with_all = ["baseline_build", "aws", "resume", "replay", "persistent", "explain"])]

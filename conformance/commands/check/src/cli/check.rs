@@ -4,6 +4,7 @@ mod against;
 mod case_files;
 mod clock;
 mod execute;
+mod failed;
 mod options;
 pub(super) mod output;
 mod own_cases;

@@ -9,7 +9,7 @@ use lookback_cases::run::CaseResult;
 use lookback_cases::words;
 use lookback_command::CommandError;
 use lookback_gate::baseline::Standing;
-use lookback_reproduce::{Failure, Reproduction, reproduce};
+use lookback_reproduce::{Failure, NotReproduced, Reproduction, reproduce};
 
 use super::Builds;
 use super::build::{Run, Sample};
@@ -80,15 +80,18 @@ impl Builds<'_> {
             .limits(options.tries_max, &stops, &note);
         let is_of_items = matches!(suspect.sample(), Sample::Items { .. });
         let service = |case| async move { Some(self.run_on_both(case, is_of_items).await?.0) };
-        let Ok(shrunk) = Box::pin(reproduce(&entry.case, &entry.failure, limits, service)).await
-        else {
+        let shrunk = Box::pin(reproduce(&entry.case, &entry.failure, limits, service)).await;
+        if let Err(NotReproduced::Internal(why)) = &shrunk {
+            return Err(crate::saver::internal_error(why, self.plan.seed));
+        }
+        let Ok(shrunk) = shrunk else {
             return Ok(Some(Saved {
                 title,
                 path: entry.write_case(&folder)?,
                 test: None,
             }));
         };
-        let [path, test] = entry.write(&shrunk, &folder, &clauses(source)?, command)?;
+        let (path, test) = entry.write(&shrunk, &folder, &clauses(source)?, command)?;
         let clause = entry.case.clauses.first().cloned();
         if !is_of_items && let Some((_, Some(loss))) = self.run_on_both(entry.case, false).await {
             suspect.loss = Loss {
@@ -105,7 +108,7 @@ impl Builds<'_> {
         Ok(Some(Saved {
             title,
             path,
-            test: Some((shrunk, test)),
+            test: test.map(|it| (shrunk, it)),
         }))
     }
 
@@ -162,7 +165,7 @@ impl Builds<'_> {
                 ..self.change.pair.clone()
             };
             return Entry::new(
-                options.name_of(&whole),
+                crate::case_file::name(options.target(), &whole),
                 Box::pin(failing_case(&pair, &whole, command, true)).await?,
             );
         }

@@ -108,7 +108,7 @@ pub struct ExploreArgs {
     pub focus: Option<Focus>,
     /// Replay the cases in this folder first, and save new findings there
     ///
-    /// Each is saved as a case at once, and as a pytest file at the end of the run.
+    /// Each is saved as a case at once. Once it is shrunk, at the end of the run, it also gets a pytest file.
     #[arg(long, value_name = "DIR", conflicts_with = "traces")]
     pub regressions: Option<PathBuf>,
     /// The service that gives the expected responses: a URL, or model
@@ -123,7 +123,7 @@ pub struct ExploreArgs {
     /// Run for about this time, including shrinking, or until --steps; without a baseline, continue after a failure
     ///
     /// The last fifth is for shrinking. With --focus all, recovery programs get three quarters of the rest. A run also exceeds
-    /// the time if it has yet to check a kind of recovery, or to confirm a regression.
+    /// the time if it has yet to check a kind of recovery, or to confirm a regression. Shrinking may take N minutes by itself.
     #[arg(long, value_name = "N", value_parser = lookback_service::values::minutes, conflicts_with_all = ["expectations", "aws", "report"])]
     pub(crate) minutes: Option<f64>,
     /// Continue after a new difference, and group differences by cause
@@ -189,13 +189,14 @@ pub struct ExploreArgs {
     /// Shrink at most N causes [default: 8 with --regressions; else 3 with --minutes or a baseline, 0 with --keep-going, or 1]
     ///
     /// Without this option, only one cause is shrunk for each kind of backup, restore or export. --regressions saves the
-    /// other failures as they are, and later runs shrink them.
+    /// other failures as cases, and later runs shrink them; with 0, it writes their tests as they are. Without --minutes, all
+    /// shrinking ends after ten minutes.
     #[arg(long, value_name = "N", help_heading = SHRINKING)]
     pub shrink: Option<usize>,
     /// Maximum number of attempts to shrink one program [default: 1500; 0 with --aws, because each is billed]
     #[arg(long, value_name = "N", default_value = "1500", hide_default_value = true, default_value_if("aws", "true", "0"), help_heading = SHRINKING)]
     pub shrink_tries: u32,
-    /// Where shrunk programs are written, as cases and pytest files [default: traces/ of the corpus]
+    /// Where shrunk programs are written, as cases and pytest files [default: traces/ of the corpus, where pytest collects nothing by itself]
     #[arg(long, value_name = "DIR", help_heading = SHRINKING)]
     pub traces: Option<PathBuf>,
     /// Write the figures of this run into corpus/exploration/NAME.json
@@ -237,6 +238,9 @@ pub(super) struct TimeBudget {
 /// The share of `--minutes` that is kept for shrinking, and the share of the rest that recovery programs get beside item programs.
 const SHARE_OF_SHRINKING: f64 = 0.2;
 const SHARE_OF_RECOVERY: f64 = 0.75;
+/// The limit on all shrinking without `--minutes`, and the least that it gets with that option.
+const SHRINKING_MAX: Duration = Duration::from_secs(600);
+const SHRINKING_MIN: Duration = Duration::from_secs(60);
 /// More than any run reaches.
 const STEPS_WITHOUT_LIMIT: u64 = 1 << 56;
 
@@ -317,6 +321,9 @@ impl ExploreArgs {
             repeats_kinds: self.shrink.is_some(),
             keeps_going: self.keep_going || self.minutes.is_some(),
             tries_max: self.shrink_tries,
+            duration_max: Some(self.minutes.map_or(SHRINKING_MAX, |it| {
+                Duration::from_secs_f64(it * 60.0).max(SHRINKING_MIN)
+            })),
             ..save::Options::default()
         }
     }
@@ -419,6 +426,19 @@ impl ExploreArgs {
                 ("case-file", Some(path_text(case))),
             ],
         )
+    }
+
+    /// The command that shrinks so many cases of a folder, without a new search.
+    pub(super) fn shrink_command(&self, folder: &Path, count: usize) -> String {
+        let options = [
+            ("endpoint", self.at.endpoint.clone()),
+            ("focus", Some("recovery".to_owned())),
+            ("lacks", Some(self.lacks.join(","))),
+            ("regressions", Some(path_text(folder))),
+            ("steps", Some("0".to_owned())),
+            ("shrink", Some(count.to_string())),
+        ];
+        self.command_line("explore", &options)
     }
 
     /// The command that runs a written test on the explored service.

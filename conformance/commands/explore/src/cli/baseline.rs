@@ -131,7 +131,8 @@ impl Session<'_> {
         let (command, took_s) = (args.repeat_command(seed), started.elapsed().as_secs_f64());
         let options = args.save_options();
         let progress = crate::save::Progress::default();
-        let saving = builds.save(&self.corpus_source, &options, &command, &progress);
+        let origin = crate::save::origin(seed);
+        let saving = builds.save(&self.corpus_source, &options, &origin, &progress);
         let saved = monitor
             .watch(|| format!("shrinking, {}", progress.text()), saving)
             .await?;

@@ -1,6 +1,7 @@
 //! Tells what has become of the findings, with the commands that run their tests.
 
 use lookback_command::{counted, print};
+use lookback_reproduce::Ending;
 
 use super::args::ExploreArgs;
 use crate::save::{Event, Saver};
@@ -8,7 +9,7 @@ use crate::save::{Event, Saver};
 const NO_EVIDENCE: &str =
     "  No clause says which response is right, so this is kept apart from the regression tests.\n";
 const UNFINISHED: &str =
-    "  Shrinking reached its limit, so the failure may not need all of this.\n";
+    "  Shrinking has used up its tries, so the failure may not need all of this.\n";
 
 pub fn print_event(args: &ExploreArgs, event: Event<'_>) {
     print(&match event {
@@ -24,11 +25,18 @@ pub fn print_event(args: &ExploreArgs, event: Event<'_>) {
                 args.check_command(path),
             );
             match test {
+                Some((shrunk, test)) if shrunk.ending == Ending::AsFound => format!(
+                    "\nwritten as it is, with {}: {}\n{note}  {}\n  {check}\n",
+                    counted(steps, "call"),
+                    shrunk.title(),
+                    args.pytest_command(test)
+                ),
                 Some((shrunk, test)) => {
                     let (calls, pytest) = (counted(steps, "call"), args.pytest_command(test));
                     let progress = if shrunk.is_minimal { "" } else { UNFINISHED };
+                    let chance = shrunk.note_on_chance();
                     format!(
-                        "\nshrunk to {calls}: {}\n{}{progress}{note}  {pytest}\n  {check}\n",
+                        "\nshrunk to {calls}: {}\n{}{chance}{progress}{note}  {pytest}\n  {check}\n",
                         shrunk.title(),
                         shrunk.outline()
                     )
@@ -42,8 +50,17 @@ pub fn print_event(args: &ExploreArgs, event: Event<'_>) {
         Event::Merged { cause, path } => {
             format!("\nthe same calls as {}: {cause}\n", path.display())
         }
+        Event::Twin { cause, path, twin } => format!(
+            "\nprobably the defect of {}, so {} has no test of its own: {cause}\n",
+            twin.display(),
+            path.display()
+        ),
+        Event::Other { cause, path } => format!(
+            "\nanother defect, which shrinking has met: {cause}\n  {}\n",
+            args.check_command(path)
+        ),
         Event::NotShrunk { cause, path, why } => format!(
-            "\nnot shrunk: {cause}\n  {why}\n  {}\n",
+            "\nsaved without a test: {cause}\n  {why}\n  {}\n",
             args.check_command(path)
         ),
         Event::NotReproduced { cause, program } => {
@@ -57,12 +74,13 @@ pub fn print_event(args: &ExploreArgs, event: Event<'_>) {
 
 /// Says what is left for a later run.
 pub fn print_rest(args: &ExploreArgs, saver: &Saver<'_>) {
-    let (unshrunk, unsaved) = (saver.unshrunk_count(), saver.unsaved_count());
-    if let (1.., Some(folder)) = (unshrunk, &args.regressions) {
-        let cases = counted(unshrunk, "case");
+    let ((folder, unshrunk), unsaved) = (saver.unshrunk(), saver.unsaved_count());
+    if unshrunk > 0 {
         print(&format!(
-            "\nsaved, but not fully shrunk: {cases} in {}; to continue without a new search, run again with --steps 0 --shrink {unshrunk}\n",
-            folder.display()
+            "\nsaved, but not shrunk: {} in {}; to shrink them into tests without a new search:\n  {}\n",
+            counted(unshrunk, "case"),
+            folder.display(),
+            args.shrink_command(folder, unshrunk)
         ));
     }
     if unsaved > 0 {

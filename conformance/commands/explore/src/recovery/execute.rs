@@ -220,15 +220,12 @@ pub(crate) async fn model_failure(case: &Case) -> Option<String> {
     }
 }
 
-/// The failure that a difference stands for. Of listed items, that is a missing one before an extra or a changed one.
+/// The failure that a difference stands for, which is the one that the report shows.
 fn failure_of<'f>(difference: &StepDifference, failures: &'f [Failure]) -> Option<&'f Failure> {
     let own = failures
         .iter()
         .filter(|it| (it.0.step.index, it.0.blamed) == (difference.step, difference.blamed));
-    own.min_by_key(|it| match it.0.kind {
-        Kind::Listed { .. } => (false, it.mismatch()),
-        _ => (words::difference(&it.0) != difference.detail, None),
-    })
+    own.min_by_key(|it| words::difference(&it.0) != difference.detail)
 }
 
 /// Why a case did not pass.

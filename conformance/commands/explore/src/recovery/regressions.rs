@@ -1,20 +1,29 @@
-//! Replays the regression test cases that earlier runs saved for their findings.
+//! Turns findings into saved cases, and replays those of earlier runs.
 
+use std::io::ErrorKind;
 use std::path::Path;
 
+use lookback_cases::case::found::{FOUND, Found};
 use lookback_cases::case::{Case, load};
 use lookback_cases::finding::Findings;
 use lookback_cases::released::outline::by_step;
-use lookback_cases::run::Verdict;
+use lookback_cases::run::{CaseResult, TargetLost, Verdict};
 use lookback_cases::tier::Tier;
+use lookback_cases::words;
 use lookback_command::CommandError;
 use lookback_gate::folder::Contents;
+use lookback_reproduce::json::Json as _;
+use lookback_reproduce::replay::{Outcome, Replayed};
 use lookback_reproduce::{Failure, files};
 use lookback_traffic::recovery::RECOVERY_CLAUSES;
+use serde_json::{Value, json};
 
 use super::execute::explanation;
 use super::{Explorer, Finding, Summary};
-use crate::save::{failure_id, is_as_saved};
+use crate::save::{Drafts, Entry, has_failure_id, is_as_saved};
+
+/// How many runs of a flaky case go on at once.
+const REPEATS_WIDTH: usize = 10;
 
 /// The cases in the `.json` files of a folder and its subfolders, each with its path as its id. A missing folder has none.
 ///
@@ -34,7 +43,11 @@ pub fn load_regressions(folder: &Path) -> Result<Vec<Case>, CommandError> {
     contents.print_left_out("--regressions", folder);
     let mut cases = Vec::new();
     for path in contents.json_files {
-        let text = lookback_command::read(&path).map_err(|error| unreadable(&path, error))?;
+        let text = match lookback_command::read(&path) {
+            // Another run has just merged it into another case.
+            Err(error) if error.kind() == ErrorKind::NotFound => continue,
+            text => text.map_err(|error| unreadable(&path, error))?,
+        };
         let name = path.display().to_string();
         cases.extend(load::parse_all(&name, &name, &text).map_err(|error| {
             CommandError(format!(
@@ -62,60 +75,196 @@ fn tier(case: &Case, failure: &Findings) -> Tier {
 fn own_failure(id: Option<&str>, findings: &Findings) -> Option<Failure> {
     let failures = Failure::all_of(findings).into_iter();
     failures
-        .filter(|it| id.is_none_or(|id| failure_id(it) == id))
+        .filter(|it| id.is_none_or(|id| has_failure_id(it, id)))
         .min_by_key(|it| (std::cmp::Reverse(it.0.step.index), it.mismatch()))
 }
 
-impl Explorer {
-    fn replayed(&self, case: &Case, findings: &Findings, detail: String) -> Finding {
-        let id = case
-            .found()
-            .and_then(|it| it.failure)
-            .filter(|_| is_as_saved(case));
-        let own = own_failure(id.as_deref(), findings);
-        if id.is_some() && own.is_none() {
-            let cause = "a saved case fails, but not with the defect that it was saved for";
-            return Finding::new(findings.tier(), cause.to_owned(), detail);
+impl Entry {
+    /// `command` has found it.
+    pub fn of_finding(finding: &Finding, command: &str) -> Option<Self> {
+        let title = finding.title.as_ref().unwrap_or(&finding.cause);
+        let why = format!("Found by `{command}`: {}", finding.detail);
+        let text = finding.script()?.case_file(title, &finding.clause, &why);
+        let mut file: Value = text.parse().ok()?;
+        file.set(
+            FOUND,
+            json!(Found::new(finding.cause.clone(), finding.tier)),
+        );
+        let case = load::parse("recovery/found", "found.json", &file.to_string()).ok()?;
+        Self::new(
+            finding.file_name(),
+            (case, Failure::clone(finding.failure.as_ref()?)),
+        )
+    }
+}
+
+impl Drafts {
+    /// The case of a finding has just failed on the service and passed on the model.
+    pub(crate) fn add_recovery(&self, finding: &Finding) {
+        if self.name_of(&finding.cause).is_none() {
+            self.add(Entry::of_finding(finding, &self.command));
         }
+    }
+
+    /// Counts each new finding under the one whose calls it is known to shrink to.
+    pub(crate) fn merge_findings(&self, summary: &mut Summary) {
+        let new = summary.findings.iter().filter(|it| it.is_new);
+        let new = Vec::from_iter(new.map(|it| it.cause.clone()));
+        let other_name = |it: &Finding| {
+            self.name_of(&it.cause)
+                .filter(|name| it.is_new && *name != it.cause && new.contains(name))
+        };
+        for merged in Vec::from_iter(
+            summary
+                .findings
+                .extract_if(.., |it| other_name(it).is_some()),
+        ) {
+            let name = other_name(&merged);
+            let findings = summary.findings.iter_mut();
+            findings
+                .filter(|it| Some(&it.cause) == name.as_ref())
+                .for_each(|it| it.count += merged.count);
+        }
+    }
+}
+
+impl Summary {
+    /// Lists, after the saved cases, the causes that none of them stands for. `of_items` are those of item programs, each with its
+    /// heading.
+    pub(crate) fn note_new_causes(&mut self, of_items: impl Iterator<Item = (String, String)>) {
+        self.saved_cases.retain(|it| it.outcome != Outcome::New);
+        if self.saved_cases.is_empty() {
+            return;
+        }
+        let own = self.findings.iter().filter(|it| it.is_new);
+        let all = own
+            .map(|it| (it.cause.clone(), it.cause.clone()))
+            .chain(of_items);
+        let new = all.filter(|(cause, _)| !self.saved_causes.contains(cause));
+        self.saved_cases.extend(new.map(|(_, name)| Replayed {
+            name,
+            outcome: Outcome::New,
+            cause: None,
+        }));
+    }
+}
+
+impl Explorer {
+    /// The finding of a saved case that fails, and whether it does so as it did when it was saved.
+    fn replayed(&self, case: &Case, findings: &Findings, detail: String) -> (Finding, bool) {
+        let found = case.found();
+        let own_record = found.as_ref().filter(|_| is_as_saved(case));
+        let id = own_record.and_then(|it| it.failure.as_deref());
+        let own = own_failure(id, findings);
+        if own.is_none() && own_record.is_some_and(|it| !it.shrunk && id.is_some()) {
+            let cause = "a saved case fails, but not with the defect that it was saved for";
+            return (
+                Finding::new(findings.tier(), cause.to_owned(), detail),
+                false,
+            );
+        }
+        // Release 0.6.0 has noted no failure in a shrunk case, which fails at its last step.
+        let is_early = |it: &Failure| {
+            own_record.is_some()
+                && id.is_none()
+                && it.0.step.index.is_some_and(|it| it + 1 < case.steps.len())
+        };
+        let own = own.filter(|it| !is_early(it));
+        let is_same = own.is_some() || own_record.is_none();
         if let Some((drafts, own)) = self.settings.drafts.as_ref().zip(own) {
             drafts.add_replayed(case, findings, own);
         }
-        let found = case
-            .found()
-            .and_then(|it| Some((it.tier, it.causes.into_iter().next()?)));
-        let (tier, cause) = found.unwrap_or_else(|| (tier(case, findings), case.title.clone()));
-        Finding {
+        let saved = found
+            .as_ref()
+            .and_then(|it| Some((it.tier, it.causes.first()?.clone())));
+        let (tier, cause) = saved.unwrap_or_else(|| (tier(case, findings), case.title.clone()));
+        let finding = Finding {
             clause: case.clause().to_owned(),
-            heading: case.found().and_then(|it| it.heading),
+            heading: found.and_then(|it| it.heading),
             ..Finding::new(tier, cause, detail)
+        };
+        (finding, is_same)
+    }
+
+    /// Runs a case whose failure depends on chance again, until it no longer passes or has had its runs.
+    async fn repeated(
+        &self,
+        case: &Case,
+        mut run: CaseResult,
+        summary: &mut Summary,
+    ) -> Result<CaseResult, TargetLost> {
+        let mut left =
+            usize::from(case.found().and_then(|it| it.runs).unwrap_or(1)).saturating_sub(1);
+        summary.leftovers.extend_from_slice(&run.leftovers);
+        while left > 0 && run.verdict == Verdict::Pass {
+            let copies = vec![case.clone(); left.min(REPEATS_WIDTH)];
+            left -= copies.len();
+            for next in self
+                .run_cases(&copies, self.settings.wait_s_max, |_| {})
+                .await?
+            {
+                summary.leftovers.extend_from_slice(&next.leftovers);
+                if run.failure.is_none() && next.verdict != Verdict::Pass {
+                    run = next;
+                }
+            }
         }
+        Ok(run)
     }
 
     /// Runs saved cases. A failure is reported under the cause that the case was saved for, or else under its title.
     pub async fn replay(&self, cases: &[Case], summary: &mut Summary) {
-        let runs = match self
+        if let Err(unreachable) = self.replay_each(cases, summary).await {
+            summary.lost = Some(unreachable.to_string());
+        }
+        summary.interrupted = self.is_interrupted();
+    }
+
+    async fn replay_each(&self, cases: &[Case], summary: &mut Summary) -> Result<(), TargetLost> {
+        for run in self
             .run_cases(cases, self.settings.wait_s_max, |_| {})
-            .await
+            .await?
         {
-            Ok(runs) => runs,
-            Err(unreachable) => return summary.lost = Some(unreachable.to_string()),
-        };
-        for (case, run) in cases.iter().zip(runs) {
+            let Some(case) = cases.iter().find(|it| it.id == run.id) else {
+                continue;
+            };
+            let run = self.repeated(case, run, summary).await?;
             summary.replayed += 1;
-            summary.leftovers.extend_from_slice(&run.leftovers);
             let detail = format!("{}: {}", case.id, explanation(&run));
-            match (&run.failure, run.verdict) {
+            let (outcome, cause) = match (&run.failure, run.verdict) {
                 (Some(failure), _) => {
-                    summary.add(self.replayed(case, failure, detail), &self.settings.gate)
+                    let (finding, is_same) = self.replayed(case, failure, detail);
+                    let merged = case
+                        .found()
+                        .into_iter()
+                        .flat_map(|it| it.causes)
+                        .filter(|_| is_same);
+                    summary
+                        .saved_causes
+                        .extend(merged.chain([finding.cause.clone()]));
+                    summary.add(finding, &self.settings.gate);
+                    match is_same {
+                        true => (Outcome::StillFails, None),
+                        false => (Outcome::FailsDifferently, failure.first().map(words::cause)),
+                    }
                 }
                 // A case that only records responses has nothing to pass or fail.
                 (None, Verdict::Unspecified) if case.unspecified.is_some() => {
-                    summary.only_observed += 1
+                    summary.only_observed += 1;
+                    continue;
                 }
-                (None, Verdict::Pass) => {}
-                (None, _) => summary.not_compared.push(detail),
-            }
+                (None, Verdict::Pass) => (Outcome::Passes, None),
+                (None, _) => {
+                    summary.not_compared.push(detail);
+                    (Outcome::NotJudged, None)
+                }
+            };
+            summary.saved_cases.push(Replayed {
+                name: case.id.clone(),
+                outcome,
+                cause,
+            });
         }
-        summary.interrupted = self.is_interrupted();
+        Ok(())
     }
 }

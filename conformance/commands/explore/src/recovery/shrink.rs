@@ -3,13 +3,14 @@
 use std::time::{Duration, Instant};
 
 use lookback_cases::case::Case;
+use lookback_cases::corpus::Source;
 use lookback_cases::run::CaseResult;
 use lookback_reproduce::{Limits, case_text, reproduce};
 use lookback_traffic::recovery::Program;
 
 use super::execute::model_failure;
 use super::{Explorer, Finding};
-use crate::save::Entry;
+use crate::save::{Entry, clauses};
 
 /// No further program is tried after this time.
 const DURATION_MAX: Duration = Duration::from_secs(45);
@@ -46,7 +47,7 @@ impl Explorer {
         }))
         .await
         {
-            entry.replace_case(&shrunk, command);
+            entry.replace_case(&shrunk, &clauses(&Source::BuiltIn).ok()?, command);
             tries += shrunk.tries;
         }
         Some(Reproduction {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use lookback_cases::tier::Tier;
 use lookback_command::counted;
+use lookback_reproduce::replay::{Listing, Replayed};
 use lookback_traffic::recovery::situation::Path;
 use lookback_traffic::recovery::{Program, Script};
 use serde::{Deserialize, Serialize};
@@ -115,6 +116,12 @@ impl Finding {
 pub struct Summary {
     /// The saved cases that were run.
     pub replayed: u64,
+    /// What has become of each, and then the causes that are new.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) saved_cases: Vec<Replayed>,
+    /// The causes of those that fail.
+    #[serde(skip)]
+    pub(super) saved_causes: BTreeSet<String>,
     /// The saved cases that only record responses, and so cannot fail.
     #[serde(default)]
     pub only_observed: u64,
@@ -199,7 +206,11 @@ impl Summary {
 impl fmt::Display for Summary {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.replayed > 0 {
-            writeln!(out, "saved cases: {} replayed", self.replayed)?;
+            let (heading, cases) = (
+                &format!("saved cases: {} replayed", self.replayed),
+                &self.saved_cases,
+            );
+            write!(out, "{}", Listing { heading, cases })?;
         }
         if self.only_observed > 0 {
             writeln!(

@@ -6,29 +6,41 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use lookback_cases::case::Case;
 use lookback_cases::case::found::Found;
+use lookback_cases::corpus::Corpus;
 use lookback_cases::finding::Findings;
-use lookback_command::print_diagnostic;
-use lookback_reproduce::Failure;
+use lookback_command::{CommandError, print_diagnostic};
+use lookback_reproduce::files::Folder;
+use lookback_reproduce::{Defect, Failure, Reproduction};
 
-use super::Entry;
-use crate::assertion::failing_case;
-use crate::campaign::Pair;
-use crate::recovery::{Finding, Summary};
-use crate::shrink::Shrunk;
+use super::entry::{CaseFile, Entry, files_in};
+
+/// Where a shrunk finding has gone.
+pub(crate) enum Stored {
+    /// Its case, and its test if it deserves one.
+    Own(PathBuf, Option<PathBuf>),
+    /// Its case, and the case of the same defect that has the test.
+    Twin(PathBuf, PathBuf),
+    /// Another case with the same calls.
+    Merged(PathBuf),
+}
 
 /// The cases in a folder that fail on the service, by their first causes. A cause that has one gets no second.
 #[derive(Debug)]
 pub struct Drafts {
-    folder: PathBuf,
+    pub(crate) folder: Folder,
     /// See [`super::Options::target`].
-    target: String,
-    /// The command that repeats the run.
-    command: String,
+    pub(crate) target: String,
+    /// What its files say has found them.
+    pub(crate) command: String,
     entries: Mutex<BTreeMap<String, Entry>>,
 }
 
 impl Drafts {
     pub fn new(folder: PathBuf, target: Option<&str>, command: String) -> Self {
+        Self::in_folder(Folder::of_tests(folder), target, command)
+    }
+
+    pub(crate) fn in_folder(folder: Folder, target: Option<&str>, command: String) -> Self {
         Self {
             folder,
             target: target.unwrap_or(super::DEFAULT_TARGET).to_owned(),
@@ -37,32 +49,39 @@ impl Drafts {
         }
     }
 
-    pub(super) fn entries(&self) -> MutexGuard<'_, BTreeMap<String, Entry>> {
+    pub(crate) fn entries(&self) -> MutexGuard<'_, BTreeMap<String, Entry>> {
         self.entries.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// How many cases are not shrunk to the end.
+    /// The first causes of the cases that are worth shrinking further.
+    pub(crate) fn unshrunk(&self) -> Vec<String> {
+        let entries = self.entries();
+        let open = entries
+            .iter()
+            .filter(|(_, it)| !it.found.shrunk && twin(&entries, it).is_none());
+        open.map(|it| it.0.clone()).collect()
+    }
+
+    /// How many cases are worth shrinking further.
     pub fn count(&self) -> usize {
-        self.entries()
-            .values()
-            .filter(|it| !it.found.shrunk)
-            .count()
+        self.unshrunk().len()
     }
 
     /// The first cause of the case that stands for this one.
-    pub(super) fn name_of(&self, cause: &str) -> Option<String> {
+    pub(crate) fn name_of(&self, cause: &str) -> Option<String> {
         self.entries()
             .iter()
             .find(|(_, it)| it.found.causes.iter().any(|it| it == cause))
             .map(|it| it.0.clone())
     }
 
-    pub(super) fn note(&self, entry: Entry) {
+    pub(crate) fn note(&self, entry: Entry) {
         self.entries()
             .extend(entry.found.causes.first().cloned().map(|it| (it, entry)));
     }
 
-    fn add(&self, entry: Option<Entry>) {
+    /// Saves a case that has just failed on the service and passed on the model. The search goes on if that fails.
+    pub(crate) fn add(&self, entry: Option<Entry>) {
         let Some(mut entry) = entry else { return };
         match entry.write_case(&self.folder) {
             Ok(_) => self.note(entry),
@@ -70,22 +89,75 @@ impl Drafts {
         }
     }
 
-    /// The case of a finding has just failed on the service and passed on the model.
-    pub(crate) fn add_recovery(&self, finding: &Finding) {
-        if self.name_of(&finding.cause).is_none() {
-            self.add(Entry::of_finding(finding, &self.command));
+    /// Saves what a regression has shrunk to, in place of its draft.
+    pub(crate) fn store(
+        &self,
+        mut entry: Entry,
+        shrunk: &Reproduction,
+        corpus: &Corpus,
+    ) -> Result<Stored, CommandError> {
+        // Another run may have saved the same calls since this one has read the folder.
+        let files = files_in(&self.folder.path, "json")
+            .into_iter()
+            .filter_map(CaseFile::read);
+        let known = Vec::from_iter(self.entries().values().filter_map(|it| it.file.clone()));
+        if let Some(same) = known
+            .into_iter()
+            .chain(files)
+            .find(|it| it.has_calls_of(shrunk))
+        {
+            return self.merge(entry, same, shrunk, corpus);
         }
+        entry.defect = shrunk.defect();
+        let twin = twin(&self.entries(), &entry);
+        let stored = match twin {
+            Some(twin) => {
+                entry.replace_case(shrunk, corpus, &self.command);
+                entry.remove_test()?;
+                // So a later run writes its test, if it still fails when the other passes.
+                entry.found.shrunk = false;
+                Stored::Twin(entry.write_case(&self.folder)?, twin)
+            }
+            None => {
+                let (path, test) = entry.write(shrunk, &self.folder, corpus, &self.command)?;
+                Stored::Own(path, test)
+            }
+        };
+        self.note(entry);
+        Ok(stored)
     }
 
-    pub(crate) async fn add_items(&self, pair: &Pair, unshrunk: &Shrunk) {
-        let cause = &unshrunk.difference.cause;
-        if cause.is_documented() && self.name_of(&cause.to_string()).is_none() {
-            let failing = Box::pin(failing_case(pair, unshrunk, &self.command, false)).await;
-            self.add(
-                failing
-                    .and_then(|it| Entry::new(crate::case_file::name(&self.target, unshrunk), it)),
-            );
+    /// Lets the case in another file stand for a cause too.
+    fn merge(
+        &self,
+        mut entry: Entry,
+        same: CaseFile,
+        shrunk: &Reproduction,
+        corpus: &Corpus,
+    ) -> Result<Stored, CommandError> {
+        entry.remove_files()?;
+        let known = self
+            .entries()
+            .values()
+            .find(|it| it.path() == Some(&same.path))
+            .cloned();
+        let Some(mut known) = known else {
+            // The user has not been shown this case yet.
+            entry.replace_case(shrunk, corpus, &self.command);
+            let test = shrunk
+                .deserves_test()
+                .then(|| entry.write_test(shrunk, &self.folder, corpus));
+            let path = same.path.clone();
+            (entry.file, entry.is_replayed) = (Some(same), true);
+            self.note(entry);
+            return Ok(Stored::Own(path, test.transpose()?));
+        };
+        known.found.causes.append(&mut entry.found.causes);
+        if !known.is_replayed && same.is_untouched() {
+            known.write_case(&self.folder)?;
         }
+        self.note(known);
+        Ok(Stored::Merged(same.path))
     }
 
     /// Takes note of a saved case that still fails. One that a user has written or edited counts as shrunk, and so stays as it is.
@@ -102,38 +174,27 @@ impl Drafts {
             .into_owned();
         self.note(Entry {
             name,
+            defect: Defect::of_case(case, &failure),
+            file: Some(CaseFile {
+                path,
+                content: case.source.clone(),
+            }),
             case: case.clone(),
             failure,
             found,
-            path: Some(path),
             is_replayed: true,
         });
     }
+}
 
-    /// Counts each new finding under the one whose calls it is known to shrink to.
-    pub(crate) fn merge_findings(&self, summary: &mut Summary) {
-        let new = Vec::from_iter(
-            summary
-                .findings
-                .iter()
-                .filter(|it| it.is_new)
-                .map(|it| it.cause.clone()),
-        );
-        let other_name = |it: &Finding| {
-            self.name_of(&it.cause)
-                .filter(|name| it.is_new && *name != it.cause && new.contains(name))
-        };
-        for merged in Vec::from_iter(
-            summary
-                .findings
-                .extract_if(.., |it| other_name(it).is_some()),
-        ) {
-            let name = other_name(&merged);
-            summary
-                .findings
-                .iter_mut()
-                .filter(|it| Some(&it.cause) == name.as_ref())
-                .for_each(|it| it.count += merged.count);
-        }
-    }
+/// The other case that has a test for the defect of `entry`.
+fn twin(entries: &BTreeMap<String, Entry>, entry: &Entry) -> Option<PathBuf> {
+    let has_test =
+        |it: &&Entry| it.found.pytest_crc.is_some() && (it.found.shrunk || !it.is_replayed);
+    let mut others = entries
+        .values()
+        .filter(has_test)
+        .filter(|it| it.path() != entry.path());
+    let twin = others.find(|it| it.defect.is_some() && it.defect == entry.defect)?;
+    twin.path().map(Into::into)
 }

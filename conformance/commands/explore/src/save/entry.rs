@@ -1,18 +1,18 @@
 //! One cause with the case that shows it, and the two files in which it is saved.
 
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use lookback_cases::case::found::{FOUND, Found};
 use lookback_cases::case::{Case, load};
 use lookback_cases::corpus::Corpus;
-use lookback_cases::finding::Findings;
+use lookback_cases::finding::{Findings, Tier};
 use lookback_cases::released::outline::by_step;
 use lookback_command::CommandError;
+use lookback_reproduce::files::{self, Folder};
 use lookback_reproduce::json::Json as _;
-use lookback_reproduce::{Failure, Reproduction, case_text, files};
+use lookback_reproduce::{Defect, Failure, Reproduction, case_text};
 use serde_json::{Value, json};
-
-use crate::recovery::Finding;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Entry {
@@ -21,10 +21,46 @@ pub(crate) struct Entry {
     pub case: Case,
     pub failure: Failure,
     pub found: Found,
+    /// Known once its case has been shrunk or replayed.
+    pub defect: Option<Defect>,
     /// Where the case is, once it is saved.
-    pub path: Option<PathBuf>,
+    pub file: Option<CaseFile>,
     /// Whether an earlier run has saved it.
     pub is_replayed: bool,
+}
+
+/// The file of a case, with what this run has last seen in it.
+#[derive(Clone, Debug)]
+pub(crate) struct CaseFile {
+    pub path: PathBuf,
+    pub content: Value,
+}
+
+impl CaseFile {
+    /// `None` if it is gone, or is no JSON.
+    pub fn read(path: PathBuf) -> Option<Self> {
+        let text = path
+            .is_file()
+            .then(|| lookback_command::read(&path).ok())??;
+        Some(Self {
+            content: text.parse().ok()?,
+            path,
+        })
+    }
+
+    /// Whether neither the user nor another run has changed it since.
+    pub fn is_untouched(&self) -> bool {
+        Self::read(self.path.clone()).is_some_and(|it| it.content == self.content)
+    }
+
+    /// Whether it is a shrunk case that does the same as a reproduction.
+    pub fn has_calls_of(&self, reproduction: &Reproduction) -> bool {
+        let calls = reproduction.calls();
+        self.content.at("/found/shrunk") == true
+            && calls
+                .fields("")
+                .all(|(name, it)| self.content.at(name) == it)
+    }
 }
 
 impl Entry {
@@ -35,116 +71,147 @@ impl Entry {
             found: case.found()?,
             case,
             failure,
-            path: None,
+            defect: None,
+            file: None,
             is_replayed: false,
         })
     }
 
-    /// `command` is the command line that has found it.
-    pub fn of_finding(finding: &Finding, command: &str) -> Option<Self> {
-        let (title, why) = (
-            finding.title.as_ref().unwrap_or(&finding.cause),
-            format!("Found by `{command}`: {}", finding.detail),
-        );
-        let mut file: Value = finding
-            .script()?
-            .case_file(title, &finding.clause, &why)
-            .parse()
-            .ok()?;
-        file.set(
-            FOUND,
-            json!(Found::new(finding.cause.clone(), finding.tier)),
-        );
-        let case = load::parse("recovery/found", "found.json", &file.to_string()).ok()?;
-        Self::new(
-            finding.file_name(),
-            (case, Failure::clone(finding.failure.as_ref()?)),
-        )
+    /// A defect that the shrinking of this one has met.
+    pub fn of_other(&self, other: &Reproduction, corpus: &Corpus, command: &str) -> Self {
+        let tier = other.failure.0.tier().unwrap_or(Tier::Behaviour);
+        let mut entry = Self {
+            name: other.name().replace('_', "-"),
+            found: Found::new(other.title(), tier),
+            file: None,
+            is_replayed: false,
+            ..self.clone()
+        };
+        entry.replace_case(other, corpus, command);
+        entry
     }
 
-    /// Whether its case does the same as a reproduction.
-    pub fn has_calls_of(&self, reproduction: &Reproduction) -> bool {
-        reproduction
-            .calls()
-            .fields("")
-            .all(|(name, it)| self.case.source.at(name) == it)
+    pub fn path(&self) -> Option<&Path> {
+        Some(&self.file.as_ref()?.path)
     }
 
-    /// Makes the reproduction its case.
-    pub fn replace_case(&mut self, reproduction: &Reproduction, command: &str) {
-        let (mut file, clause) = (
-            reproduction.calls(),
-            reproduction.clause(self.case.clause()),
-        );
+    /// Makes the reproduction its case. `command` has found it, unless an earlier run has.
+    pub fn replace_case(&mut self, reproduction: &Reproduction, corpus: &Corpus, command: &str) {
+        let command = if self.is_replayed {
+            "lookback explore"
+        } else {
+            command
+        };
+        let clause = reproduction.clause(corpus, &[self.case.clause()]);
+        let mut file = reproduction.case_file(clause, command);
         self.found.shrunk = reproduction.is_minimal;
-        file.set("title", reproduction.title());
-        file.set(
-            "clauses",
-            Vec::from_iter(Some(clause).filter(|it| !it.is_empty())),
-        );
-        file.set(
-            "why",
-            format!("Found by `{command}`: {}", reproduction.observation()),
-        );
+        self.found.runs = reproduction.is_flaky.then_some(reproduction.runs);
         file.set(FOUND, json!(self.found));
         if let Ok(case) = load::parse(&self.case.id, &self.case.id, &file.to_string()) {
             (self.case, self.failure) = (case, reproduction.failure.clone());
+            self.defect = reproduction.defect();
         }
     }
 
-    /// Writes its case over the earlier version, or else into a new file in `folder`.
-    pub fn write_case(&mut self, folder: &Path) -> Result<PathBuf, CommandError> {
+    /// Writes its case over the earlier version if nobody has touched that, or else into a new file in `folder`.
+    pub fn write_case(&mut self, folder: &Folder) -> Result<PathBuf, CommandError> {
         self.found.case_crc = Some(crc(&self.case));
-        self.found.failure = (!self.found.shrunk).then(|| failure_id(&self.failure));
+        self.found.failure = Some(failure_id(&self.failure));
         self.case.source.set(FOUND, json!(self.found));
         let text = case_text(&self.case.source);
-        let path = match self.path.clone() {
-            Some(path) => lookback_command::write(&path, &text).map(|()| path)?,
-            None => files::write_new(&folder.join(format!("{}.json", self.name)), &text)?,
+        let path = match self.file.take().filter(CaseFile::is_untouched) {
+            Some(CaseFile { path, content }) if content == self.case.source => path,
+            Some(CaseFile { path, .. }) => lookback_command::write(&path, &text).map(|()| path)?,
+            None => files::write_new(&folder.path.join(format!("{}.json", self.name)), &text)?,
         };
-        Ok(self.path.insert(path).clone())
+        let content = self.case.source.clone();
+        Ok(self.file.insert(CaseFile { path, content }).path.clone())
     }
 
-    /// Writes the reproduction as its case, with a test beside it. Returns both paths.
+    /// Writes the test of its case, which is `reproduction`.
+    pub fn write_test(
+        &mut self,
+        reproduction: &Reproduction,
+        folder: &Folder,
+        corpus: &Corpus,
+    ) -> Result<PathBuf, CommandError> {
+        let text = |name: &str| {
+            reproduction.pytest(name, corpus, self.case.clause(), "`lookback explore`")
+        };
+        let (path, text) = folder.add_test(reproduction, text)?;
+        self.found.pytest_crc = Some(crc32fast::hash(text.as_bytes()));
+        Ok(path)
+    }
+
+    /// Writes the reproduction as its case, with a test beside it if it deserves one. Returns both paths.
     pub fn write(
         &mut self,
         reproduction: &Reproduction,
-        folder: &Path,
+        folder: &Folder,
         corpus: &Corpus,
         command: &str,
-    ) -> Result<[PathBuf; 2], CommandError> {
-        self.remove_test();
-        self.replace_case(reproduction, command);
-        let test =
-            reproduction.pytest(&self.name, corpus, self.case.clause(), "`lookback explore`");
-        self.found.pytest_crc = Some(crc32fast::hash(test.as_bytes()));
-        let path = self.write_case(folder)?;
-        let test_path = files::write_new(&test_beside(&path), &test)?;
-        Ok([path, test_path])
+    ) -> Result<(PathBuf, Option<PathBuf>), CommandError> {
+        self.replace_case(reproduction, corpus, command);
+        self.remove_test()?;
+        let test = reproduction
+            .deserves_test()
+            .then(|| self.write_test(reproduction, folder, corpus));
+        let test = test.transpose()?;
+        Ok((self.write_case(folder)?, test))
     }
 
-    /// Leaves a test alone that somebody has edited.
-    fn remove_test(&self) {
-        let is_as_written = |path: &PathBuf| {
-            std::fs::read(path).is_ok_and(|it| Some(crc32fast::hash(&it)) == self.found.pytest_crc)
+    /// Removes the test of a case that is about to be replaced, unless somebody has edited either.
+    pub fn remove_test(&mut self) -> Result<(), CommandError> {
+        let file = self.file.as_ref().filter(|it| it.is_untouched());
+        let Some((crc, folder)) = self
+            .found
+            .pytest_crc
+            .take()
+            .zip(file.and_then(|it| it.path.parent()))
+        else {
+            return Ok(());
         };
-        if let Some(path) = self.path.as_deref().map(test_beside).filter(is_as_written) {
-            let _ = std::fs::remove_file(path);
+        let is_as_written =
+            |path: &PathBuf| std::fs::read(path).is_ok_and(|it| crc32fast::hash(&it) == crc);
+        let tests = files_in(folder, "py");
+        // Copies that the user has made cannot be told from the original.
+        match Vec::from_iter(tests.into_iter().filter(is_as_written)).as_slice() {
+            [test] => remove(test),
+            _ => Ok(()),
         }
     }
 
-    /// Removes the files of a case that is not shrunk yet.
+    /// Removes the files of a case that is not shrunk yet, unless somebody has edited it.
     pub fn remove_files(&mut self) -> Result<(), CommandError> {
-        self.remove_test();
-        let Some(path) = self.path.take() else {
-            return Ok(());
-        };
-        std::fs::remove_file(&path).map_err(|why| {
-            CommandError(format!(
-                "cannot remove {}: {why}; remove it yourself",
-                path.display()
-            ))
-        })
+        self.remove_test()?;
+        let file = self.file.take().filter(CaseFile::is_untouched);
+        file.map_or(Ok(()), |it| remove(&it.path))
+    }
+}
+
+/// The regular files with this extension, sorted. A folder that cannot be read has none.
+pub(super) fn files_in(folder: &Path, extension: &str) -> Vec<PathBuf> {
+    let paths = folder
+        .read_dir()
+        .into_iter()
+        .flatten()
+        .flatten()
+        .map(|it| it.path());
+    let mut paths = Vec::from_iter(
+        paths.filter(|it| it.extension().is_some_and(|it| it == extension) && it.is_file()),
+    );
+    paths.sort();
+    paths
+}
+
+fn remove(path: &Path) -> Result<(), CommandError> {
+    match std::fs::remove_file(path) {
+        // Another run may have been faster.
+        Err(why) if why.kind() != ErrorKind::NotFound => Err(CommandError(format!(
+            "cannot remove {}: {why}; remove it yourself",
+            path.display()
+        ))),
+        _ => Ok(()),
     }
 }
 
@@ -156,11 +223,11 @@ pub(crate) fn is_as_saved(case: &Case) -> bool {
 
 fn crc(case: &Case) -> u32 {
     let fields = Vec::from_iter(case.source.fields("").filter(|it| it.0 != FOUND));
-    crc32fast::hash(&serde_json::to_vec(&fields).unwrap_or_default())
+    crc32fast::hash(json!(fields).to_string().as_bytes())
 }
 
 /// The step of a failure, and the name that expectations have for its cause.
-pub(crate) fn failure_id(failure: &Failure) -> String {
+fn step_and_cause(failure: &Failure) -> String {
     let step = failure.0.step.index.map(|it| format!("steps/{it}"));
     let causes = by_step(&Findings(vec![failure.0.clone()]))
         .into_iter()
@@ -168,9 +235,15 @@ pub(crate) fn failure_id(failure: &Failure) -> String {
     Vec::from_iter(step.into_iter().chain(causes)).join(" ")
 }
 
-fn test_beside(case: &Path) -> PathBuf {
-    files::test_path(
-        case.parent().unwrap_or(case),
-        &case.file_stem().unwrap_or_default().to_string_lossy(),
-    )
+/// What tells a failure from the others of its case.
+fn failure_id(failure: &Failure) -> String {
+    match failure.mismatch() {
+        Some(mismatch) => format!("{} ({})", step_and_cause(failure), json!(mismatch).text("")),
+        None => step_and_cause(failure),
+    }
+}
+
+/// The ids of release 0.6.0 do not say how an item is wrong.
+pub(crate) fn has_failure_id(failure: &Failure, id: &str) -> bool {
+    id == failure_id(failure) || id == step_and_cause(failure)
 }

@@ -51,6 +51,10 @@ pub fn each_item(sequence: &mut Sequence, visit: &mut dyn FnMut(&mut Item)) {
         .steps
         .iter_mut()
         .for_each(|it| each_in(it, &HOLDERS, visit));
+    if let Some(subject) = &mut sequence.subject {
+        visit(&mut subject.key);
+        subject.attribute.iter_mut().for_each(visit);
+    }
 }
 
 /// The items and keys that a step sends.

@@ -6,7 +6,7 @@ use lookback_cases::pattern::item;
 use serde_json::{Value, json};
 
 use super::{Edit, edit, edit_step, names, remove, waits};
-use crate::json::{Json, escaped, map_strings, only_field};
+use crate::json::{Json, only_field};
 use crate::literal::substituted;
 use crate::sequence::{GROUP, Sequence, WINNER};
 use crate::step::{self, Access};
@@ -132,31 +132,43 @@ pub fn without_large_writes(sequence: &Sequence, bytes_max: usize) -> Vec<Edit> 
     without_actions(sequence, |_, action| action.to_string().len() > bytes_max)
 }
 
-pub fn without_other_keys(sequence: &Sequence, key: &Value) -> Vec<Edit> {
-    let key = map_strings(key, &|it| escaped(it).into());
+pub fn without_other_keys(sequence: &Sequence, keys: &[Value]) -> Vec<Edit> {
     // A cell of CSV has no type.
-    let cells = Value::from_iter(
-        key.fields("")
-            .map(|(name, it)| (name, json!({ "S": only_field(it).map(|it| it.1) }))),
-    );
+    let cells = keys.iter().map(|key| {
+        let cells = key
+            .fields("")
+            .map(|(name, it)| (name, json!({ "S": only_field(it).map(|it| it.1) })));
+        Value::from_iter(cells)
+    });
+    let keys = Vec::from_iter(cells.chain(keys.iter().cloned()));
     without_actions(sequence, |_, action| {
-        step::item_of(action).is_some_and(|it| !item::has(&key, it) && !item::has(&cells, it))
+        step::item_of(action).is_some_and(|it| !keys.iter().any(|key| item::has(key, it)))
     })
+}
+
+/// Removes whole steps, whatever they do, so that half of a long case can go at once.
+pub fn without_calls(sequence: &Sequence) -> Vec<Edit> {
+    let steps = sequence.setup().iter().enumerate().filter(|(_, step)| {
+        let is_write = step::writes_items(step) && !step.has(WINNER);
+        is_write || (is_removable(sequence, step) && step::created_table(step).is_none())
+    });
+    steps.map(|(position, _)| remove(position, "")).collect()
 }
 
 /// Removes the steps that write no items. Polls and variables go with the steps that they serve.
 pub fn without_steps(sequence: &Sequence) -> Vec<Edit> {
-    let steps = sequence.setup().iter().enumerate().filter(|(_, step)| {
-        let is_derived = step.has("wait_s")
-            || step.has("let")
-            || step::awaits_work(step)
-            || step::writes_items(step);
-        let is_optional = step::is_read(step)
-            || step::wants_error(step)
-            || step::operation(step) == "CreateTable";
-        !is_derived && !is_precondition(sequence, step) && (is_optional || !sequence.is_scenario)
-    });
+    let steps = sequence.setup().iter().enumerate();
+    let steps = steps.filter(|(_, step)| is_removable(sequence, step));
     steps.map(|(position, _)| remove(position, "")).collect()
+}
+
+fn is_removable(sequence: &Sequence, step: &Value) -> bool {
+    // What another caller waits for is no work on the tables of the check.
+    let is_poll = step::awaits_work(step) && !step.has("as");
+    let is_derived = step.has("wait_s") || step.has("let") || is_poll || step::writes_items(step);
+    let is_optional =
+        step::is_read(step) || step::wants_error(step) || step::operation(step) == "CreateTable";
+    !is_derived && !is_precondition(sequence, step) && (is_optional || !sequence.is_scenario)
 }
 
 /// Replaces a restored or imported table by a new one, or by one that it descends from.

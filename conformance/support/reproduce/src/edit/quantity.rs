@@ -46,6 +46,7 @@ pub fn numbered(sequence: &Sequence) -> Vec<Edit> {
                     .and_then(|copies| writes(it.steps.get(range.start)?, copies, kept))
                 {
                     it.steps.splice(range.clone(), steps);
+                    it.subject = None;
                 }
             }));
         }

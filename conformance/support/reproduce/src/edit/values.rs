@@ -99,6 +99,11 @@ fn plainest(like: &Value) -> Vec<Value> {
     values.collect()
 }
 
+/// Whether a value is as simple as one of its type can be.
+pub fn is_plain(value: &Value) -> bool {
+    plainest(value).contains(value)
+}
+
 pub fn plain(sequence: &Sequence) -> Vec<Edit> {
     let values = sent_values(sequence);
     let mut used = Vec::from_iter(values.iter().map(|it| it.0.clone()));

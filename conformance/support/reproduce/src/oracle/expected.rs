@@ -3,6 +3,7 @@
 use lookback_cases::pattern::item;
 use serde_json::{Value, json};
 
+use super::Broken;
 use crate::json::{Json, any_string, escaped, operator};
 use crate::step::{self, LISTS};
 
@@ -43,9 +44,15 @@ pub fn read_of(check: &Value, name: &str) -> Value {
     read
 }
 
-/// `found` is the result of [`read_of`]. `None` if the check has nothing left to look at.
-pub fn update(check: &mut Value, found: &Value, templates: &Templates<'_>) -> Option<()> {
+/// `found` is the result of [`read_of`]. Returns whether the check has something left to look at.
+pub fn update(check: &mut Value, found: &Value, templates: &Templates<'_>) -> Result<bool, Broken> {
     if has_lists(check) {
+        // Read as an empty list, this would demand an empty table of the service.
+        if !found.is_array() {
+            return Err(Broken(format!(
+                "the model has returned {found} in place of a list of items"
+            )));
+        }
         let found = templated(found, templates);
         let is_found = |part: &Value| found.list("").iter().any(|it| item::has(part, it));
         for field in LISTS {
@@ -61,12 +68,11 @@ pub fn update(check: &mut Value, found: &Value, templates: &Templates<'_>) -> Op
         }
     } else if has_items_in_body(check) {
         let is_ordered = step::operation(check) == "Query" && !check.has("/in/IndexName");
-        let body = check
-            .get_mut(step::expectation_field(check))?
-            .get_mut("body")?;
-        refill(body, &templated(found, templates), is_ordered)?;
+        let body = check.pointer_mut(&format!("/{}/body", step::expectation_field(check)));
+        let refilled = body.and_then(|it| refill(it, &templated(found, templates), is_ordered));
+        return Ok(refilled.is_some());
     }
-    Some(())
+    Ok(true)
 }
 
 fn without_times(record: &Value) -> Value {

@@ -1,22 +1,58 @@
 //! Finds the first literal sequence that shows a failure, from which shrinking starts.
 
-use std::time::Duration;
-
 use lookback_cases::case::Case;
 use lookback_cases::finding::{Insight, StepKind};
 use lookback_cases::run::CaseResult;
 use serde_json::json;
 
-use super::{Failing, NotReproduced, Shrinker, is_worth_asking};
+use super::{Failing, NotReproduced, Shrinker, chance, is_worth_asking};
 use crate::sequence::Sequence;
+use crate::subject::Subject;
 use crate::symptom::Failure;
 use crate::tidy::tidied;
-use crate::{edit, literal, oracle, start, step};
+use crate::{edit, oracle, start, step};
 
-/// How long the search for a first candidate may take once the run has been asked to stop.
-const GRACE: Duration = Duration::from_secs(20);
 /// How often the first candidate is freed from steps that the service gets wrong for other reasons.
 const DETOURS_MAX: usize = 12;
+/// A longer candidate is costly, and repeats more calls by itself, so it gets a quarter of the runs.
+const SHORT_STEPS_MAX: usize = 40;
+
+/// The step of its case at which a failure can be checked.
+pub fn last_step(failure: &Failure) -> Option<usize> {
+    let is_bystander = matches!(failure.0.insight, Some(Insight::ChangedSource(_)));
+    failure.0.step.index.filter(|_| !is_bystander)
+}
+
+/// The candidates for a first sequence, the smallest first. A failure that `is_flaky` may be a race, and gets few.
+fn guesses(sequence: Sequence, failure: &Failure, is_flaky: bool) -> Vec<Sequence> {
+    let mut guesses = edit::guesses(&sequence, failure);
+    if is_flaky {
+        guesses = Vec::from_iter(guesses.first().into_iter().chain(guesses.last()).cloned());
+    }
+    guesses.push(sequence);
+    let serial = guesses
+        .iter()
+        .filter(|_| !is_flaky)
+        .filter_map(|it| match it.is_concurrent() {
+            true => edit::without_overlap(it),
+            false => Some(it.clone()),
+        });
+    let serial = Vec::from_iter(serial);
+    // The reference server has no PartiQL, so a test keeps its statements only if the failure needs them.
+    let pairs = serial.into_iter().chain(guesses).flat_map(|it| {
+        let plain = it
+            .calls("ExecuteStatement")
+            .then(|| edit::without_statements(&it));
+        plain.flatten().into_iter().chain([it])
+    });
+    let mut guesses = Vec::new();
+    for guess in pairs {
+        if !guesses.contains(&guess) {
+            guesses.push(guess);
+        }
+    }
+    guesses
+}
 
 impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
     /// Which of the steps of a loop or of a round of generated writes has failed, and how.
@@ -67,64 +103,53 @@ impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
     /// The first literal sequence that shows the failure. The smallest guesses come first.
     pub(super) async fn first(
         &mut self,
-        case: &Case,
+        whole: &Sequence,
         failure: &Failure,
     ) -> Result<Failing, NotReproduced> {
-        let last = failure
-            .0
-            .step
-            .index
-            .filter(|_| !matches!(failure.0.insight, Some(Insight::ChangedSource(_))));
-        let whole = literal::sequence(case, last).ok_or(NotReproduced::ByModel)?;
         (self.limits.progress)(0, whole.steps.len());
-        let (mut positions, mut failure) = (start::positions(&whole, &failure.0), failure.clone());
+        let (mut positions, mut failure) = (start::positions(whole, &failure.0), failure.clone());
         if positions.len() > 1
-            && (last.is_some() || failure.0.step.kind == StepKind::Preparation)
-            && let Some((position, found)) = self.locate(&whole, &positions, &failure).await
+            && (last_step(&failure).is_some() || failure.0.step.kind == StepKind::Preparation)
+            && let Some((position, found)) = self.locate(whole, &positions, &failure).await
         {
             (positions, failure) = (vec![position], found);
         }
         let (endings, mut why) = (
-            start::endings(&whole, &positions, &failure),
+            start::endings(whole, &positions, &failure),
             NotReproduced::ByModel,
         );
         for is_flaky in [false, true] {
-            self.is_flaky = is_flaky;
             for ending in &endings {
-                let Some(sequence) = ending.of(&whole, &failure.0) else {
+                let Some(mut sequence) = ending.of(whole, &failure.0) else {
                     continue;
                 };
-                let mut guesses = if is_flaky {
-                    Vec::new()
-                } else {
-                    edit::guesses(&sequence, &failure)
-                };
+                // Chance may pick another item in each run.
+                sequence.subject = Subject::of(&sequence, &failure).filter(|_| !is_flaky);
                 // A guess must not turn the error that the check expects into another one.
                 let original = match step::wants_error(sequence.check())
                     || sequence.is_scenario
                     || sequence.mentions("FAILED")
                 {
-                    true => oracle::completed(sequence.clone()).await.map(|it| it.1),
+                    true => self
+                        .heard(oracle::completed(sequence.clone()).await)
+                        .flatten()
+                        .map(|it| it.1),
                     false => None,
                 };
-                guesses.push(sequence);
-                // The reference server has no PartiQL, so a test keeps its statements only if the failure needs them.
-                let plain = guesses.iter().map(|it| match it.calls("ExecuteStatement") {
-                    true => edit::without_statements(it),
-                    false => None,
-                });
-                let pairs = plain
-                    .zip(guesses.clone())
-                    .flat_map(|(plain, it)| plain.into_iter().chain([it]));
-                let mut guesses = Vec::from_iter(pairs);
-                guesses.dedup();
-                while !guesses.is_empty() {
-                    if (self.limits.stops)() && self.started.elapsed() > GRACE {
+                let guesses = guesses(sequence, &failure, is_flaky);
+                let count = guesses.len();
+                for (number, guess) in (1..).zip(guesses) {
+                    if self.is_stopped() {
                         return Err(NotReproduced::OutOfTime);
                     }
-                    let guess = guesses.remove(0);
+                    self.repeats = match guess.steps.len() {
+                        _ if !is_flaky || self.has_ended() => 1,
+                        ..=SHORT_STEPS_MAX => chance::REPEATS_MAX,
+                        _ => chance::REPEATS_MAX / 4,
+                    };
+                    let is_whole = number == count;
                     match self
-                        .confirm(guess, &failure, ending.is_original, guesses.is_empty())
+                        .confirm(guess, &failure, ending.is_original, is_whole)
                         .await
                     {
                         Ok(failing)
@@ -138,23 +163,14 @@ impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
                         _ => {}
                     }
                 }
-                if is_flaky && self.has_ended() {
-                    break;
-                }
             }
-            if self.has_ended() || !self.limits.has_movable_clock {
+            // Each further run would take all the waits of its case.
+            let is_slow = !self.limits.has_movable_clock && !self.is_hasty && whole.waits_s() > 0.0;
+            if why != NotReproduced::ByService || is_slow {
                 break;
             }
         }
-        // The oracle corrects a wrong expectation, which a correct service then meets.
-        let is_wrong = oracle::on_model(case)
-            .await
-            .is_some_and(|it| it.failure.is_some());
-        Err(if is_wrong {
-            NotReproduced::ByModel
-        } else {
-            why
-        })
+        Err(why)
     }
 
     /// Only a sequence that `is_whole` may fail on some variants of the model: its case has then made that assumption.
@@ -167,24 +183,24 @@ impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
     ) -> Result<Failing, NotReproduced> {
         let mut confirmed = Err(NotReproduced::ByModel);
         for _ in 0..DETOURS_MAX {
-            let Some((mut completed, rejections)) = oracle::completed(sequence).await else {
+            let Some((mut completed, rejections)) =
+                self.heard(oracle::completed(sequence).await).flatten()
+            else {
                 break;
             };
-            let (failure, other_failures) = self.run(&completed, like, is_strict).await;
-            confirmed = match failure {
+            let seen = self.run(&completed, like, is_strict).await;
+            let positions = Vec::from_iter(seen.earlier.iter().filter_map(|it| it.0.step.index));
+            confirmed = match seen.same {
                 Some(failure) => Ok(Failing {
                     sequence: completed.clone(),
                     failure,
                     rejections,
-                    other_failures: other_failures.clone(),
+                    earlier: seen.earlier,
                 }),
                 None => confirmed.or(Err(NotReproduced::ByService)),
             };
-            let fails_statement = other_failures
-                .iter()
-                .filter_map(|it| completed.steps.get(*it))
-                .any(|it| step::access(it) == step::Access::Statement);
-            if fails_statement
+            let mut failed = positions.iter().filter_map(|it| completed.steps.get(*it));
+            if failed.any(|it| step::access(it) == step::Access::Statement)
                 && let Some(plain) =
                     edit::without_statements(&completed).filter(|it| *it != completed)
             {
@@ -192,11 +208,10 @@ impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
                 continue;
             }
             let tables = completed.tables();
-            for position in &other_failures {
+            for position in &positions {
                 edit::remove(*position, "")(&mut completed);
             }
-            match tidied(completed, &tables)
-                .filter(|_| !other_failures.is_empty() && !(self.limits.stops)())
+            match tidied(completed, &tables).filter(|_| !positions.is_empty() && !self.is_stopped())
             {
                 Some(rest) => sequence = rest,
                 None => break,
@@ -209,7 +224,9 @@ impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
             .ok_or(NotReproduced::ByModel)?;
         self.variants.clear();
         for variant in oracle::VARIANTS {
-            if !is_worth_asking(variant, &case) || oracle::allows(variant, &case).await {
+            if !is_worth_asking(variant, &case)
+                || self.heard(oracle::allows(variant, &case).await) == Some(true)
+            {
                 self.variants.push(variant);
             } else if variant == 0 || !is_whole {
                 return Err(NotReproduced::ByModel);

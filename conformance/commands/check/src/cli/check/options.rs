@@ -70,6 +70,12 @@ impl CheckArgs {
             // A case that is requested by id shows its differences even if they are known.
             verbose: self.verbose || (!selection.ids.is_empty() && self.failed.is_none()),
             baseline: baseline.transpose()?,
+            failed: self
+                .failed
+                .as_deref()
+                .map(ReportFile::read)
+                .transpose()?
+                .map(ReportFile::judged_if_complete),
             case_files: case_files.to_vec(),
             level: self.level,
             gates_on_level: self.gate_on_level,

@@ -23,6 +23,8 @@ pub struct Output {
     pub verbose: bool,
     /// An earlier report to compare with.
     pub baseline: Option<Judged>,
+    /// The report of `--failed`.
+    pub failed: Option<Judged>,
     /// The user's own case files, which the printed rerun commands must name.
     pub case_files: Vec<super::case_files::CaseFile>,
     /// The level of `--level`.
@@ -92,6 +94,9 @@ impl Output {
 
     /// Prints the report.
     pub fn print(&self, report: &Judged, outcome: &Outcome, corpus: &Corpus) {
+        if let Some(earlier) = &self.failed {
+            print(&super::failed::text(earlier, report));
+        }
         let layout = Layout {
             verbose: self.verbose,
             columns: columns(),

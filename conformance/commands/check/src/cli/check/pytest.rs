@@ -1,13 +1,15 @@
 //! `check --pytest`: shrinks the failures of a run, and writes each as a standalone test.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
 
 use lookback_command::{Bar, CommandError, INTERRUPTED, counted, listen, print};
 use lookback_launch::started::{Instance, Launcher};
-use lookback_reproduce::{Failure, Limits, files, reproduce};
+use lookback_reproduce::files::{self, Folder};
+use lookback_reproduce::{Defect, Failure, Limits, NotReproduced, Reproduction, reproduce};
 use lookback_service::owned::supervise;
 use lookback_service::setup::TargetSetup;
 use serde_json::Value;
@@ -25,6 +27,17 @@ use crate::words;
 
 /// The most runs on the service for one test.
 const TRIES_MAX: u32 = 1500;
+/// The limit on the time for all tests.
+const DURATION_MAX: Duration = Duration::from_secs(600);
+
+/// A test that this run has written.
+struct Written<'r> {
+    calls: Value,
+    defect: Option<Defect>,
+    /// Its case, if the user has named that.
+    scope: Option<&'r String>,
+    path: PathBuf,
+}
 
 /// Runs the candidates of the shrinker.
 struct Service<'a> {
@@ -82,17 +95,25 @@ pub fn hint(args: &CheckArgs, report: &Judged) -> Option<String> {
 }
 
 impl Check<'_> {
+    /// A case that the user has named gets its own test. `--failed` names none.
+    fn scope<'r>(&self, case: &'r JudgedCase) -> Option<&'r String> {
+        let is_named = self.selection.ids.contains(&case.id)
+            && (self.args.failed.is_none() || self.args.cases.contains(&case.id));
+        is_named.then_some(&case.id)
+    }
+
     /// One failure for each cause: of each case that was named, or else of the whole run.
     fn failures<'r>(&self, report: &'r Judged) -> Vec<(&'r JudgedCase, Failure)> {
         let (mut seen, mut failures) = (BTreeSet::new(), Vec::new());
         for case in causes::cases_in_fix_order(report) {
-            let scope = self.selection.ids.contains(&case.id).then_some(&case.id);
+            let scope = self.scope(case);
             let mut own = case
                 .failure
                 .as_ref()
                 .map(Failure::all_of)
                 .unwrap_or_default();
             own.retain(|it| it.0.tier() <= Some(self.args.tier()));
+            let mut own = Failure::without_consequences(own);
             // The status of a failed import says no more than its missing items.
             let has_failed_import = own
                 .iter()
@@ -155,7 +176,12 @@ impl Check<'_> {
         let (written, completion) = supervise(
             &Vec::from_iter(&owned),
             listen()?,
-            self.shrink_each(folder, &failures, &service, &bar),
+            self.shrink_each(
+                &Folder::of_tests(folder.to_owned()),
+                &failures,
+                &service,
+                &bar,
+            ),
         )
         .await;
         bar.finish();
@@ -170,18 +196,19 @@ impl Check<'_> {
 
     async fn shrink_each(
         &self,
-        folder: &Path,
+        folder: &Folder,
         failures: &[(&JudgedCase, Failure)],
         service: &Service<'_>,
         bar: &Bar,
     ) -> Result<(), CommandError> {
-        let stops = &|| service.options.shared.interrupted.load(Ordering::Relaxed);
-        let mut written = Vec::<(Value, PathBuf)>::new();
-        for (judged, failure) in failures.iter().take_while(|_| !stops()) {
+        let (mut written, begun) = (Vec::new(), Instant::now());
+        let is_interrupted = || service.options.shared.interrupted.load(Ordering::Relaxed);
+        let stops = &|| is_interrupted() || begun.elapsed() >= DURATION_MAX;
+        for (judged, failure) in failures.iter().take_while(|_| !is_interrupted()) {
             let Some(case) = self.corpus.cases.iter().find(|it| it.id == judged.id) else {
                 continue;
             };
-            let (id, started) = (&case.id, std::time::Instant::now());
+            let id = &case.id;
             let progress = &|tries, steps| {
                 bar.advance(
                     0,
@@ -194,61 +221,141 @@ impl Check<'_> {
                 stops,
                 progress,
             };
-            let text = match Box::pin(reproduce(case, failure, limits, |it| service.run(it))).await
-            {
-                Err(why) => format!(
-                    "{id}: no test for \"{}\": {why}\n",
-                    words::cause(&failure.0)
-                ),
-                Ok(shrunk)
-                    if let Some((_, path)) = written.iter().find(|it| it.0 == shrunk.calls()) =>
+            // The defects that shrinking meets follow, and those that theirs meets are left for another run.
+            let mut open = VecDeque::from([(case.clone(), failure.clone(), false)]);
+            while let Some((source, failure, is_other)) = open.pop_front() {
+                let started = Instant::now();
+                let text = match Box::pin(reproduce(&source, &failure, limits, |it| {
+                    service.run(it)
+                }))
+                .await
                 {
-                    format!("{id}: shrinks to the same calls as {}\n", path.display())
-                }
-                Ok(shrunk) => {
-                    let (evidence, findings) = (
-                        CaseEvidence::of(self.corpus, case),
-                        Findings(vec![failure.0.clone()]),
-                    );
-                    let stronger = evidence
-                        .stronger_clause_for_failure(Some(&findings))
-                        .map(|it| it.1);
-                    let clause = stronger
-                        .or(evidence.clause_of_failed_step(case, &findings))
-                        .unwrap_or(case.clause());
-                    let name = id.trim_start_matches(crate::expectations::OWN);
-                    let test = shrunk.pytest(
-                        name,
-                        self.corpus,
-                        shrunk.clause(clause),
-                        &format!("`lookback check`, in the case {id}"),
-                    );
-                    let path = files::write_new(&files::test_path(folder, name), &test)?;
-                    let command = files::pytest_command(
-                        &path,
-                        self.args.at.endpoint.as_deref(),
-                        self.args.at.s3_endpoint.as_deref(),
-                    );
-                    written.push((shrunk.calls(), path));
-                    let limit = if shrunk.is_minimal {
-                        ""
-                    } else {
-                        ", when shrinking was cut short"
-                    };
-                    let (calls, took_s) = (
-                        counted(shrunk.call_count(), "call"),
-                        started.elapsed().as_secs_f64(),
-                    );
-                    format!(
-                        "{id}: shrunk to {calls} in {took_s:.1} s{limit}: {}\n{}  {command}\n",
-                        shrunk.title(),
-                        shrunk.outline()
-                    )
-                }
-            };
-            bar.progress_bar.suspend(|| print(&format!("\n{text}")));
+                    Err(NotReproduced::Internal(why)) => {
+                        return Err(CommandError(format!(
+                            "internal error while shrinking {id}: {why}; this is a defect of Lookback and not of the service, so please report it"
+                        )));
+                    }
+                    Err(why) => no_test(judged, &failure, &why.to_string()),
+                    Ok(shrunk) => {
+                        let others = shrunk.others.iter().filter(|it| {
+                            !is_other && it.failure.0.tier() <= Some(self.args.tier())
+                        });
+                        open.extend(
+                            others.filter_map(|it| Some((it.case()?, it.failure.clone(), true))),
+                        );
+                        let test = Test {
+                            judged,
+                            case,
+                            shrunk: &shrunk,
+                            is_other,
+                            took: started.elapsed(),
+                        };
+                        self.write_test(folder, &test, &failure, &mut written)?
+                    }
+                };
+                bar.progress_bar.suspend(|| print(&format!("\n{text}")));
+            }
             bar.advance(1, String::new());
         }
         Ok(())
     }
+
+    /// Returns what to tell the user. `failure` is the one that was shrunk.
+    fn write_test<'r>(
+        &self,
+        folder: &Folder,
+        &Test {
+            judged,
+            case,
+            shrunk,
+            is_other,
+            took,
+        }: &Test<'r, '_>,
+        failure: &Failure,
+        written: &mut Vec<Written<'r>>,
+    ) -> Result<String, CommandError> {
+        let (id, calls, defect, scope) = (
+            &case.id,
+            shrunk.calls(),
+            shrunk.defect(),
+            self.scope(judged),
+        );
+        let is_twin = |it: &&Written<'_>| {
+            !is_other && it.scope == scope && it.defect.is_some() && it.defect == defect
+        };
+        if let Some(same) = written.iter().find(|it| it.calls == calls) {
+            return Ok(format!(
+                "{id}: shrinks to the same calls as {}\n",
+                same.path.display()
+            ));
+        } else if let Some(twin) = written.iter().find(is_twin) {
+            return Ok(format!(
+                "{id}: probably the defect of {}: {}\n",
+                twin.path.display(),
+                shrunk.title()
+            ));
+        } else if !shrunk.deserves_test() {
+            return Ok(no_test(judged, failure, shrunk.why_no_test()));
+        }
+        let (evidence, findings) = (
+            CaseEvidence::of(self.corpus, case),
+            Findings(vec![failure.0.clone()]),
+        );
+        let stronger = evidence
+            .stronger_clause_for_failure(Some(&findings))
+            .map(|it| it.1);
+        let own = evidence.clause_of_failed_step(case, &findings);
+        let cited = Vec::from_iter(
+            stronger
+                .into_iter()
+                .chain(own)
+                .chain(case.clauses.iter().map(String::as_str)),
+        );
+        let clause = shrunk.clause(self.corpus, &cited).unwrap_or_default();
+        let origin = format!("`lookback check`, in the case {id}");
+        let (path, _) = folder.add_test(shrunk, |name| {
+            shrunk.pytest(name, self.corpus, clause, &origin)
+        })?;
+        let at = &self.args.at;
+        let command =
+            files::pytest_command(&path, at.endpoint.as_deref(), at.s3_endpoint.as_deref());
+        written.push(Written {
+            calls,
+            defect,
+            scope,
+            path,
+        });
+        Ok(format!(
+            "{id}: shrunk to {} in {:.1} s{}: {}\n{}{}  {command}\n",
+            counted(shrunk.call_count(), "call"),
+            took.as_secs_f64(),
+            if shrunk.is_minimal {
+                ""
+            } else {
+                ", when its tries were used up"
+            },
+            shrunk.title(),
+            shrunk.outline(),
+            shrunk.note_on_chance(),
+        ))
+    }
+}
+
+/// A shrunk failure of a case.
+struct Test<'r, 's> {
+    judged: &'r JudgedCase,
+    case: &'s Case,
+    shrunk: &'s Reproduction,
+    /// Whether it is a defect that the shrinking of another has met.
+    is_other: bool,
+    took: Duration,
+}
+
+fn no_test(case: &JudgedCase, failure: &Failure, why: &str) -> String {
+    format!(
+        "{}: no test for \"{}\": {why}\n  the case itself is its test, and with --pytest DIR it is shrunk alone: {}\n",
+        case.id,
+        words::cause(&failure.0),
+        case.repeat
+    )
 }

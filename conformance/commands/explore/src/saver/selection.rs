@@ -2,10 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use super::{Drafts, Options};
+use lookback_traffic::recovery::situation::Path;
+
 use crate::exploration::Exploration;
 use crate::recovery::Finding;
 use crate::report::CauseReport;
+use crate::save::{Drafts, Options};
 
 /// A new finding that has no shrunk case yet.
 #[derive(Clone, Copy)]
@@ -31,11 +33,18 @@ impl Open<'_> {
         }
     }
 
-    /// The position of the failure in its recovery program.
-    pub fn failing_step(self) -> Option<usize> {
+    /// The cheapest come first. A short case must not wait for a long one that uses up the time, and of two twins the first gets the
+    /// test, which should not be one that waits for the period of an export.
+    pub fn cost(self) -> (bool, usize) {
         match self {
-            Self::Recovery(it) => it.failure.as_ref()?.0.step.index,
-            Self::Items(_) => None,
+            Self::Recovery(it) => {
+                let step = it.failure.as_ref().and_then(|it| it.0.step.index);
+                (
+                    it.path == Some(Path::Incremental),
+                    step.unwrap_or(usize::MAX),
+                )
+            }
+            Self::Items(_) => (true, usize::MAX),
         }
     }
 
@@ -50,16 +59,9 @@ pub(super) fn select<'a>(
     drafts: &Drafts,
     run: &'a Exploration,
 ) -> [Vec<Open<'a>>; 2] {
-    let mut seen = BTreeSet::new();
+    let (mut seen, unshrunk) = (BTreeSet::new(), drafts.unshrunk());
     let mut is_open = |cause: String, has_program: bool| match drafts.name_of(&cause) {
-        Some(name) => {
-            name == cause
-                && drafts
-                    .entries()
-                    .get(&name)
-                    .is_some_and(|it| !it.found.shrunk)
-                && seen.insert(cause)
-        }
+        Some(_) => unshrunk.contains(&cause) && seen.insert(cause),
         None => has_program && seen.insert(cause),
     };
     // One defect often shows as missing, extra and changed items at once, and in each format, so start with one finding

@@ -1,0 +1,59 @@
+//! `check --failed`: says what has become of the failures in an earlier report.
+
+use lookback_command::counted;
+use lookback_reproduce::replay::{Listing, Outcome, Replayed};
+
+use crate::expectations::KnownDifferences;
+use crate::report::{Judged, JudgedCase};
+use crate::run::Verdict;
+use crate::words;
+
+/// `None` for a case that passes now as it did before.
+fn replayed(before: Option<&JudgedCase>, now: &JudgedCase) -> Option<Replayed> {
+    let before = before.filter(|it| it.verdict != Verdict::Pass);
+    let cause = now
+        .failure
+        .as_ref()
+        .and_then(|it| it.first())
+        .map(words::cause);
+    let (outcome, cause) = match (before, now.verdict) {
+        (None, Verdict::Fail) => (Outcome::New, cause),
+        (None, _) => return None,
+        (Some(_), Verdict::Pass) => (Outcome::Passes, None),
+        (Some(before), Verdict::Fail) if before.verdict != Verdict::Fail => {
+            (Outcome::FailsDifferently, cause)
+        }
+        (Some(before), Verdict::Fail) => match new_cause(before, now) {
+            Some(cause) => (Outcome::FailsDifferently, Some(cause)),
+            None => (Outcome::StillFails, None),
+        },
+        (Some(_), _) => (Outcome::NotJudged, None),
+    };
+    Some(Replayed {
+        name: now.id.clone(),
+        outcome,
+        cause,
+    })
+}
+
+/// The cause of a difference that the case did not have before. The report of an old release may not list them.
+fn new_cause(before: &JudgedCase, now: &JudgedCase) -> Option<String> {
+    let (known, findings) = (
+        KnownDifferences::of(before.failure.as_ref()?),
+        now.failure.as_ref()?,
+    );
+    let mut counted = findings.counted().into_iter();
+    let new = counted.find(|it| {
+        let alone = KnownDifferences::of(&crate::finding::Findings(vec![(*it).clone()]));
+        alone.not_covered_by(&known).next().is_some()
+    });
+    new.map(words::cause)
+}
+
+pub fn text(before: &Judged, now: &Judged) -> String {
+    let earlier = |case: &JudgedCase| before.cases.iter().find(|it| it.id == case.id);
+    let cases = &Vec::from_iter(now.cases.iter().filter_map(|it| replayed(earlier(it), it)));
+    let count = cases.iter().filter(|it| it.outcome != Outcome::New).count();
+    let heading = &format!("--failed: {} run again", counted(count, "case"));
+    format!("{}\n", Listing { heading, cases })
+}

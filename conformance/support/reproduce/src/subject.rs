@@ -1,0 +1,101 @@
+//! The item that was reported, which shrinking follows so that it does not slide to another defect.
+//!
+//! If the service has returned other items as they should be, one of those has to stay as a control. An edit that exposes a second
+//! defect, such as one of tables with a single item, then shows by making the control wrong.
+
+use lookback_cases::bind::Bindings;
+use lookback_cases::finding::Mismatch;
+use lookback_cases::pattern::item;
+use serde_json::Value;
+
+use crate::edit::{Item, sent_items};
+use crate::json::{Json, escaped};
+use crate::sequence::Sequence;
+use crate::symptom::Failure;
+
+/// Its parts have the form of items, so that an edit which renames attributes or values applies to them too.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Subject {
+    /// As the sequence spells it.
+    pub key: Item,
+    /// Has only the wrong attribute, unless the whole item is wrong.
+    pub attribute: Option<Item>,
+    pub needs_control: bool,
+}
+
+/// An item with the texts in place of their templates. `None` if it depends on the run.
+fn resolved(item: &Item) -> Option<Value> {
+    Bindings::new().value(&item.clone().into()).ok()
+}
+
+/// The attributes of `item` that `key` has.
+fn projected(item: &Item, key: &Value) -> Item {
+    let own = item.iter().filter(|it| key.get(it.0).is_some());
+    own.map(|(name, it)| (name.clone(), it.clone())).collect()
+}
+
+/// The items, or the keys of the records, that the check lists.
+fn expected_items(sequence: &Sequence) -> impl Iterator<Item = &Item> {
+    let check = sequence.check();
+    let records = check.list("changes").iter().map(|it| it.at("keys"));
+    let items = check.list("are").iter().chain(check.list("contain"));
+    items.chain(records).filter_map(Value::as_object)
+}
+
+impl Subject {
+    /// `None` if the failure is about no item that the sequence names.
+    pub fn of(sequence: &Sequence, failure: &Failure) -> Option<Self> {
+        let wrong = failure.key()?;
+        let sent = sequence.steps.iter().flat_map(sent_items);
+        let mut keys = sent
+            .chain(expected_items(sequence).cloned())
+            .map(|it| projected(&it, wrong));
+        let is_lost = matches!(failure.mismatch()?, Mismatch::Missing | Mismatch::Changed);
+        Some(Self {
+            key: keys.find(|it| resolved(it).is_some_and(|it| item::has(wrong, &it)))?,
+            attribute: failure
+                .attributes()
+                .next()
+                .map(|it| Item::from_iter([(escaped(it), Value::Null)])),
+            needs_control: is_lost && failure.has_right_item(),
+        })
+    }
+
+    pub fn has_key(&self, key: &Value) -> bool {
+        resolved(&self.key).is_some_and(|it| item::has(&it, key))
+    }
+
+    /// Whether a failure is about this item and attribute, beside a right item if it needs one.
+    pub fn is_shown_by(&self, failure: &Failure) -> bool {
+        let Some(key) = failure.key() else {
+            // A read by key names no item.
+            return true;
+        };
+        let has_attribute = |name: &Item| {
+            failure
+                .attributes()
+                .any(|it| name.contains_key(&escaped(it)))
+        };
+        self.has_key(key)
+            && self.attribute.as_ref().is_none_or(has_attribute)
+            && (!self.needs_control || failure.has_right_item())
+    }
+
+    /// Whether no other item of a failure's read is wrong.
+    pub fn is_alone_in(&self, failure: &Failure) -> bool {
+        failure.wrong_keys().iter().all(|it| self.has_key(it))
+    }
+
+    /// The keys of the smallest items that the check expects, and that `failure` has not found wrong.
+    pub fn controls(&self, sequence: &Sequence, failure: &Failure, count: usize) -> Vec<Value> {
+        let names = Value::from(self.key.clone());
+        let mut items = Vec::from_iter(expected_items(sequence));
+        items.sort_by_cached_key(|it| Value::from((*it).clone()).to_string().len());
+        let is_right = |key: &Item| {
+            resolved(key)
+                .is_some_and(|key| !failure.wrong_keys().iter().any(|it| item::has(it, &key)))
+        };
+        let keys = items.into_iter().map(|it| projected(it, &names));
+        keys.filter(is_right).take(count).map(Value::from).collect()
+    }
+}
