@@ -1,7 +1,7 @@
 //! Mutation tests for recovered data. Each defect (wrong items, wrong reads, lost writes) is injected into each
 //! recovery mechanism: a kind of restore, export or import. The test cases that use generated datasets must catch it.
 
-mod defects;
+pub mod defects;
 mod drill;
 mod exploration;
 mod situations;

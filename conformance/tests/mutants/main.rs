@@ -15,6 +15,7 @@
 //! - [`gate`]: what expectations make of a mutant; [`baseline`]: what a comparison of two builds makes of several;
 //! - [`quick_profile`]: the defects that `check --profile quick` must catch on any emulator;
 //! - [`smoke`]: computes the cases of `check --profile smoke` from the mutants;
+//! - [`written`]: the pytest file of a mutant fails on it, and passes without it;
 //! - [`runner`]: runs cases on a mutant; [`report`]: reports which cases catch which mutant.
 //!
 //! ```text
@@ -85,6 +86,7 @@ mod transactions;
 mod validation;
 mod validation_values;
 mod wire;
+mod written;
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -179,6 +181,7 @@ fn main() {
     ];
     trials.extend(quick_profile::trials(mutants, corpus));
     trials.extend(promises::trials(corpus));
+    trials.push(written::proof(mutants, corpus));
     trials.extend(blame::trials());
     trials.extend(baseline::trials(&corpus.cases));
     trials.extend(control::trials(whole_corpus));

@@ -5,7 +5,8 @@
 //! [`GuardedTarget`] keeps one below a command, and [`Ledger::clean_up`] deletes what it holds.
 
 mod guard;
-mod reach;
+#[doc(hidden)]
+pub mod reach;
 mod removal;
 mod statement;
 #[cfg(test)]

@@ -6,11 +6,13 @@
 //! | `start` | ends that with the one check that has failed |
 //! | `shrink` | applies each `edit` after which the service still shows the `symptom` in the same `subject` |
 //! | `oracle`, `margins` | compute what an edited sequence has to return, and reject it if that is not promised |
+//! | `echo`, `timing` | make the check of a rejection strict, and find the waits that a test may cut short |
 //! | `promise`, `pytest` | name what is broken, and write the test |
 //! | `defect`, `files` | give each defect one file, and leave the user's files alone |
 //! | `replay` | says which known failures remain |
 
 mod defect;
+mod echo;
 mod edit;
 #[doc(hidden)]
 pub mod files;
@@ -32,6 +34,7 @@ mod step;
 mod subject;
 mod symptom;
 mod tidy;
+mod timing;
 
 #[doc(hidden)]
 pub use {

@@ -161,6 +161,21 @@ pub async fn allows(variant: u64, case: &Case) -> Result<bool, Broken> {
     Ok(verdict == Verdict::Pass || (variant > 0 && verdict != Verdict::Fail))
 }
 
+/// Whether a sequence passes on a model whose latest restorable time does not lag, like that of a plain emulator.
+pub async fn passes_without_lag(sequence: &Sequence) -> bool {
+    let choices = Choices {
+        restorable_lag_us: 0,
+        ..Choices::exact()
+    };
+    let Some(case) = sequence.case("") else {
+        return false;
+    };
+    run(case, choices, 0)
+        .await
+        .into_iter()
+        .any(|it| it.0.verdict == Verdict::Pass)
+}
+
 /// Whether a sequence passes whichever client wins its races. On the model, the last one always does.
 pub async fn allows_any_winner(sequence: &Sequence) -> Result<bool, Broken> {
     let is_race = |group: &[Value]| group.iter().all(|it| it.has(WINNER));

@@ -2,6 +2,7 @@
 
 mod calls;
 mod conditions;
+mod guard;
 mod helpers;
 mod layout;
 mod loops;
@@ -20,8 +21,6 @@ pub use loops::is_one_loop;
 pub use steps::body;
 
 pub const ENDPOINT_VARIABLE: &str = "DYNAMODB_ENDPOINT";
-/// A longer wait skips the test on a real clock, as `wait` in `helpers.py` does.
-const SLEEP_S_MAX: f64 = 3600.0;
 
 /// `BackupArn` and `backup-arn` become `backup_arn`.
 pub fn snake_case(text: &str) -> String {
@@ -48,9 +47,15 @@ pub fn test_of_whole_case(case: &Case) -> Option<String> {
 fn file(name: &str, paragraphs: &[String], body: &steps::Body, runs: u16) -> String {
     let is_flaky = runs > 1;
     let used = helpers::identifiers(&body.text);
-    let fixtures = [("ddb", "Client"), ("s3", "Client"), ("prefix", "str")]
-        .into_iter()
-        .filter(|it| used.contains(it.0));
+    let fixtures = [
+        ("ddb", "Client"),
+        ("other_account_ddb", "Client"),
+        ("other_region_ddb", "Client"),
+        ("s3", "Client"),
+        ("prefix", "str"),
+    ]
+    .into_iter()
+    .filter(|it| used.contains(it.0));
     let fixtures = Vec::from_iter(
         fixtures
             .chain(is_flaky.then_some(("run", "int")))
@@ -74,10 +79,11 @@ fn file(name: &str, paragraphs: &[String], body: &steps::Body, runs: u16) -> Str
         layout::docstring(paragraphs),
         body.text
     );
-    let (imports, helpers) = helpers::used_by(&test, &body.constants);
+    let (imports, helpers) = helpers::used_by(&test, body);
     format!(
         "\"\"\"A regression test that Lookback has written. It needs pytest and boto3.\n\n\
-         Run it with {ENDPOINT_VARIABLE} set to the URL of an emulator. It deletes what it creates.\n\"\"\"\n\n\
+         Set {ENDPOINT_VARIABLE} to the URL of an emulator. To verify the test on DynamoDB itself, with your own\n\
+         credentials and region and at your cost, set it to \"aws\". The test deletes what it creates.\n\"\"\"\n\n\
          {imports}\n\n{test}\n\n{helpers}"
     )
 }
@@ -112,18 +118,8 @@ impl Reproduction {
                 self.observation()
             ),
         ];
-        let longest_s = self
-            .sequence
-            .steps
-            .iter()
-            .map(step::wait_s)
-            .fold(0.0, f64::max);
-        if longest_s > SLEEP_S_MAX {
-            let time = match self.sequence.waits_s() / 3600.0 {
-                hours if hours < 48.0 => format!("{hours:.0} hours"),
-                hours => format!("{:.0} days", hours / 24.0),
-            };
-            paragraphs.push(format!("This test needs {time} to pass, and is skipped unless `wait` can move the service's clock."));
+        if self.sequence.steps.iter().any(steps::is_statement) {
+            paragraphs.push("It needs PartiQL, and is skipped on a service without that, such as Lookback's reference server.".to_owned());
         }
         if self.is_flaky {
             paragraphs.push("The failure is flaky, so the test runs several times.".to_owned());

@@ -21,7 +21,7 @@ use crate::oracle::{self, Broken, Rejections};
 use crate::reproduction::{Ending, Reproduction};
 use crate::sequence::Sequence;
 use crate::symptom::Failure;
-use crate::{literal, margins};
+use crate::{echo, literal, margins, timing};
 
 /// On a real clock, no try starts once the earlier ones have waited for so long in all.
 const WAITS_S_MAX: u32 = 1500;
@@ -170,6 +170,7 @@ impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
     ) -> Result<Reproduction, NotReproduced> {
         let mut best = Box::pin(self.first(whole, failure)).await?;
         if self.limits.tries_max == 0 {
+            self.finish(&mut best).await;
             return Ok(self.reproduction(best, Ending::AsFound, None));
         }
         (self.tries, self.waited_s) = (AtomicU32::new(0), AtomicU32::new(0));
@@ -195,6 +196,7 @@ impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
             }
         }
         self.confirm_without_haste(&best).await?;
+        self.finish(&mut best).await;
         let ending = match is_minimal {
             _ if self.is_stopped() => Ending::Stopped,
             true => Ending::Minimal,
@@ -204,6 +206,23 @@ impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
             others,
             ..self.reproduction(best, ending, rate.runs_of_test())
         })
+    }
+
+    /// Adds what its test needs to be both fast and strict.
+    async fn finish(&self, best: &mut Failing) {
+        let (failure, earlier) = (&best.failure, best.earlier.len());
+        let fails = |sequence: Sequence| async move {
+            let seen = self.run(&sequence, failure, true).await;
+            seen.same.is_some() && seen.earlier.len() <= earlier
+        };
+        Box::pin(timing::mark(
+            &mut best.sequence,
+            self.limits,
+            &self.service,
+            fails,
+        ))
+        .await;
+        Box::pin(echo::expect(&mut best.sequence)).await;
     }
 
     fn reproduction(&self, failing: Failing, ending: Ending, runs: Option<u16>) -> Reproduction {

@@ -3,6 +3,8 @@
 
 #[path = "reproduce/faithful.rs"]
 mod faithful;
+#[path = "reproduce/waits.rs"]
+mod waits;
 
 use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -124,7 +126,7 @@ async fn an_empty_second_restore_needs_no_34_days_but_keeps_its_margin() {
         .unwrap();
     let body = shrunk.outline();
     assert_eq!(body.matches("restore_table_from_backup").count(), 2);
-    assert!(!body.contains("DAY") && body.contains("wait(61)") && shrunk.call_count() <= 8);
+    assert!(!body.contains("DAY") && body.contains("margin(61") && shrunk.call_count() <= 8);
 }
 
 #[tokio::test]
@@ -157,7 +159,7 @@ async fn a_bug_that_needs_size_keeps_a_loop() {
         .await
         .unwrap()
         .outline();
-    assert!(body.matches("range(61)").count() == 2 && body.lines().count() <= 6);
+    assert!(body.matches("range(61)").count() == 2 && body.lines().count() <= 11);
 }
 
 #[tokio::test]
@@ -305,7 +307,7 @@ async fn the_client_of_a_test_does_not_retry_the_error_under_test() {
     });
     let corpus = Corpus::load_selected(&Source::BuiltIn, &|_| false).unwrap();
     let test = shrunk.await.unwrap().pytest("t", &corpus, "", "a test");
-    assert!(!test.contains("\"TableNotFoundException\": "), "{test}");
+    assert!(!test.contains("\"TableNotFoundException\""), "{test}");
 }
 
 #[tokio::test]
@@ -353,17 +355,17 @@ async fn spelled_out_data_passes_on_the_model() {
 
 #[test]
 fn a_wait_within_the_period_of_an_export_keeps_its_length() {
-    let polls = |kind| {
+    let sleeps = |kind| {
         let case = own(vec![
-            json!({ "call": "UpdateContinuousBackups", "in": { "TableName": "${t}" } }),
+            json!({ "call": "UpdateContinuousBackups", "in": { "TableName": "${t}", "PointInTimeRecoverySpecification": { "PointInTimeRecoveryEnabled": true } } }),
             json!({ "wait_s": "lag" }),
             json!({ "call": "ExportTableToPointInTime", "in": { "ExportType": kind } }),
         ]);
-        test_of_whole_case(&case)
-            .unwrap()
-            .contains("wait_until_restorable")
+        let test = test_of_whole_case(&case).unwrap();
+        assert!(test.contains("wait_until_restorable"));
+        test.contains("wait(660)")
     };
-    assert!(polls("FULL_EXPORT") && !polls("INCREMENTAL_EXPORT"));
+    assert!(!sleeps("FULL_EXPORT") && sleeps("INCREMENTAL_EXPORT"));
 }
 
 #[test]
@@ -400,21 +402,4 @@ fn no_file_is_overwritten_even_if_it_is_unreadable() {
         folder.join("a-3.json")
     );
     std::fs::remove_dir_all(&folder).unwrap();
-}
-
-/// Gives the writer every kind of step and pattern. Run the files in `target/tmp/catalogue` on `lookback serve --clock manual`.
-#[test]
-#[ignore = "it only writes files"]
-fn write_the_catalogue_as_tests() {
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("catalogue");
-    let cases = corpus::shared().unwrap().cases.iter();
-    for case in
-        cases.filter(|it| !it.has_generated_data() && !it.is_story() && it.unspecified.is_none())
-    {
-        lookback_command::write(
-            &files::test_path(&folder, &case.id),
-            &test_of_whole_case(case).unwrap(),
-        )
-        .unwrap();
-    }
 }

@@ -11,34 +11,60 @@ use super::steps::Writer;
 use super::values::{joined, quoted};
 use crate::json::{Json, any_string, only_field, operator};
 use crate::step;
+use crate::timing::STUCK;
 
-/// The errors by which a correct service asks for patience after a change, and for how many seconds.
-const DELAYS: [(&str, &str, u64); 8] = [
-    ("CreateBackup", "ContinuousBackupsUnavailableException", 90),
-    (
-        "UpdateContinuousBackups",
-        "ContinuousBackupsUnavailableException",
-        90,
-    ),
-    (
-        "RestoreTableToPointInTime",
-        "PointInTimeRecoveryUnavailableException",
-        90,
-    ),
-    (
-        "RestoreTableToPointInTime",
-        "InvalidRestoreTimeException",
-        90,
-    ),
-    (
-        "ExportTableToPointInTime",
-        "PointInTimeRecoveryUnavailableException",
-        90,
-    ),
-    ("ExportTableToPointInTime", "InvalidExportTimeException", 90),
-    ("TagResource", "LimitExceededException", 60),
-    ("UntagResource", "LimitExceededException", 60),
+/// The errors by which DynamoDB asks any caller to slow down.
+pub const THROTTLES: [&str; 3] = [
+    "ThrottlingException",
+    "ProvisionedThroughputExceededException",
+    "RequestLimitExceeded",
 ];
+/// The errors by which a correct service asks for patience: each with how its operations end, and the call that causes it.
+const DELAYS: [(&str, &str, &str); 11] = [
+    (
+        "ContinuousBackupsUnavailableException",
+        "CreateBackup",
+        "CreateTable",
+    ),
+    (
+        "ContinuousBackupsUnavailableException",
+        "UpdateContinuousBackups",
+        "CreateTable",
+    ),
+    (
+        "PointInTimeRecoveryUnavailableException",
+        "ToPointInTime",
+        "UpdateContinuousBackups",
+    ),
+    (
+        "InvalidRestoreTimeException",
+        "RestoreTableToPointInTime",
+        "UpdateContinuousBackups",
+    ),
+    (
+        "InvalidExportTimeException",
+        "ExportTableToPointInTime",
+        "UpdateContinuousBackups",
+    ),
+    ("LimitExceededException", "agResource", "CreateTable"),
+    ("ResourceInUseException", "DeleteTable", "TagResource"),
+    ("ResourceInUseException", "DeleteTable", "UntagResource"),
+    ("ResourceInUseException", "UpdateTable", "UpdateTable"),
+    (
+        "TableAlreadyExistsException",
+        "RestoreTableFromBackup",
+        "DeleteTable",
+    ),
+    (
+        "TableAlreadyExistsException",
+        "RestoreTableToPointInTime",
+        "DeleteTable",
+    ),
+];
+/// The runner waits these out for so many seconds.
+const DELAY_S: f64 = 90.0;
+/// For how long `retry` in `helpers.py` repeats a request.
+const RETRY_S: f64 = 200.0;
 /// This path is too long to repeat in each condition.
 const RECOVERY: [&str; 2] = [
     "ContinuousBackupsDescription",
@@ -76,10 +102,9 @@ const JOBS: [[&str; 4]; 3] = [
     ],
 ];
 
-/// Whether recovery is to be on, if a request says no more than that.
-fn recovery_switch(input: &Value) -> Option<&Value> {
-    let (name, is_on) = only_field(input.at("PointInTimeRecoverySpecification"))?;
-    (name == "PointInTimeRecoveryEnabled" && input.has("TableName")).then_some(is_on)
+/// Whether a step polls only to get past some errors.
+fn is_retry(step: &Value) -> bool {
+    step.has("/always/error") && step::wants_only_success(step)
 }
 
 /// A step and its expectation relative to the description of point-in-time recovery, if they look at nothing else.
@@ -102,9 +127,10 @@ fn within_recovery(step: &Value, expectation: &Value) -> Option<(Value, Value)> 
 
 impl Writer<'_> {
     pub(super) fn client(&self, step: &Value) -> String {
-        step.at("as").as_str().map_or("ddb".to_owned(), |it| {
-            format!("client(\"dynamodb\", {})", quoted(it))
-        })
+        match step.text("as") {
+            caller @ ("other_account" | "other_region") => format!("{caller}_ddb"),
+            _ => "ddb".to_owned(),
+        }
     }
 
     fn needs_wire(&self, step: &Value) -> bool {
@@ -149,6 +175,8 @@ impl Writer<'_> {
 
     /// The call of the helper `definition` that gives these fields of CreateTable.
     fn definition(&self, fields: &Value) -> Option<String> {
+        // For a single table, the plain request is shorter than the helper.
+        self.sequence.definitions().nth(1)?;
         let mut others = fields.clone();
         let (name, schema) = (others.unset("TableName")?, others.unset("KeySchema")?);
         others
@@ -195,16 +223,26 @@ impl Writer<'_> {
                 .filter(|_| name == "TableCreationParameters")
                 .unwrap_or_else(|| self.names.value(value))
         };
-        fields
-            .into_iter()
-            .map(|(name, it)| format!("{name}={}", value(name, it)))
-            .collect()
+        let arguments = fields.into_iter().map(|(name, it)| {
+            let is_identifier = name.starts_with(|it: char| it.is_ascii_uppercase())
+                && name.chars().all(|it| it.is_ascii_alphanumeric())
+                && !["None", "True", "False"].contains(&name.as_str());
+            match is_identifier {
+                true => format!("{name}={}", value(name, it)),
+                false => format!("**{{{}: {}}}", self.names.text(name), value(name, it)),
+            }
+        });
+        arguments.collect()
     }
 
     /// The function that sends a step's request by boto3, and its arguments.
     fn invocation(&self, step: &Value) -> (String, Vec<String>) {
         let (operation, input, client) = (step::operation(step), step.at("in"), self.client(step));
-        let method = format!("{client}.{}", snake_case(operation));
+        let method = match super::shapes::is_known(operation, step.get("in").unwrap_or(&json!({})))
+        {
+            true => format!("{client}.{}", snake_case(operation)),
+            false => format!("sender({client}, {})", quoted(operation)),
+        };
         match self
             .definition(input)
             .filter(|_| operation == "CreateTable")
@@ -221,18 +259,6 @@ impl Writer<'_> {
                 (
                     "all_pages".to_owned(),
                     [arguments, self.keywords(input)].concat(),
-                )
-            }
-            None if !self.is_check
-                && let Some(is_on) = recovery_switch(input) =>
-            {
-                (
-                    "set_point_in_time_recovery".to_owned(),
-                    vec![
-                        client,
-                        self.names.value(input.at("TableName")),
-                        self.names.value(is_on),
-                    ],
                 )
             }
             None if self.is_repeated_batch(step) => (
@@ -256,43 +282,51 @@ impl Writer<'_> {
         format!("{function}({})", joined(arguments))
     }
 
-    /// Notes the errors after which the client repeats this step's request. Returns whether the step polls for nothing else.
-    pub(super) fn note_delays(&mut self, step: &Value) -> bool {
-        let is_retry = step.has("/always/error") && step::wants_only_success(step);
+    /// Notes the errors after which the client repeats this step's request. If it must not, or not for long enough, returns the
+    /// seconds for which the step has to poll.
+    pub(super) fn note_delays(&mut self, step: &Value) -> Option<f64> {
+        let (operation, mut polls_s) = (step::operation(step), None);
+        let within_s = step
+            .at("within_s")
+            .as_f64()
+            .filter(|_| !step.has(STUCK))
+            .unwrap_or(DELAY_S);
         let own = texts(step.at("/always/error"))
             .iter()
-            .filter(|_| is_retry)
-            .map(|it| (it.text(""), step.at("within_s").as_u64().unwrap_or(60)));
-        let usual = DELAYS
-            .iter()
-            .filter(|it| it.0 == step::operation(step))
-            .map(|it| (it.1, it.2));
-        for (error, seconds) in own.chain(usual) {
+            .filter(|_| is_retry(step));
+        let usual = DELAYS.iter().filter(|(_, ending, cause)| {
+            let calls = self
+                .sequence
+                .steps
+                .iter()
+                .filter(|it| step::operation(it) == *cause);
+            operation.ends_with(ending) && calls.count() > usize::from(operation == *cause)
+        });
+        let own = own.map(|it| (it.text(""), true));
+        for (error, is_own) in Vec::from_iter(own.chain(usual.map(|it| (it.0, false)))) {
             let is_expected = self.sequence.steps.iter().any(|it| {
-                let is_open = step::operation(it) == step::operation(step)
+                let is_open = step::operation(it) == operation
                     && (it.at("/expect/status") == 400 || it.has("observe"));
                 any_string(step::expectation(it), |it| it == error)
                     || (is_open && !error.starts_with("ContinuousBackups"))
             });
-            // The client would also repeat the failing call, in every round of its polling.
-            let reply = self.finding.and_then(|it| it.got.reply());
-            let is_under_test = reply.is_some_and(|it| it.error.as_deref() == Some(error))
-                && step::operation(step) != step::operation(self.sequence.check());
-            if (is_expected || is_under_test) && is_retry {
-                return false;
-            } else if !is_expected {
-                self.delays
-                    .entry(error.to_owned())
-                    .and_modify(|it| *it = seconds.max(*it))
-                    .or_insert(seconds);
+            // The client would repeat the failing call with all its patience.
+            let is_barred = is_expected || self.is_under_test(error);
+            if !is_barred {
+                self.transient_errors.insert(error.to_owned());
+            }
+            if is_own && (is_barred || within_s > RETRY_S) {
+                polls_s = Some(within_s);
+            } else if self.is_under_test(error) && self.is_check {
+                polls_s.get_or_insert(DELAY_S);
             }
         }
-        is_retry
+        polls_s
     }
 
     pub(super) fn call(&mut self, step: &Value) {
         let (operation, mut expectation) = (step::operation(step), step::expectation(step));
-        let is_retry = self.note_delays(step);
+        let (is_retry, polls_s) = (is_retry(step), self.note_delays(step));
         let has_ended = |status: &Value| {
             !status.is_null()
                 && !any_string(status, |it| {
@@ -314,17 +348,10 @@ impl Writer<'_> {
                 self.client(step),
                 self.names.value(step.at("in").at(field))
             );
-            return self.check_body(
-                step,
-                &request,
-                if self.is_check {
-                    expectation
-                } else {
-                    &Value::Null
-                },
-            );
-        } else if breaks_invariant && !is_retry {
-            return self.watch(step);
+            self.note_stuck();
+            return self.check_body(step, &request, expectation);
+        } else if self.is_check && step.has("always") && !is_retry {
+            return self.watch(step, breaks_invariant);
         } else if self.is_repeated_batch(step) {
             expectation = &Value::Null;
         }
@@ -335,7 +362,9 @@ impl Writer<'_> {
                 && step::excuse(step).is_none())
             .then_some(STALE_READS.1),
         };
-        self.polling(within_s, |writer| writer.call_once(step, expectation));
+        self.polling(within_s.or(polls_s), |writer| {
+            writer.call_once(step, expectation)
+        });
     }
 
     fn call_once(&mut self, step: &Value, expectation: &Value) {
@@ -353,25 +382,37 @@ impl Writer<'_> {
             return self.bind(step, "reply.body");
         }
         let (function, arguments) = self.invocation(step);
-        let error = format!(
-            "error_of({})",
-            joined([function].into_iter().chain(arguments))
-        );
-        let conditions = self.names.of_error(
-            ["error.get(\"Code\")", "error.get(\"Message\", \"\")"],
-            expectation,
-        );
+        // `response_of` passes on only keywords.
+        let request = match arguments
+            .iter()
+            .all(|it| it.starts_with("**") || it.starts_with(char::is_uppercase))
+        {
+            true => format!(
+                "response_of({})",
+                joined([function].into_iter().chain(arguments))
+            ),
+            false => format!("response_of(lambda: {})", self.request(step)),
+        };
         let is_rejected = self.is_check && self.finding.is_some_and(|it| it.is_wrong_rejection());
         if step.has("observe") {
-            self.line(&error);
-        } else if step::wants_error(step) && conditions.is_empty() {
-            self.line(&format!("assert {error}"));
+            self.line(&request);
         } else if step::wants_error(step) {
-            self.line(&format!("error = {error}"));
+            self.line(&format!("response = {request}"));
+            let subjects = [
+                "response.get(\"Error\", {}).get(\"Code\")",
+                "response[\"Error\"].get(\"Message\", \"\")",
+            ];
+            let mut conditions = self.names.of_error(subjects, expectation);
+            let status = "response[\"ResponseMetadata\"][\"HTTPStatusCode\"] == 400".to_owned();
+            conditions.insert(usize::from(expectation.has("error")), status);
             self.require(step, &conditions);
         } else if is_rejected {
-            self.line(&format!("error = {error}"));
-            self.line("assert not error");
+            self.line(&format!("response = {request}"));
+            self.line("assert \"Error\" not in response, response[\"Error\"]");
+            self.require(
+                step,
+                &self.names.of_body(&Subject::named("response"), expectation),
+            );
         } else {
             self.check_body(step, &self.request(step), expectation);
         }
@@ -427,7 +468,6 @@ impl Writer<'_> {
             .into_iter()
             .for_each(|it| headers.set("X-Amz-Target", it.clone()));
         let options = [
-            ("caller", step.at("as")),
             ("headers", &headers),
             ("method", step.at("/raw/method")),
             ("path", step.at("/raw/path")),
@@ -444,19 +484,20 @@ impl Writer<'_> {
         self.line(&format!(
             "{assignment}send({})",
             joined(
-                [quoted(step::operation(step)), body]
+                [self.client(step), quoted(step::operation(step)), body]
                     .into_iter()
                     .chain(options)
             )
         ));
     }
 
-    /// A poll that is about the responses before its last one.
-    fn watch(&mut self, step: &Value) {
-        self.line(&format!(
-            "for _ in polls({}):",
-            step.at("within_s").as_f64().unwrap_or(60.0)
-        ));
+    /// A poll that also checks the responses before its last one.
+    fn watch(&mut self, step: &Value, breaks_invariant: bool) {
+        let within_s = step.at("within_s").as_f64().unwrap_or(60.0);
+        self.line(&match breaks_invariant {
+            true => format!("for _ in polls({within_s}):"),
+            false => format!("for _ in polls(patience({within_s})):"),
+        });
         self.level += 1;
         self.send(step);
         self.line(&format!(

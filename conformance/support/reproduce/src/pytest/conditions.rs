@@ -12,6 +12,8 @@ pub struct Subject {
     value: String,
     /// The same, for reading a field of it.
     container: String,
+    /// The condition that it is there, if it is a field.
+    presence: Option<String>,
     /// Whether the condition may rightly be false, so that it must not raise an exception.
     is_lenient: bool,
     depth: usize,
@@ -22,6 +24,7 @@ impl Subject {
         Self {
             value: name.to_owned(),
             container: name.to_owned(),
+            presence: None,
             is_lenient: false,
             depth: 0,
         }
@@ -56,6 +59,7 @@ impl Subject {
         let field = Self {
             value: format!("{}.get({name})", self.container),
             container: format!("{}[{name}]", self.container),
+            presence: Some(format!("{name} in {}", self.container)),
             ..self.clone()
         };
         if self.is_lenient {
@@ -215,6 +219,24 @@ impl Names {
                 .collect()
         };
         let condition = match name {
+            "$contains" if argument.is_string() => format!(
+                "all(it in {} for it in {})",
+                subject.or("[]"),
+                self.value(argument)
+            ),
+            "$unordered" if argument.is_string() => format!(
+                "unordered({}) == unordered({})",
+                subject.or("[]"),
+                self.value(argument)
+            ),
+            "$one_of" if argument.is_string() => format!("{value} in {}", self.value(argument)),
+            // boto3 leaves out a field that is null.
+            "$any"
+                if !self.is_wire
+                    && let Some(presence) = &subject.presence =>
+            {
+                presence.clone()
+            }
             "$all" => {
                 return list
                     .iter()

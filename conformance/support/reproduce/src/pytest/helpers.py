@@ -1,4 +1,7 @@
-"""What written tests are made of. Each gets only the definitions and imports that it uses."""
+"""What written tests are made of. Each gets only the definitions and imports that it uses.
+
+A statement below a comment `only with` is left out unless the test, or its case, has one of those words.
+"""
 
 import base64
 import contextlib
@@ -14,213 +17,23 @@ import threading
 import time
 import types
 import urllib.parse
+import urllib.request
 import uuid
 import zlib
-from collections import abc
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import boto3
-import botocore.session
 import pytest
-from botocore.auth import SigV4Auth
 from botocore.awsrequest import AWSRequest
 from botocore.config import Config
-from botocore.credentials import Credentials
 from botocore.exceptions import ClientError
 
 Client = Any
 
 
-# After these errors, a request is repeated for so many seconds: a correct service may not be ready yet.
-NOT_READY: dict[str, int] = {}
-
-
-# The accounts and regions in which the test creates something.
-CALLERS = ["own"]
-
-
 DAY = 86_400
-
-
-def endpoint() -> str:
-    """The URL of the service. There is no default, so that nothing reaches AWS by accident."""
-    return os.environ.get("DYNAMODB_ENDPOINT") or pytest.fail("set DYNAMODB_ENDPOINT to the URL of your emulator")
-
-
-def identity(caller: str) -> tuple[str, str]:
-    """A dummy access key, which emulators read as the account, and a region."""
-    key = "444455556666" if caller == "other_account" else "111122223333"
-    return key, "us-west-2" if caller == "other_region" else "us-east-1"
-
-
-@functools.cache
-def client(service: str, caller: str = "own") -> Client:
-    """A client that leaves validation to the service, and returns times as epoch seconds."""
-    core = botocore.session.Session()
-    core.get_component("response_parser_factory").set_parser_defaults(timestamp_parser=lambda it: it)
-    key, region = identity(caller)
-    url = os.environ.get("S3_ENDPOINT", endpoint()) if service == "s3" else endpoint()
-    config = Config(parameter_validation=False, retries={"total_max_attempts": 1}, s3={"addressing_style": "path"})
-    result = boto3.Session(key, "dummy", None, region, core).client(service, endpoint_url=url, config=config)
-    result.meta.events.register("needs-retry.dynamodb", retry_delay)
-    return result
-
-
-def retry_delay(response: Any, **event: Any) -> int | None:
-    """Makes boto3 repeat a request while the service is not ready."""
-    if response and event["attempts"] * 2 <= NOT_READY.get(response[1].get("Error", {}).get("Code"), 0):
-        wait(2)
-        return 0
-    return None
-
-
-@pytest.fixture
-def ddb() -> Client:
-    """The client for DynamoDB."""
-    return client("dynamodb")
-
-
-@pytest.fixture
-def prefix() -> abc.Iterator[str]:
-    """How the names of this test begin. Its tables and backups are deleted afterwards."""
-    own = "test-" + uuid.uuid4().hex[:12]
-    services = [client("dynamodb", it) for it in CALLERS]
-    yield own
-    for service in services:
-        for table in service.get_paginator("list_tables").paginate().search(f"TableNames[?starts_with(@, '{own}')]"):
-            wait_for_table(service, table)
-            # With recovery on, the deletion would leave a SYSTEM backup.
-            off = {"PointInTimeRecoveryEnabled": False}
-            error_of(service.update_continuous_backups, TableName=table, PointInTimeRecoverySpecification=off)
-            for _ in polls(600):
-                if error_of(service.delete_table, TableName=table).get("Code") in (None, "ResourceNotFoundException"):
-                    break
-                error_of(service.update_table, TableName=table, DeletionProtectionEnabled=False)
-        with contextlib.suppress(ClientError):
-            for backup in list(service.get_paginator("list_backups").paginate().search("BackupSummaries || `[]`")):
-                if backup.get("TableName", "").startswith(own):
-                    error_of(service.delete_backup, BackupArn=backup["BackupArn"])
-
-
-@pytest.fixture
-def s3(prefix: str) -> abc.Iterator[Client]:
-    """The client for S3, which is at S3_ENDPOINT if that is set. The test's buckets are deleted afterwards."""
-    service = client("s3")
-    yield service
-    for bucket in (it["Name"] for it in service.list_buckets()["Buckets"] if it["Name"].startswith(prefix)):
-        for key in list_objects(service, bucket, "")["keys"]:
-            service.delete_object(Bucket=bucket, Key=key)
-        service.delete_bucket(Bucket=bucket)
-
-
-def exchange(method: str, path: str, body: bytes | None, headers: dict[str, str]) -> tuple[Any, bytes]:
-    """One HTTP request to the service."""
-    url = urllib.parse.urlsplit(endpoint())
-    connect = http.client.HTTPSConnection if url.scheme == "https" else http.client.HTTPConnection
-    with contextlib.closing(connect(url.netloc, timeout=60)) as connection:
-        connection.request(method, url.path.rstrip("/") + path, body, headers)
-        response = connection.getresponse()
-        return response, response.read()
-
-
-def movable_clock() -> float | None:
-    """The service's time, if it offers Lookback's clock protocol."""
-    with contextlib.suppress(OSError, ValueError, LookupError, TypeError):
-        return float(json.loads(exchange("GET", "/_lookback/clock", None, {})[1])["now"])
-    return None
-
-
-def now() -> float:
-    """The service's time, in epoch seconds."""
-    return round(movable_clock() or time.time(), 3)
-
-
-def wait(seconds: float) -> None:
-    """Lets time pass. If your emulator has a fake clock, advance it here, and read it in `now`."""
-    if movable_clock():
-        exchange("POST", "/_lookback/clock", json.dumps({"advance_s": seconds}).encode(), {})
-        time.sleep(0.05)  # for work in the background
-    elif seconds > 3600:
-        pytest.skip(f"this test needs {seconds / 3600:.0f} hours to pass; make `wait` advance the service's clock")
-    else:
-        time.sleep(seconds)
-
-
-def polls(within_s: float) -> abc.Iterator[None]:
-    """Yields, with growing pauses, until the time is up."""
-    waited_s = 0.0
-    while waited_s < within_s:
-        yield
-        pause_s = min(0.25 + waited_s / 4, within_s - waited_s)
-        wait(pause_s)
-        waited_s += pause_s
-
-
-def attempts(within_s: float) -> abc.Iterator[Any]:
-    """Repeats a `with` block until it passes. Once the time is up, its failure counts."""
-    passes = []
-
-    @contextlib.contextmanager
-    def tolerant() -> abc.Iterator[None]:
-        with contextlib.suppress(AssertionError, LookupError, ClientError):
-            yield
-            passes.append(True)
-
-    for _ in polls(within_s):
-        yield tolerant()
-        if passes:
-            return
-    yield contextlib.nullcontext()
-
-
-def error_of(call: Any, *arguments: Any, **request: Any) -> Any:
-    """The Code and the Message with which a call is rejected. Empty if it succeeds."""
-    try:
-        call(*arguments, **request)
-    except ClientError as error:
-        return error.response["Error"]
-    return {}
-
-
-def set_point_in_time_recovery(ddb: Client, table: str, is_on: bool) -> Any:
-    """Turns it on or off."""
-    specification = {"PointInTimeRecoveryEnabled": is_on}
-    return ddb.update_continuous_backups(TableName=table, PointInTimeRecoverySpecification=specification)
-
-
-def send(operation: str, body: Any, caller: str = "own", method: str = "POST", path: str = "/", **more: Any) -> Any:
-    """Sends a request exactly as it is written, and returns the response as it is. boto3 would alter both."""
-    headers = {"Content-Type": "application/x-amz-json-1.0", "X-Amz-Target": f"DynamoDB_20120810.{operation}"}
-    request = AWSRequest(method, endpoint().rstrip("/") + path, headers, as_text(body).encode())
-    key, region = identity(caller)
-    SigV4Auth(Credentials(key, "dummy"), "dynamodb", region).add_auth(request)
-    headers = {name.lower(): it for name, it in [*request.headers.items(), *more.get("headers", {}).items()]}
-    waited_s = 0
-    while True:
-        response, content = exchange(method, path, request.data, {k: v for k, v in headers.items() if v is not None})
-        reply = types.SimpleNamespace(status=response.status, headers=response.headers, content=content, body={})
-        reply.crc32 = str(zlib.crc32(content))
-        with contextlib.suppress(ValueError):
-            reply.body = json.loads(content)
-        reply.error = reply.body.get("__type", "").rpartition("#")[2]
-        reply.message = reply.body.get("message") or reply.body.get("Message") or ""
-        if waited_s >= NOT_READY.get(reply.error, 0):
-            return reply
-        wait(2)
-        waited_s += 2
-
-
-def optional(value: Any, path: list[Any]) -> Any:
-    """A part of a response, or None."""
-    with contextlib.suppress(LookupError):
-        return functools.reduce(lambda parent, name: parent[name], path, value)
-    return None
-
-
-def as_text(value: Any) -> str:
-    """A string as it is, and anything else as JSON."""
-    return value if isinstance(value, str) else json.dumps(value, ensure_ascii=False, separators=(",", ":"))
 
 
 def definition(table: str, keys: dict[str, str], **fields: Any) -> dict[str, Any]:
@@ -234,28 +47,20 @@ def definition(table: str, keys: dict[str, str], **fields: Any) -> dict[str, Any
     }
 
 
-@functools.cache
-def own_account(ddb: Client, prefix: str) -> str:
-    """The account that the service puts into its ARNs."""
-    table = ddb.create_table(**definition(f"{prefix}-account", {"pk": "S"}))
-    return str(table["TableDescription"]["TableArn"].split(":")[4])
-
-
-def wait_for_table(ddb: Client, table: str) -> str:
-    """Waits while a table is being created, updated or deleted. Returns its status, or GONE."""
-    for _ in polls(4 * 3600 if movable_clock() else 1800):
-        try:
-            status = str(ddb.describe_table(TableName=table)["Table"]["TableStatus"])
-        except ddb.exceptions.ResourceNotFoundException:
-            status = "GONE"
-        if not status.endswith("ING"):
+def wait_for_table(ddb: Client, table: str, goal: str = "ACTIVE") -> None:
+    """Waits until a table has a status. A new table may not be visible at first."""
+    for waited_s in polls():
+        status = "GONE"
+        with contextlib.suppress(ddb.exceptions.ResourceNotFoundException):
+            status = ddb.describe_table(TableName=table)["Table"]["TableStatus"]
+        if status == goal or (waited_s > 60 and not status.endswith("ING")):
             break
-    return status
+    assert status == goal
 
 
 def wait_for_backup(ddb: Client, arn: str) -> Any:
     """The response of DescribeBackup, once the backup is complete."""
-    for _ in polls(3600):
+    for _ in polls():
         response = ddb.describe_backup(BackupArn=arn)
         if response["BackupDescription"]["BackupDetails"]["BackupStatus"] != "CREATING":
             break
@@ -264,7 +69,7 @@ def wait_for_backup(ddb: Client, arn: str) -> Any:
 
 def wait_for_export(ddb: Client, arn: str) -> Any:
     """The response of DescribeExport, once the export has ended."""
-    for _ in polls(3600):
+    for _ in polls():
         response = ddb.describe_export(ExportArn=arn)
         if response["ExportDescription"]["ExportStatus"] != "IN_PROGRESS":
             break
@@ -273,7 +78,7 @@ def wait_for_export(ddb: Client, arn: str) -> Any:
 
 def wait_for_import(ddb: Client, arn: str) -> Any:
     """The response of DescribeImport, once the import has ended."""
-    for _ in polls(3600):
+    for _ in polls():
         response = ddb.describe_import(ImportArn=arn)
         if response["ImportTableDescription"]["ImportStatus"] != "IN_PROGRESS":
             break
@@ -281,10 +86,9 @@ def wait_for_import(ddb: Client, arn: str) -> Any:
 
 
 def wait_until_restorable(ddb: Client, table: str) -> None:
-    """Waits until the latest restorable time, which may lag by ten minutes, is a minute past the present."""
-    goal = now() + 61
-    wait(62)
-    for _ in polls(600):
+    """Waits until the latest restorable time has passed all that has happened so far."""
+    goal = now() + patience(61, 0)
+    for _ in polls(1800):
         backups = ddb.describe_continuous_backups(TableName=table)["ContinuousBackupsDescription"]
         if backups["PointInTimeRecoveryDescription"].get("LatestRestorableDateTime", 0) >= goal:
             break
@@ -336,9 +140,16 @@ def all_pages(call: Any, *fields: str, **request: Any) -> list[Any]:
         request[start] = page[cursor]
 
 
-def scan(ddb: Client, table: str, index: str = "") -> list[Any]:
-    """All items of a table, or of one of its indexes."""
-    return all_pages(ddb.scan, TableName=table, **({"IndexName": index} if index else {"ConsistentRead": True}))
+def scan(ddb: Client, table: str) -> list[Any]:
+    """All items of a table."""
+    pages = ddb.get_paginator("scan").paginate(TableName=table, ConsistentRead=True)
+    return [item for page in pages for item in page["Items"]]
+
+
+def scan_index(ddb: Client, table: str, index: str) -> list[Any]:
+    """All items of an index."""
+    pages = ddb.get_paginator("scan").paginate(TableName=table, IndexName=index)
+    return [item for page in pages for item in page["Items"]]
 
 
 def by_value(value: Any, kind: str = "") -> Any:
@@ -385,6 +196,37 @@ def index_entries(ddb: Client, table: str, name: str) -> list[Any]:
     return [{k: it[k] for k in keys + index["Projection"].get("NonKeyAttributes", []) if k in it} for it in items]
 
 
+def optional(value: Any, path: list[Any]) -> Any:
+    """A part of a response, or None."""
+    with contextlib.suppress(LookupError):
+        return functools.reduce(lambda parent, name: parent[name], path, value)
+    return None
+
+
+def as_text(value: Any) -> str:
+    """A string as it is, and anything else as JSON."""
+    return value if isinstance(value, str) else json.dumps(value, ensure_ascii=False, separators=(",", ":"))
+
+
+@functools.cache
+def own_account(ddb: Client, prefix: str) -> str:
+    """The account that the service puts into its ARNs."""
+    table = ddb.create_table(**definition(f"{prefix}-account", {"pk": "S"}))
+    return str(table["TableDescription"]["TableArn"].split(":")[4])
+
+
+def other_region(ddb: Client) -> str:
+    """A region that is not the client's."""
+    return "us-east-1" if ddb.meta.region_name == "us-west-2" else "us-west-2"
+
+
+def create_bucket(s3: Client, bucket: str) -> str:
+    """Creates a bucket in the client's region, and returns its name."""
+    place = {"CreateBucketConfiguration": {"LocationConstraint": s3.meta.region_name}}
+    s3.create_bucket(Bucket=bucket, **({} if s3.meta.region_name == "us-east-1" else place))
+    return bucket
+
+
 def as_lines(lines: list[Any], end: str = "\n") -> bytes:
     """The bytes of a file. Lines that are not text are written as JSON."""
     return "".join(as_text(it) + end for it in lines).encode()
@@ -397,6 +239,12 @@ def zstd_frame(data: bytes) -> bytes:
         block = data[first : first + size]
         frame += (len(block) << 3 | (first + size >= len(data))).to_bytes(3, "little") + block
     return frame
+
+
+def object_keys(s3: Client, bucket: str, start: str = "") -> list[str]:
+    """The keys that begin with `start`."""
+    pages = s3.get_paginator("list_objects_v2").paginate(Bucket=bucket, Prefix=start)
+    return [it["Key"] for page in pages for it in page.get("Contents", [])]
 
 
 def list_objects(s3: Client, bucket: str, start: str) -> dict[str, Any]:
@@ -432,9 +280,9 @@ def export_folder(export: Any) -> tuple[str, str]:
 
 
 def data_keys(s3: Client, export: Any) -> list[str]:
-    """The data files that an export's manifest lists. Without one, all data files under its S3Prefix."""
+    """The data files that an export's manifest lists. Without one, those in its folder or under its S3Prefix."""
     root, folder = export_folder(export)
-    keys = list_objects(s3, export["S3Bucket"], root)["keys"]
+    keys = object_keys(s3, export["S3Bucket"], root)
     for manifest in (folder + "manifest-files.json", export.get("ExportManifest", "").replace("-summary.", "-files.")):
         if manifest in keys:
             return [json.loads(it)["dataFileS3Key"] for it in read_lines(s3, export["S3Bucket"], manifest)]
@@ -444,55 +292,64 @@ def data_keys(s3: Client, export: Any) -> list[str]:
 
 def has_output(s3: Client, export: Any) -> bool:
     """Whether an export has written a data file, or a manifest which says that it needs none."""
-    manifests = list_objects(s3, export["S3Bucket"], export_folder(export)[1] + "manifest-files.json")
-    return bool(data_keys(s3, export) or manifests["keys"])
+    manifests = object_keys(s3, export["S3Bucket"], export_folder(export)[1] + "manifest-files.json")
+    return bool(data_keys(s3, export) or manifests)
 
 
-def export_lines(ddb: Client, s3: Client, arn: str) -> list[str]:
-    """Waits for an export, and returns the lines of its data files."""
-    export = wait_for_export(ddb, arn)["ExportDescription"]
-    assert export["ExportStatus"] == "COMPLETED"
+def export_lines(s3: Client, export: Any) -> list[str]:
+    """The lines of an export's data files."""
     return [line for key in data_keys(s3, export) for line in read_lines(s3, export["S3Bucket"], key)]
 
 
-def read_export(ddb: Client, s3: Client, arn: str, parse: Any) -> dict[str, Any]:
-    """All that an export has written, and under `wrong` the files that contradict its manifests."""
-    lines, export = export_lines(ddb, s3, arn), wait_for_export(ddb, arn)["ExportDescription"]
-    (root, folder), bucket, name = export_folder(export), export["S3Bucket"], arn.rpartition("/")[2]
-    objects = {it: describe_object(s3, bucket, it) for it in list_objects(s3, bucket, root)["keys"]}
-    summary, manifest = (objects.get(f"{folder}manifest-{it}.json", {}) for it in ("summary", "files"))
-    files = {it["dataFileS3Key"]: it for it in map(json.loads, manifest.get("lines", []))}
-    data = [{**objects[it], "items": len(objects[it]["lines"])} for it in data_keys(s3, export)]
+def read_export(s3: Client, export: Any, parse: Any) -> dict[str, Any]:
+    """What an export has written."""
+    (root, folder), name = export_folder(export), export["ExportArn"].rpartition("/")[2]
+    found = {"description": export, "id": name, "root": root, "folder": folder}
+    # only with: keys
+    found["keys"] = [it.replace(root, "").replace(name, "ID") for it in object_keys(s3, export["S3Bucket"], root)]
+    # only with: lines
+    found["lines"] = export_lines(s3, export)
+    # only with: items
+    found["items"] = [it["Item"] for it in map(parse, export_lines(s3, export)) if "Item" in it]
+    # only with: records
+    found["records"] = [record(it) for it in map(parse, export_lines(s3, export)) if "Keys" in it]
+    # only with: summary summary_text files files_text data sums encryption wrong
+    objects = {it: describe_object(s3, export["S3Bucket"], it) for it in object_keys(s3, export["S3Bucket"], root)}
+    # only with: summary summary_text sums encryption wrong
+    summary = objects.get(folder + "manifest-summary.json", {})
+    # only with: summary summary_text
+    found |= {"summary": summary.get("json"), "summary_text": summary.get("text")}
+    # only with: files files_text sums encryption wrong
+    manifest = objects.get(folder + "manifest-files.json", {})
+    # only with: files files_text sums wrong
+    found |= {"files": [*map(json.loads, manifest["lines"])] if manifest else None, "files_text": manifest.get("text")}
+    # only with: data sums encryption wrong
+    found["data"] = [{**objects[it], "items": len(objects[it]["lines"])} for it in data_keys(s3, export)]
+    # only with: sums
+    found["sums"] = {
+        "described": export.get("ItemCount"),
+        "summary": summary.get("json", {}).get("itemCount"),
+        "files": sum(it.get("itemCount", 0) for it in found["files"]) if manifest else None,
+        "data": sum(it["items"] for it in found["data"]),
+    }
+    # only with: encryption
+    found["encryption"] = sorted({it["sse"] for it in [summary, manifest, *found["data"]] if it}, key=str)
+    # only with: wrong
+    found["wrong"] = contradictions(objects, [summary, manifest], found["files"] or [], found["data"])
+    return found
+
+
+def contradictions(objects: Any, manifests: list[Any], entries: list[Any], data: list[Any]) -> dict[str, list[str]]:
+    """The files of an export that contradict its manifests, for each property."""
+    files = {it["dataFileS3Key"]: it for it in entries}
     wrong = {"lines": [it["key"] for it in data if it["text"][-1:] not in "\n"], "checksums": []}
     fields = [("md5s", "md5", "md5Checksum"), ("etags", "etag", "etag"), ("counts", "items", "itemCount")]
     for kind, own, listed in fields:
         wrong[kind] = [it["key"] for it in data if files and files[it["key"]].get(listed) != it[own]]
-    for it in filter(None, (summary, manifest)):
+    for it in filter(None, manifests):
         checksum = objects.get(it["key"][:-4] + "md5") or objects.get(it["key"][:-4] + "checksum", {})
         wrong["checksums"] += [it["key"]] if checksum.get("text", "").strip() != it["md5"] else []
-    return {
-        "description": export,
-        "id": name,
-        "root": root,
-        "folder": folder,
-        "keys": [it.replace(root, "").replace(name, "ID") for it in objects],
-        "summary": summary.get("json"),
-        "summary_text": summary.get("text"),
-        "files": list(files.values()) if manifest else None,
-        "files_text": manifest.get("text"),
-        "data": data,
-        "lines": lines,
-        "items": [it["Item"] for it in map(parse, lines) if "Item" in it],
-        "records": [record(it) for it in map(parse, lines) if "Keys" in it],
-        "sums": {
-            "described": export.get("ItemCount"),
-            "summary": summary.get("json", {}).get("itemCount"),
-            "files": sum(it.get("itemCount", 0) for it in files.values()) if manifest else None,
-            "data": len(lines),
-        },
-        "encryption": sorted({it["sse"] for it in [summary, manifest, *data] if it}, key=str),
-        "wrong": wrong,
-    }
+    return wrong
 
 
 def record(line: Any) -> dict[str, Any]:
@@ -524,29 +381,321 @@ def composed(first: list[Any], second: list[Any]) -> list[Any]:
 
 
 def parse_ion(line: str) -> Any:
-    """A line of an export in Ion, as DynamoDB JSON."""
-    if line.startswith("{\x22"):
-        return json.loads(line)
-    pattern = r"\{\{.*?\}\}|\x22(?:\\.|[^\x22\\])*\x22|'(?:\\.|[^'\\])*'|[\w$.+-]+(?:::)?|[{}\[\]]"
-    tokens = iter(re.findall(pattern, line.removeprefix("$ion_1_0")))
+    """A line of an export in Ion, as DynamoDB JSON. Anything else than valid Ion fails the test."""
+    rest = line.strip().removeprefix("$ion_1_0")
+    quoted = r"Q(?:[^Q\\\0-\x08\n\r\x0e-\x1f]|\\[0abtnvfr?/\\'\x22]|\\x\w{2}|\\u\w{4}|\\U\w{8})*Q"
+    string, escapes = quoted.replace("Q", "\x22"), dict(zip("0abtnvfr", "\0\a\b\t\n\v\f\r", strict=True))
+
+    def take(pattern: str, is_required: bool = False) -> str:
+        nonlocal rest
+        found = re.match(rf"\s*({pattern})", rest, re.ASCII)
+        assert found or not is_required, f"invalid Ion at {rest[:40]!r}"
+        rest = rest[found.end() :] if found else rest
+        return found[1] if found else ""
 
     def text(token: str) -> str:
-        inner = token[1:-1] if token[0] in "\x22'" else token
-        return inner.encode("ascii", "backslashreplace").decode("unicode_escape")
+        pattern = r"\\(?:([^xuU])|.((?<=x)..|(?<=u)....|.{8}))"
+        inner = re.sub(pattern, lambda it: escapes.get(it[1], it[1]) or chr(int(it[2], 16)), token[1:-1])
+        return inner.encode("utf-16", "surrogatepass").decode("utf-16")
 
-    def value(token: str) -> Any:
-        if token == "{":
-            return {"M": {text(name): value(next(tokens)) for name in iter(tokens.__next__, "}")}}
-        if token == "[":
-            return {"L": [value(it) for it in iter(tokens.__next__, "]")]}
-        if token.endswith("::"):
-            return {token[-4:-2]: [it[token[-4]] for it in value(next(tokens))["L"]]}
-        if token.startswith("{{"):
-            return {"B": token[2:-2].strip()}
-        if token[0] in "\x22'":
+    def elements(end: str) -> Iterator[None]:
+        while not take(end):
+            yield
+            take(f",|(?={end})", is_required=True)
+
+    def value() -> Any:
+        if token := take(r"\{\{[\w\s+/=]*\}\}"):
+            return {"B": "".join(token[2:-2].split())}
+        if take(r"\{"):
+            fields: dict[str, Any] = {}
+            for _ in elements(r"\}"):
+                name = take(r"(?!(?:null|true|false|nan|\$\d+)(?![\w$]))[A-Za-z_$][\w$]*")
+                name = name or text(take(string + "|" + quoted.replace("Q", "'"), is_required=True))
+                assert name not in fields and take(":"), f"invalid Ion at the field {name!r}"
+                fields[name] = value()
+            return {"M": fields}
+        if token := take(r"'?\$dynamodb_[SNB]S'?\s*::").strip("':\t ")[-2:]:
+            return {token: [it.get(token[0], "another type") for it in value()["L"]]}
+        if take(r"\["):
+            return {"L": [value() for _ in elements(r"\]")]}
+        if token := take(string):
             return {"S": text(token)}
+        token = take(r"true|false|null|-?(?:0|[1-9]\d*)(?:\.\d*)?(?:[dD][+-]?\d+)?", is_required=True)
         words = {"true": {"BOOL": True}, "false": {"BOOL": False}, "null": {"NULL": True}}
         return words.get(token, {"N": token.lower().replace("d", "e")})
 
-    fields = value(next(tokens))["M"]
-    return {name: it["M"] for name, it in fields.get("Record", {"M": fields})["M"].items()}
+    found = value()["M"]
+    assert not rest and list(found) in (["Item"], ["Record"]), "a line is one Item or one Record"
+    return {name: it["M"] for name, it in found.get("Record", {"M": found})["M"].items()}
+
+
+def require_partiql(ddb: Client, prefix: str) -> None:
+    """Skips the test on a service without PartiQL."""
+    response = response_of(ddb.execute_statement, Statement=f"SELECT * FROM \x22{prefix}\x22")
+    if response.get("Error", {}).get("Code") == "UnknownOperationException":
+        pytest.skip("this test needs PartiQL")
+
+
+def require_missing(call: Any, **request: Any) -> None:
+    """Skips the test unless a read shows that its subject does not exist, and so cannot be harmed."""
+    code = response_of(call, **request).get("Error", {}).get("Code", "")
+    if not re.search("NotFound|NoSuch|Validation|Invalid", code):
+        pytest.skip(f"this test would change what it has not created: {request}")
+
+
+# The tables that the test has tried to create without its prefix.
+UNPREFIXED: set[str] = set()
+
+
+def guard_table(ddb: Client, prefix: str, table: str, creates: bool = False) -> None:
+    """Skips the test if this name or ARN is that of somebody else's table."""
+    name = table.split("/")[1] if table.startswith("arn:") and "/" in table else table
+    if not name.startswith(prefix) and name not in UNPREFIXED:
+        for spelling in {name, table}:
+            require_missing(ddb.describe_table, TableName=spelling)
+        UNPREFIXED.update([name] if creates else [])
+
+
+def guard_request(ddb: Client, prefix: str, request: Any) -> None:
+    """Skips the test if any word of a malformed request is the name of somebody else's table."""
+    words = re.findall(r"[\w.-]+", str(request), re.ASCII)
+    for table in ddb.get_paginator("list_tables").paginate().search("TableNames"):
+        if table in words and not table.startswith(prefix):
+            pytest.skip(f"this test could change the table {table}, which it has not created")
+
+
+def guard_backup(ddb: Client, prefix: str, arn: str) -> None:
+    """Skips the test if this is the ARN of somebody else's backup."""
+    if f":table/{prefix}" not in arn:
+        require_missing(ddb.describe_backup, BackupArn=arn)
+
+
+def response_of(call: Any, **request: Any) -> Any:
+    """The response to a request, which has an Error if the request is rejected."""
+    try:
+        return call(**request)
+    except ClientError as error:
+        return error.response
+
+
+def send(ddb: Client, operation: str, body: Any, method: str = "POST", path: str = "/", **more: Any) -> Any:
+    """Sends a request exactly as it is written, and returns the response as it is. boto3 would alter both."""
+    url = urllib.parse.urlsplit(ddb.meta.endpoint_url.rstrip("/"))
+    headers = {"Content-Type": "application/x-amz-json-1.0", "X-Amz-Target": f"DynamoDB_20120810.{operation}"}
+    request = AWSRequest(method, url.geturl() + path, headers, as_text(body).encode())
+    ddb._request_signer.sign(operation, request)
+    headers = {name.lower(): it for name, it in [*request.headers.items(), *more.get("headers", {}).items()]}
+    connect = http.client.HTTPSConnection if url.scheme == "https" else http.client.HTTPConnection
+    for waited_s in polls(200):
+        with contextlib.closing(connect(url.netloc, timeout=60)) as link:
+            link.request(method, url.path + path, request.data, {k: v for k, v in headers.items() if v is not None})
+            response = link.getresponse()
+            reply = types.SimpleNamespace(status=response.status, headers=response.headers, content=response.read())
+        reply.body = {}
+        with contextlib.suppress(ValueError):
+            reply.body = json.loads(reply.content)
+        reply.error = reply.body.get("__type", "").rpartition("#")[2]
+        if reply.error not in TRANSIENT_ERRORS and (reply.status < 500 or waited_s > 0.5):
+            break
+    reply.message = reply.body.get("message") or reply.body.get("Message") or ""
+    # only with: crc
+    reply.crc32 = str(zlib.crc32(reply.content))
+    # only with: CreateBackup
+    ddb.meta.events.emit(f"after-call.dynamodb.{operation}", parsed=reply.body, http_response=None, context={})
+    return reply
+
+
+def sender(ddb: Client, operation: str) -> Any:
+    """A stand-in for a method of boto3, for fields that boto3 does not know."""
+
+    def call(**request: Any) -> Any:
+        reply = send(ddb, operation, request)
+        if reply.status != 200:
+            error = {"Code": reply.error, "Message": reply.message}
+            raise ClientError({"Error": error, "ResponseMetadata": {"HTTPStatusCode": reply.status}}, operation)
+        return reply.body
+
+    return call
+
+
+@pytest.fixture
+def prefix() -> str:
+    """How the names of everything that the test creates begin."""
+    return "test-" + uuid.uuid4().hex[:12]
+
+
+@pytest.fixture
+def ddb(prefix: str) -> Iterator[Client]:
+    """The client for DynamoDB."""
+    yield from with_clean_up(client("dynamodb"), prefix)
+
+
+@pytest.fixture
+def other_region_ddb(ddb: Client, prefix: str) -> Iterator[Client]:
+    """The client for DynamoDB in another region."""
+    yield from with_clean_up(client("dynamodb", region_name=other_region(ddb)), prefix)
+
+
+@pytest.fixture
+def other_account_ddb(prefix: str) -> Iterator[Client]:
+    """The client for DynamoDB in another account. Emulators read the access key as the account's number."""
+    if endpoint() == "aws":
+        pytest.skip("this test needs a second account")
+    yield from with_clean_up(client("dynamodb", aws_access_key_id="444455556666"), prefix)
+
+
+@pytest.fixture
+def s3(prefix: str) -> Iterator[Client]:
+    """The client for S3. Afterwards, the test's buckets are deleted."""
+    s3, left = client("s3"), {}
+    yield s3
+    for bucket in (it["Name"] for it in s3.list_buckets()["Buckets"] if it["Name"].startswith(prefix)):
+        try:
+            # only with: put_bucket_policy
+            response_of(s3.delete_bucket_policy, Bucket=bucket)
+            for key in object_keys(s3, bucket):
+                s3.delete_object(Bucket=bucket, Key=key)
+            s3.delete_bucket(Bucket=bucket)
+        except ClientError as error:
+            left[bucket] = str(error)
+    assert not left, f"could not delete {left}"
+
+
+def with_clean_up(ddb: Client, prefix: str) -> Iterator[Client]:
+    """Yields the client. Afterwards, deletes what the test has created, once that is no longer in use."""
+    # only with: CreateBackup
+    backups: list[Any] = []
+    # only with: CreateBackup
+    ddb.meta.events.register("after-call.dynamodb.CreateBackup", lambda parsed, **_: backups.append(parsed))
+    yield ddb
+    for _ in polls():
+        responses = {}
+        # only with: CreateBackup
+        for arn in (it["BackupDetails"]["BackupArn"] for it in backups if "BackupArn" in it.get("BackupDetails", {})):
+            responses[arn] = response_of(ddb.delete_backup, BackupArn=arn)
+        tables = [*ddb.get_paginator("list_tables").paginate().search(f"TableNames[?starts_with(@, '{prefix}')]")]
+        # only with: creates
+        tables += [it for it in UNPREFIXED if "Table" in response_of(ddb.describe_table, TableName=it)]
+        for table in tables:
+            # only with: UpdateContinuousBackups
+            off = {"PointInTimeRecoveryEnabled": False}  # or the deletion leaves a SYSTEM backup
+            # only with: UpdateContinuousBackups
+            response_of(ddb.update_continuous_backups, TableName=table, PointInTimeRecoverySpecification=off)
+            responses[table] = response_of(ddb.delete_table, TableName=table)
+            # only with: DeletionProtectionEnabled
+            if responses[table].get("Error", {}).get("Code") == "ValidationException":
+                response = response_of(ddb.update_table, TableName=table, DeletionProtectionEnabled=False)
+                responses[table] = response if "Error" in response else {"Error": {"Code": "ResourceInUseException"}}
+        left = {k: v["Error"] for k, v in responses.items() if "Error" in v and "NotFound" not in v["Error"]["Code"]}
+        if not any(re.search("InUse|Exceeded|Throttl", it["Code"]) for it in left.values()):
+            break
+    assert not left, f"could not delete {left}"
+
+
+def endpoint() -> str:
+    """The emulator's URL, or "aws". There is no default, so that nothing reaches AWS by accident."""
+    return os.environ.get("DYNAMODB_ENDPOINT") or pytest.fail("set DYNAMODB_ENDPOINT to the URL of your emulator")
+
+
+def client(service: str, **overrides: str) -> Client:
+    """A client that leaves validation to the service. Only AWS, or AWS_ENDPOINT_URL, gets your own keys."""
+    env = dict(os.environ) if os.environ.get("AWS_ENDPOINT_URL") == endpoint() else {}
+    emulator = {
+        "endpoint_url": endpoint(),
+        "region_name": "us-east-1",
+        "aws_access_key_id": env.get("AWS_ACCESS_KEY_ID", "111122223333"),
+        "aws_secret_access_key": env.get("AWS_SECRET_ACCESS_KEY", "dummy"),
+    }
+    # only with: s3
+    if service == "s3":
+        emulator["endpoint_url"] = os.environ.get("S3_ENDPOINT", endpoint())
+    session, config = boto3.Session(), Config(parameter_validation=False, retries={"total_max_attempts": 1})
+    # only with: s3
+    config.s3 = {"addressing_style": "path"}
+    # only with: lookback_times wait_until_restorable
+    session._session.get_component("response_parser_factory").set_parser_defaults(timestamp_parser=lambda it: it)
+    result = session.client(service, config=config, **({} if endpoint() == "aws" else emulator) | overrides)
+    result.meta.events.register("needs-retry", retry)
+    return result
+
+
+# With these errors, a correct service asks for patience.
+TRANSIENT_ERRORS = ["ThrottlingException"]
+
+
+def retry(response: Any, **event: Any) -> int | None:
+    """Makes boto3 repeat a request: for minutes after a transient error, and five times after a server error."""
+    status, code = (response[0].status_code, response[1].get("Error", {}).get("Code")) if response else (500, "")
+    reasons = event["request_dict"]["context"].setdefault("reasons", [])
+    reasons.append(code)
+    if reasons.count(code) > (12 if code in TRANSIENT_ERRORS or status == 503 else 5 if status >= 500 else 0):
+        return None
+    wait(0.025 * 2 ** reasons.count(code))
+    return 0
+
+
+def attempts(within_s: float) -> Iterator[Any]:
+    """Repeats a `with` block until it passes. Once the time is up, its failure counts."""
+    passes = []
+
+    @contextlib.contextmanager
+    def tolerant() -> Iterator[None]:
+        with contextlib.suppress(AssertionError, LookupError, ClientError):
+            yield
+            passes.append(True)
+
+    for _ in polls(within_s):
+        yield tolerant()
+        if passes:
+            return
+    yield contextlib.nullcontext()
+
+
+def polls(within_s: float = 4 * 3600) -> Iterator[float]:
+    """Yields the seconds waited so far, with growing pauses, until the time is up."""
+    # only with: lookback_stuck
+    within_s = patience(within_s, min(within_s, 5))
+    waited_s = 0.0
+    yield waited_s
+    while waited_s < within_s:
+        wait(pause_s := min(0.1 + waited_s / 2, 60, within_s - waited_s))
+        yield (waited_s := waited_s + pause_s)
+
+
+def margin(full_s: float, short_s: float = 0) -> None:
+    """Lets time pass for DynamoDB's tolerances. An emulator needs less."""
+    wait(patience(full_s, short_s))
+
+
+def patience(full_s: float, short_s: float = 2) -> float:
+    """A time that only a service with DynamoDB's delays needs in full."""
+    if has_full_waits():
+        return full_s
+    print(f"allowing {short_s} s instead of {full_s} s; for a slow service, set DYNAMODB_WAITS=full")
+    return short_s
+
+
+def has_full_waits() -> bool:
+    """Whether DYNAMODB_WAITS is "full". That is the default only on AWS, and with a movable clock."""
+    return os.environ.get("DYNAMODB_WAITS", "full" if endpoint() == "aws" or movable_clock() else "short") == "full"
+
+
+def now() -> float:
+    """The service's time, in epoch seconds."""
+    return round(movable_clock() or time.time(), 3)
+
+
+def wait(seconds: float) -> None:
+    """Lets time pass. If your emulator has a fake clock, advance it here, and read it in `movable_clock`."""
+    if movable_clock():
+        urllib.request.urlopen(endpoint().rstrip("/") + "/_lookback/clock", b'{"advance_s": %f}' % seconds).close()
+        seconds = 0.02  # for work in the background
+    time.sleep(seconds)
+
+
+def movable_clock() -> float | None:
+    """The emulator's time, if it has Lookback's clock endpoint."""
+    url = endpoint().rstrip("/") + "/_lookback/clock"
+    with contextlib.suppress(OSError, ValueError, LookupError, TypeError), urllib.request.urlopen(url) as response:
+        return float(json.load(response)["now"])
+    return None

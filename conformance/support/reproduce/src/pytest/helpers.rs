@@ -3,9 +3,12 @@
 use std::collections::BTreeSet;
 
 use super::layout::code_of;
+use super::steps::Body;
 
 /// Two empty lines separate its parts: first the imports, and then one definition each.
 const SOURCE: &str = include_str!("helpers.py");
+/// Begins a comment with the words for which the statement below it is needed.
+const CONDITION: &str = "# only with: ";
 
 /// The names in Python code, without attributes, comments and docstrings. Of its strings, only `{prefix}` counts.
 pub fn identifiers(code: &str) -> BTreeSet<String> {
@@ -60,29 +63,52 @@ pub fn is_defined(name: &str) -> bool {
             .any(|it| it.contains("import ") && imported_name(it) == name)
 }
 
-/// The imports and the definitions. `constants` are lines that replace those of the same names.
-pub fn used_by(test: &str, constants: &[String]) -> (String, String) {
-    let mut parts = SOURCE.trim_end().split("\n\n\n");
-    let (head, parts) = (parts.next().unwrap_or_default(), Vec::from_iter(parts));
+/// A definition without the statements that none of these words needs.
+fn specialised(part: &str, words: &BTreeSet<String>) -> String {
+    let (mut lines, mut kept) = (part.lines().peekable(), Vec::new());
+    let indent = |line: &str| line.len() - line.trim_start().len();
+    while let Some(line) = lines.next() {
+        match line.trim_start().strip_prefix(CONDITION) {
+            None => kept.push(line),
+            Some(needs) if needs.split(' ').any(|it| words.contains(it)) => {}
+            Some(_) => {
+                let continues = |next: &&str| indent(next) > indent(line) || next.trim() == "}";
+                lines.next();
+                while lines.next_if(continues).is_some() {}
+            }
+        }
+    }
+    kept.join("\n")
+}
+
+/// The imports and the definitions that a test needs.
+pub fn used_by(test: &str, body: &Body) -> (String, String) {
     let (mut used, mut count) = (identifiers(test), 0);
+    let words = &used | &body.words;
+    let mut parts = SOURCE.trim_end().split("\n\n\n");
+    let head = parts.next().unwrap_or_default();
+    let parts = Vec::from_iter(parts.map(|it| specialised(it, &words)));
     let selected = |used: &BTreeSet<String>| {
-        Vec::from_iter(
-            parts
-                .iter()
-                .copied()
-                .filter(|it| used.contains(defined_name(it))),
-        )
+        let parts = parts.iter().map(String::as_str);
+        Vec::from_iter(parts.filter(|it| used.contains(defined_name(it))))
     };
     while count < used.len() {
         count = used.len();
         used.extend(selected(&used).into_iter().flat_map(identifiers));
     }
-    let imports = head
-        .lines()
-        .skip(2)
-        .filter(|it| !it.contains("import ") || used.contains(imported_name(it)));
+    let code = selected(&used).concat();
+    // Of a package, only the modules count that are used.
+    let is_used = |line: &str| {
+        used.contains(imported_name(line))
+            && line
+                .strip_prefix("import ")
+                .is_none_or(|it| !it.contains('.') || code.contains(it))
+    };
+    let imports = head.lines().skip_while(|it| !it.starts_with("import "));
+    let imports = imports.filter(|it| !it.contains("import ") || is_used(it));
     let definitions = selected(&used).into_iter().map(|part| {
-        match constants
+        match body
+            .constants
             .iter()
             .find(|it| defined_name(it) == defined_name(part))
         {

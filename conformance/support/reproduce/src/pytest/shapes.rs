@@ -6,13 +6,27 @@ use serde_json::Value;
 
 use crate::json::Json;
 
+const STATEMENT_FIELDS: [&str; 6] = [
+    "Statement",
+    "Statements",
+    "TransactStatements",
+    "Parameters",
+    "ConsistentRead",
+    "ClientRequestToken",
+];
+
 /// The API model lacks the operations of PartiQL, whose requests are only ever valid ones.
 pub fn is_known(operation: &str, input: &Value) -> bool {
     match api().ok().and_then(|it| it.operations.get(operation)) {
         Some(operation) => fits(&operation.input, input),
-        None => input.fields("").all(|(name, _)| {
-            name.starts_with(char::is_uppercase) && name.chars().all(|it| it.is_ascii_alphabetic())
-        }),
+        None => {
+            matches!(
+                operation,
+                "ExecuteStatement" | "BatchExecuteStatement" | "ExecuteTransaction"
+            ) && input
+                .fields("")
+                .all(|it| STATEMENT_FIELDS.contains(&it.0.as_str()))
+        }
     }
 }
 

@@ -1,18 +1,22 @@
 //! The body of a test.
 
 mod data;
+mod time;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use lookback_cases::finding::Finding;
+use lookback_cases::finding::{Finding, Got};
 use serde_json::{Value, json};
 
+use super::calls::THROTTLES;
 use super::conditions::negation;
+use super::guard::{self, GUARDS};
 use super::values::{Names, joined, quoted};
 use super::{layout, loops};
-use crate::json::{Json, any_string, only_field, segments};
+use crate::json::{Json, any_string, each_string, only_field, segments};
 use crate::sequence::{GROUP, Sequence, unmarked};
 use crate::step::{self, OWN};
+use crate::timing::{PATIENCE_S, SHORT_S, STUCK};
 
 /// The most steps in one round of a loop.
 const PERIOD_MAX: usize = 4;
@@ -25,6 +29,8 @@ pub struct Body {
     pub text: String,
     /// The values that it needs for the constants of `helpers.py`.
     pub constants: Vec<String>,
+    /// The words that select the optional statements of `helpers.py`.
+    pub words: BTreeSet<String>,
 }
 
 pub(super) struct Writer<'s> {
@@ -36,8 +42,9 @@ pub(super) struct Writer<'s> {
     pub is_check: bool,
     /// Whether a time in a response is used or checked.
     pub reads_times: bool,
-    /// The errors after which a request is repeated, and for how many seconds.
-    pub delays: BTreeMap<String, u64>,
+    /// The errors after which the client repeats a request.
+    pub transient_errors: BTreeSet<String>,
+    pub words: BTreeSet<String>,
     used_variables: BTreeSet<String>,
     text: String,
 }
@@ -55,52 +62,84 @@ pub fn body(sequence: &Sequence, finding: Option<&Finding>) -> Body {
             .steps
             .iter()
             .any(|it| has_time(it.at("bind")) || has_time(step::expectation(it))),
-        delays: BTreeMap::new(),
+        transient_errors: BTreeSet::new(),
+        words: words(sequence),
         used_variables: sequence.steps.iter().flat_map(step::variables).collect(),
         text: String::new(),
     };
+    let throttles = THROTTLES
+        .iter()
+        .filter(|it| !sequence.mentions(it) && !writer.is_under_test(it));
+    writer.transient_errors = throttles.map(|it| (*it).to_owned()).collect();
+    writer
+        .words
+        .extend(writer.reads_times.then(|| "lookback_times".to_owned()));
+    let mut plain = Vec::from_iter(sequence.steps.iter().map(with_timing));
+    time::await_windows(sequence, &mut plain);
+    if let Err(why) = guard::mark(sequence, &mut plain) {
+        writer.line(&format!("pytest.skip({})", quoted(&why)));
+    }
+    writer.skip_if_long(&plain);
+    if plain.iter().any(is_statement) && !writer.is_under_test("UnknownOperationException") {
+        writer.line("require_partiql(ddb, prefix)");
+    }
     writer.name_resources();
+    let mut plain = plain.into_iter();
     for steps in sequence
         .steps
         .chunk_by(|one, next| one.at(GROUP) == next.at(GROUP))
     {
-        let has_check = steps
-            .last()
-            .is_some_and(|it| std::ptr::eq(it, sequence.check()));
-        let mut plain = Vec::from_iter(steps.iter().map(unmarked));
+        let mut group = Vec::from_iter(plain.by_ref().take(steps.len()));
         match steps.first().and_then(|it| it.at(GROUP).at("/0").as_str()) {
-            Some(helper) => writer.overlap(helper, &plain),
+            Some(helper) => writer.overlap(helper, &group),
             None => {
-                let check = plain.pop_if(|_| has_check);
-                writer.steps(&plain);
-                writer.is_check = has_check;
+                let check = group.pop_if(|_| plain.len() == 0);
+                writer.steps(&group);
+                writer.is_check = check.is_some();
                 check.iter().for_each(|it| writer.step(it));
             }
         }
     }
-    let callers = BTreeSet::from_iter(
-        sequence
-            .steps
-            .iter()
-            .filter_map(|it| it.at("as").as_str())
-            .chain(["own"]),
-    );
-    let constants = [
-        format!(
-            "NOT_READY: dict[str, int] = {}",
-            writer.names.value(&json!(writer.delays))
-        ),
-        format!("CALLERS = {}", writer.names.value(&json!(callers))),
-    ];
+    let errors = writer.names.value(&json!(writer.transient_errors));
     Body {
         text: writer.text,
-        constants: constants.iter().map(|it| layout::wrapped(it, 0)).collect(),
+        constants: vec![layout::wrapped(&format!("TRANSIENT_ERRORS = {errors}"), 0)],
+        words: writer.words,
     }
+}
+
+pub fn is_statement(step: &Value) -> bool {
+    step::operation(step).contains("Execute")
+}
+
+/// A step with only the marks that say how to wait.
+fn with_timing(step: &Value) -> Value {
+    let mut plain = unmarked(step);
+    for mark in [SHORT_S, STUCK].into_iter().filter(|it| step.has(it)) {
+        plain.set(mark, step.at(mark).clone());
+    }
+    plain
+}
+
+/// The operations, fields and other words of the steps. Variables are none.
+fn words(sequence: &Sequence) -> BTreeSet<String> {
+    let mut words = BTreeSet::new();
+    for step in &sequence.steps {
+        each_string(step, &mut |text| {
+            let parts = text.split(|it: char| !it.is_ascii_alphanumeric() && !"_${}".contains(it));
+            words.extend(
+                parts
+                    .filter(|it| !it.starts_with("lookback_"))
+                    .map(str::to_owned),
+            );
+        });
+    }
+    words
 }
 
 /// The table and the items of a batch that only puts items into one table.
 fn batch_of_puts(step: &Value) -> Option<(&str, Vec<Value>)> {
-    if step::wants_error(step) || step.has("as") || step.has("bind") {
+    if step::wants_error(step) || step.has("as") || step.has("bind") || step.has(GUARDS) {
         return None;
     }
     let (table, writes) = only_field(step.at("/in/RequestItems"))?;
@@ -133,12 +172,10 @@ impl Writer<'_> {
             let name = self
                 .names
                 .define(bucket, if bucket == "files" { "bucket" } else { bucket });
-            self.line(&format!(
-                "{name} = {}",
-                self.names
-                    .interpolated(&format!("{OWN}{}", bucket.to_lowercase()))
-            ));
-            self.line(&format!("s3.create_bucket(Bucket={name})"));
+            let text = self
+                .names
+                .interpolated(&format!("{OWN}{}", bucket.to_lowercase()));
+            self.line(&format!("{name} = create_bucket(s3, {text})"));
         }
     }
 
@@ -192,12 +229,15 @@ impl Writer<'_> {
 
     fn overlap(&mut self, helper: &str, steps: &[Value]) {
         let Some(first) = steps.first() else { return };
-        self.note_delays(first);
+        for step in steps {
+            self.note_delays(step);
+            self.guard(step);
+        }
         let request = |step: &Value| match step::wants_error(step)
             || step.has("observe")
             || step.has("/expect/any_of")
         {
-            true => format!("error_of(lambda: {})", self.request(step)),
+            true => format!("response_of(lambda: {})", self.request(step)),
             false => self.request(step),
         };
         let requests = match loops::leading_loop(steps, 1).filter(|it| it.1 == steps.len()) {
@@ -210,19 +250,36 @@ impl Writer<'_> {
         self.check_body(first, &format!("{helper}({requests})"), &Value::Null);
     }
 
+    fn guard(&mut self, step: &Value) {
+        for guard in step.list(GUARDS) {
+            let (client, name) = (self.client(step), self.names.interpolated(guard.text("/1")));
+            self.line(&match guard.text("/0") {
+                "table" => format!("guard_table({client}, prefix, {name})"),
+                "new table" => format!("guard_table({client}, prefix, {name}, creates=True)"),
+                "backup" => format!("guard_backup({client}, prefix, {name})"),
+                "bucket" => format!("require_missing(s3.list_objects_v2, Bucket={name})"),
+                _ => format!(
+                    "guard_request({client}, prefix, {})",
+                    self.names.value(guard.at("/1"))
+                ),
+            });
+        }
+    }
+
     fn step(&mut self, step: &Value) {
+        self.guard(step);
+        self.wait_before(step);
         let [table, bucket] = ["table", "bucket"].map(|it| self.names.value(step.at(it)));
         if step.has("wait_s") {
             self.wait(step);
         } else if step.has("let") {
             self.assign(step);
-        } else if step.has("table") && self.is_check {
-            self.line(&format!(
-                "assert wait_for_table(ddb, {table}) == {}",
-                quoted(step.text("becomes"))
-            ));
         } else if step.has("table") {
-            self.line(&format!("wait_for_table(ddb, {table})"));
+            self.note_stuck();
+            self.line(&match step.text("becomes") {
+                "ACTIVE" => format!("wait_for_table(ddb, {table})"),
+                status => format!("wait_for_table(ddb, {table}, {})", quoted(status)),
+            });
         } else if step.has("items") {
             self.items(step);
         } else if step.has("export") {
@@ -250,36 +307,24 @@ impl Writer<'_> {
         }
     }
 
-    fn wait(&mut self, step: &Value) {
-        let recovering = self
-            .sequence
-            .steps
-            .iter()
-            .filter(|it| step::operation(it) == "UpdateContinuousBackups");
-        let tables = BTreeSet::from_iter(recovering.map(|it| it.text("/in/TableName")));
-        let line = match (step.at("wait_s"), Vec::from_iter(tables).as_slice()) {
-            (lag, [table])
-                if lag == "lag"
-                    && table.starts_with(OWN)
-                    && !self.sequence.calls("DeleteTable")
-                    // Its period may need the full length of this wait.
-                    && !self.sequence.mentions("INCREMENTAL_EXPORT") =>
-            {
-                format!("wait_until_restorable(ddb, {})", self.names.text(table))
-            }
-            (Value::String(variable), _) if variable != "lag" => {
-                format!("wait({})", self.names.text(variable))
-            }
-            _ => match (
-                step::wait_s(step).div_euclid(86_400.0),
-                step::wait_s(step) % 86_400.0,
-            ) {
-                (0.0, seconds) => format!("wait({seconds})"),
-                (days, 0.0) => format!("wait({days} * DAY)"),
-                (days, seconds) => format!("wait({days} * DAY + {seconds})"),
-            },
+    /// If the check is about work that never ends, neither it nor the clean-up may wait for as long as the service says.
+    pub fn note_stuck(&mut self) {
+        let has_ended = |status: &str| !status.ends_with("ING") && status != "IN_PROGRESS";
+        let is_stuck = |finding: &Finding| match &finding.got {
+            Got::Status(status) => !has_ended(status),
+            got => got
+                .string()
+                .map_or(self.sequence.check().has("table"), |it| !has_ended(&it)),
         };
-        self.line(&line);
+        if self.is_check && self.finding.is_some_and(is_stuck) {
+            self.words.insert("lookback_stuck".to_owned());
+        }
+    }
+
+    /// Whether the service has wrongly responded with this error.
+    pub fn is_under_test(&self, error: &str) -> bool {
+        let reply = self.finding.and_then(|it| it.got.reply());
+        reply.is_some_and(|it| it.error.as_deref() == Some(error))
     }
 
     fn assign(&mut self, step: &Value) {
@@ -347,7 +392,11 @@ impl Writer<'_> {
         let Some(within_s) = within_s else {
             return write(self);
         };
-        self.line(&format!("for attempt in attempts({within_s}):"));
+        // Earlier steps have succeeded on the service, so only the check may use up its time.
+        self.line(&match self.is_check && within_s > PATIENCE_S {
+            true => format!("for attempt in attempts(patience({within_s})):"),
+            false => format!("for attempt in attempts({within_s}):"),
+        });
         self.line("    with attempt:");
         self.level += 2;
         write(self);

@@ -11,7 +11,7 @@ use super::{helpers, loops, snake_case};
 use crate::json::{Json, any_string, only_field, operator, repetition};
 
 /// Python's own words, and those that the body of a test uses.
-const RESERVED: &str = "abs all and any as assert async attempt await bool break class continue def del dict elif else error except \
+const RESERVED: &str = "abs all and any as assert async attempt await bool break class continue def del dict elif else except expected export \
     finally float for found from global i if import in int is isinstance it l lambda len list nonlocal not o or pass raise range reply \
     response return run sorted str time_s try while with yield";
 /// A longer string is written in parts.
@@ -63,10 +63,10 @@ impl Names {
             "case" => "prefix",
             "now" => "now()",
             "account" => "own_account(ddb, prefix)",
-            "region" => "\"us-east-1\"",
-            "partition" => "\"aws\"",
+            "region" => "ddb.meta.region_name",
+            "partition" => "ddb.meta.partition",
             "other_account" => "\"444455556666\"",
-            "other_region" => "\"us-west-2\"",
+            "other_region" => "other_region(ddb)",
             _ => "None",
         }
         .to_owned()

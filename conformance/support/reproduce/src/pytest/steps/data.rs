@@ -1,19 +1,35 @@
 //! The steps that upload items, or compare those of a table or an export.
 
-use lookback_cases::finding::{Got, Wanted};
+use lookback_cases::finding::Got;
 use serde_json::Value;
 
 use super::Writer;
-use crate::json::Json;
+use crate::json::{Json, any_string};
 use crate::pytest::values::joined;
 use crate::source::FLUSH;
 use crate::step::{self, LISTS};
+
+/// With more than this on both sides, a comparison would take several lines.
+const INLINE_CHARS_MAX: usize = 88;
+
+/// Whether items that are equal to these by value are also equal in Python.
+fn has_one_spelling(items: &Value) -> bool {
+    !any_string(items, |it| matches!(it, "N" | "B" | "SS" | "NS" | "BS"))
+        && step::variables(items).is_empty()
+}
 
 impl Writer<'_> {
     /// Compares the result of `read` with the lists of a step.
     fn compare(&mut self, step: &Value, read: &str, fields: &[&str]) {
         for (field, list) in fields.iter().filter_map(|it| Some((*it, step.get(it)?))) {
-            let expected = self.names.value(list);
+            let mut expected = self.names.value(list);
+            if ["are", "changes"].contains(&field)
+                && read.len() + expected.len() > INLINE_CHARS_MAX
+                && expected != "[]"
+            {
+                self.line(&format!("expected = {expected}"));
+                "expected".clone_into(&mut expected);
+            }
             match (field, list.list("")) {
                 ("contain" | "lack", []) if list.is_array() => {}
                 ("contain", [part]) => self.line(&format!(
@@ -36,7 +52,9 @@ impl Writer<'_> {
                 ("changes", _) => {
                     self.line(&format!("assert changes({read}) == changes({expected})"))
                 }
-                _ if expected == "[]" => self.line(&format!("assert {read} == []")),
+                (_, [] | [_]) if list.is_array() && has_one_spelling(list) => {
+                    self.line(&format!("assert {read} == {expected}"))
+                }
                 _ => self.line(&format!(
                     "assert unordered({read}) == unordered({expected})"
                 )),
@@ -51,7 +69,12 @@ impl Writer<'_> {
                 .filter_map(|it| step.get(it))
                 .map(|it| self.names.value(it)),
         );
-        let read = format!("scan(ddb, {arguments})");
+        let helper = if step.has("index") {
+            "scan_index"
+        } else {
+            "scan"
+        };
+        let read = format!("{helper}(ddb, {arguments})");
         let within_s = step
             .at("within_s")
             .as_f64()
@@ -62,8 +85,9 @@ impl Writer<'_> {
                     && writer.finding.is_some_and(|it| it.got.is_error())
                     && !step.has("/are/0/$itself") =>
                 {
-                    writer.line(&format!("assert not error_of(scan, ddb, {arguments})"));
-                    writer.compare(step, &read, &LISTS);
+                    writer.line(&format!("found = response_of(lambda: {read})"));
+                    writer.line("assert \"Error\" not in found, found[\"Error\"]");
+                    writer.compare(step, "found", &LISTS);
                 }
                 (true, true) => writer.line(&format!(
                     "assert unordered({read}) == unordered(index_entries(ddb, {arguments}))"
@@ -98,33 +122,23 @@ impl Writer<'_> {
             .rfind(|it| step::defined_variables(it).any(|it| variables.contains(it)))
             .unwrap_or(&Value::Null);
         let (client, arn) = (self.client(request), self.names.value(step.at("export")));
-        let lines = format!("export_lines({client}, s3, {arn})");
-        let parser = if request.text("/in/ExportFormat") == "ION" {
-            "parse_ion"
-        } else {
-            "json.loads"
-        };
-        let status = format!("wait_for_export({client}, {arn})");
-        match self
-            .finding
-            .filter(|_| self.is_check)
-            .map(|it| (&it.wanted, &it.got))
-        {
-            Some((_, Got::OtherFormat)) => {
-                return self.line(&format!(
-                    "assert [it for it in {lines} if not it.startswith(\"$ion_1_0\")] == []"
-                ));
-            }
-            Some((_, Got::NoDataFile)) => {
-                return self.line(&format!(
-                    "assert has_output(s3, {status}[\"ExportDescription\"])"
-                ));
-            }
-            Some((Wanted::Status(_), _)) => {
-                return self.line(&format!(
-                    "assert {status}[\"ExportDescription\"][\"ExportStatus\"] == \"COMPLETED\""
-                ));
-            }
+        let is_ion = request.text("/in/ExportFormat") == "ION";
+        let parser = if is_ion { "parse_ion" } else { "json.loads" };
+        self.note_stuck();
+        self.line(&format!(
+            "export = wait_for_export({client}, {arn})[\"ExportDescription\"]"
+        ));
+        self.line("assert export[\"ExportStatus\"] == \"COMPLETED\"");
+        let has_items = ["are", "contain", "changes"]
+            .iter()
+            .any(|it| !step.list(it).is_empty());
+        match self.finding.filter(|_| self.is_check).map(|it| &it.got) {
+            Some(Got::OtherFormat) => self.line(&format!(
+                "assert [it for it in export_lines(s3, export) if {}it.startswith(\"$ion_1_0\")] == []",
+                if is_ion { "not " } else { "" }
+            )),
+            // An export without files would pass for one without items.
+            _ if !has_items && LISTS.iter().any(|it| step.has(it)) => self.line("assert has_output(s3, export)"),
             _ => {}
         }
         let lists = [
@@ -134,20 +148,21 @@ impl Writer<'_> {
             ),
             (format!("record({parser}(it))"), &["changes"]),
         ];
-        for (element, fields) in lists.iter().filter(|it| it.1.iter().any(|it| step.has(it))) {
-            self.line(&format!("found = [{element} for it in {lines}]"));
-            self.compare(step, "found", fields);
+        for (element, fields) in lists {
+            self.compare(
+                step,
+                &format!("[{element} for it in export_lines(s3, export)]"),
+                fields,
+            );
         }
         if step.has("expect") || !self.used_bindings(step).is_empty() {
             self.names.is_wire = true;
             self.check_body(
                 step,
-                &format!("read_export({client}, s3, {arn}, {parser})"),
+                &format!("read_export(s3, export, {parser})"),
                 step.at("expect"),
             );
             self.names.is_wire = false;
-        } else if !LISTS.iter().any(|it| step.has(it)) {
-            self.line(&status);
         }
     }
 

@@ -1,0 +1,102 @@
+//! Makes a check that only wants its request accepted look at the response too.
+//!
+//! The quickest way to stop a rejection is to ignore what has caused it. The relations of a case notice that, and its test has
+//! none. So the check names what the response has to say about the options and indexes that have survived shrinking.
+
+use std::collections::BTreeSet;
+
+use serde_json::{Value, json};
+
+use crate::json::Json;
+use crate::sequence::Sequence;
+use crate::{oracle, step};
+
+/// For each operation, its description and the fields of the request which that repeats.
+const ECHOES: [(&str, &str, &[&str]); 2] = [
+    (
+        "ExportTableToPointInTime",
+        "ExportDescription",
+        &["ExportFormat", "ExportType", "S3Prefix"],
+    ),
+    (
+        "ImportTable",
+        "ImportTableDescription",
+        &["InputFormat", "InputCompressionType", "InputFormatOptions"],
+    ),
+];
+
+fn expecting(sequence: &Sequence, description: &str, pattern: &Value) -> Sequence {
+    let mut stricter = sequence.clone();
+    if let Some(check) = stricter.steps.last_mut() {
+        check.set("expect", json!({ "body": { description: pattern } }));
+    }
+    stricter
+}
+
+/// The names of the indexes that a value defines under fields which begin with `kind`.
+fn index_names<'v>(value: &'v Value, kind: &str, names: &mut BTreeSet<&'v str>) {
+    for (name, inner) in value.fields("") {
+        if name.starts_with(kind) {
+            let indexes = inner
+                .list("")
+                .iter()
+                .map(|it| it.get("Create").unwrap_or(it));
+            names.extend(indexes.filter_map(|it| it.at("IndexName").as_str()));
+        }
+        index_names(inner, kind, names);
+    }
+}
+
+/// Which of the sequence's indexes the restored table has on the model.
+async fn indexes(sequence: &Sequence) -> Value {
+    let mut pattern = json!({});
+    for kind in ["GlobalSecondaryIndex", "LocalSecondaryIndex"] {
+        let (field, mut names, mut present) = (format!("{kind}es"), BTreeSet::new(), Vec::new());
+        sequence
+            .steps
+            .iter()
+            .for_each(|it| index_names(it, kind, &mut names));
+        for index in names.iter().map(|it| json!({ "IndexName": it })) {
+            let has_it = json!({ &field: { "$contains": [index] } });
+            if oracle::passes_without_lag(&expecting(sequence, "TableDescription", &has_it)).await {
+                present.push(index);
+            }
+        }
+        match (names.is_empty(), present.is_empty()) {
+            (true, _) => {}
+            (_, true) => pattern.set(
+                &field,
+                json!({ "$not": { "$contains": [{ "$any": true }] } }),
+            ),
+            _ => pattern.set(&field, json!({ "$unordered": present })),
+        }
+    }
+    pattern
+}
+
+/// Adds the expectation, if the model meets it.
+pub async fn expect(sequence: &mut Sequence) {
+    let check = sequence.check();
+    if !step::wants_only_success(check) || check.has("until") || check.has("observe") {
+        return;
+    }
+    let (description, pattern) = match ECHOES.iter().find(|it| it.0 == step::operation(check)) {
+        Some((_, description, fields)) => {
+            let echoed = check
+                .fields("in")
+                .filter(|it| fields.contains(&it.0.as_str()));
+            (
+                *description,
+                echoed.map(|(name, it)| (name, it.clone())).collect(),
+            )
+        }
+        None if step::operation(check).starts_with("RestoreTable") => {
+            ("TableDescription", indexes(sequence).await)
+        }
+        None => return,
+    };
+    let stricter = expecting(sequence, description, &pattern);
+    if pattern != json!({}) && oracle::passes_without_lag(&stricter).await {
+        *sequence = stricter;
+    }
+}

@@ -1,0 +1,104 @@
+//! The waits of a test, and the skip of one that needs too long.
+
+use serde_json::{Value, json};
+
+use super::Writer;
+use crate::json::Json;
+use crate::margins::LAG_S;
+use crate::pytest::values::quoted;
+use crate::sequence::Sequence;
+use crate::step;
+use crate::timing::{self, SHORT_S, STUCK};
+
+/// On a wait: the tables whose latest restorable time it is for.
+const AWAITED: &str = "#awaited";
+/// A test whose waits cannot be cut to this in all runs only with full waits.
+const SHORT_S_MAX: f64 = 35.0;
+/// One whose full waits are longer needs a movable clock.
+const SLEEP_S_MAX: f64 = 6.0 * 3600.0;
+const DAY_S: f64 = 86_400.0;
+
+/// Replaces the waits for the lag by waits for their condition. `steps` are those of the sequence.
+pub fn await_windows(sequence: &Sequence, steps: &mut [Value]) {
+    for (position, step) in steps.iter_mut().enumerate().filter(|it| !it.1.has(STUCK)) {
+        let tables = timing::awaited_tables(sequence, position);
+        if tables.is_empty() {
+            continue;
+        }
+        step.set(AWAITED, json!(tables));
+        // The period of an incremental export may need the full length.
+        let is_needed =
+            sequence.mentions("INCREMENTAL_EXPORT") || short_s(step).is_some_and(|it| it > 0.0);
+        if step.at("wait_s") == "lag" && !is_needed {
+            step.set("wait_s", 0);
+        }
+    }
+}
+
+fn short_s(wait: &Value) -> Option<f64> {
+    wait.at(SHORT_S).as_f64()
+}
+
+fn in_words(seconds: f64) -> String {
+    match seconds {
+        ..120.0 => format!("{seconds:.0} seconds"),
+        ..7200.0 => format!("{:.0} minutes", seconds / 60.0),
+        ..172_800.0 => format!("{:.0} hours", seconds / 3600.0),
+        _ => format!("{:.0} days", seconds / DAY_S),
+    }
+}
+
+impl Writer<'_> {
+    /// Skips the test before it has done anything.
+    pub(super) fn skip_if_long(&mut self, steps: &[Value]) {
+        let full_s: f64 = steps.iter().map(step::wait_s).sum();
+        let short_s: f64 = steps
+            .iter()
+            .map(|it| short_s(it).unwrap_or(step::wait_s(it)))
+            .sum();
+        let needs = format!("needs {} to pass", in_words(full_s));
+        let clock = format!("{needs}: make `wait` and `movable_clock` use a fake clock");
+        let (condition, reason) = match (short_s > SHORT_S_MAX, full_s > SLEEP_S_MAX) {
+            (false, false) => return,
+            (true, false) => (
+                "not has_full_waits()",
+                format!("{needs}: set DYNAMODB_WAITS=full"),
+            ),
+            (false, true) => ("has_full_waits() and not movable_clock()", clock),
+            (true, true) => ("not movable_clock()", clock),
+        };
+        self.line(&format!("if {condition}:"));
+        self.line(&format!("    pytest.skip({})", quoted(&reason)));
+    }
+
+    /// The wait for the lag that a case leaves out.
+    pub(super) fn wait_before(&mut self, step: &Value) {
+        if step.has(STUCK) && step.has("call") {
+            self.line(&format!(
+                "margin({LAG_S})  # until the instant is restorable"
+            ));
+        }
+    }
+
+    pub(super) fn wait(&mut self, step: &Value) {
+        let full_s = step::wait_s(step);
+        let length = match (step.at("wait_s"), full_s.div_euclid(DAY_S), full_s % DAY_S) {
+            (Value::String(variable), ..) if variable != "lag" => self.names.text(variable),
+            (_, 0.0, seconds) => seconds.to_string(),
+            (_, days, 0.0) => format!("{days} * DAY"),
+            (_, days, seconds) => format!("{days} * DAY + {seconds}"),
+        };
+        match short_s(step).filter(|it| *it < full_s) {
+            _ if length == "0" => {}
+            Some(0.0) => self.line(&format!("margin({length})")),
+            Some(short_s) => self.line(&format!("margin({length}, short_s={short_s})")),
+            None => self.line(&format!("wait({length})")),
+        }
+        for table in step.list(AWAITED) {
+            self.line(&format!(
+                "wait_until_restorable(ddb, {})",
+                self.names.value(table)
+            ));
+        }
+    }
+}
