@@ -109,7 +109,7 @@ fn every_operation_that_takes_the_arn_of_a_table_is_sent_one() {
 #[test]
 fn the_embedded_corpus_matches_the_folder() {
     for folder in [
-        "cases", "clauses", "paths", "profiles", "records", "targets",
+        "cases", "clauses", "paths", "profiles", "records", "stories", "targets",
     ] {
         let built_in = Source::BuiltIn.files(folder).unwrap();
         let checked_in = source().files(folder).unwrap();

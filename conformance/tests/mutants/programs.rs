@@ -6,12 +6,13 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use libtest_mimic::Trial;
-use lookback_conformance::case::{Case, ion_line, load};
+use lookback_conformance::case::{Case, load};
 use lookback_conformance::corpus::Corpus;
 use lookback_conformance::run::Verdict;
 use lookback_conformance::target::{RawAnswer, Request, Target, Unreachable};
+use lookback_explore::recovery::script_of;
+use lookback_machine::{Feature, Plan};
 use lookback_runner::finding::RecoveryPath;
-use lookback_traffic::machine::{Feature, Plan};
 use lookback_traffic::recovery::Script;
 
 use crate::hooks::modified_target::{Hooks, ModifiedTarget};
@@ -145,8 +146,8 @@ pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
 /// Other features would only make the test slower.
 fn program(mut plan: Plan, features: &[Feature]) -> (Case, Script) {
     plan.features = features.iter().copied().collect();
-    let script = plan.draw(ion_line);
-    (parse(&script), script)
+    let program = plan.draw();
+    (program.case("recovery/0".to_owned()), script_of(&program))
 }
 
 fn parse(script: &Script) -> Case {
@@ -212,10 +213,10 @@ fn one_early_program_has_every_value_and_one_every_write() {
 
 /// Only the definition of the right table says what the index of the copy has to hold.
 fn a_system_backup_is_not_of_a_table_in_another_account() {
-    let text = Feature::SystemIndexes
-        .probe(true, ion_line)
-        .case_file("A program", "", "");
-    let mut file: Value = text.parse().unwrap();
+    let mut file = Feature::SystemIndexes
+        .probe(true)
+        .case(String::new())
+        .source;
     let steps = file["steps"].as_array_mut().unwrap();
     let deletion = steps
         .iter()

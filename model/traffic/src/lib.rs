@@ -21,27 +21,29 @@ mod compat;
 pub mod dataset;
 #[doc(hidden)]
 pub mod expressions;
+mod frozen;
 mod item;
 mod key_values;
 mod keys;
-#[doc(hidden)]
-pub mod machine;
 mod mix;
 mod op;
 mod page;
 mod profile;
 pub mod program;
-pub mod recovery;
-mod rng;
-pub mod shrink;
-mod step;
 #[doc(hidden)]
-pub mod story;
+pub mod rng;
+pub mod shrink;
+#[doc(hidden)]
+pub mod statements;
+mod step;
 mod swarm;
 mod table;
 
 pub use admin::{AdminOperation, AdminOperationKind, AdminOperations};
 pub use client::Client;
+pub use frozen::recovery;
+#[doc(hidden)]
+pub use frozen::story;
 pub use item::{COUNTER, GROUP, ORDER, VALUE};
 pub use keys::Popularity;
 pub use mix::{Family, Mix};

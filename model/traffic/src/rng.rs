@@ -4,7 +4,7 @@ use oorandom::Rand64;
 
 /// A random number generator. Different streams of one seed are independent.
 #[derive(Clone, Debug)]
-pub(crate) struct SeededRng(Rand64);
+pub struct SeededRng(Rand64);
 
 impl SeededRng {
     /// The sequence of this seed and stream.

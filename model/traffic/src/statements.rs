@@ -1,4 +1,4 @@
-//! The writes of a story in PartiQL (ITEM-045), and the way back for a service that does not offer it.
+//! The writes of stories and recovery programs in PartiQL (ITEM-045), and the way back for a service that does not offer it.
 
 use serde_json::{Value, json};
 
@@ -22,14 +22,14 @@ const FORMS: [Form; 3] = [
 const SHORT_UPDATE: Form = ("Update", "UPDATE \"", "\" SET x = ? WHERE pk = ? AND sk = ?", &["x", "pk", "sk"]);
 
 /// The members `Statement` and `Parameters` of a write. `item` is its result, or the key that it deletes.
-pub(crate) fn statement(kind: &str, table: &str, item: &Value) -> Option<Value> {
+pub fn statement(kind: &str, table: &str, item: &Value) -> Option<Value> {
     let (_, start, end, names) = FORMS.iter().find(|it| it.0 == kind)?;
     let parameters = Vec::from_iter(names.iter().map(|it| item.get(it)));
     Some(json!({ "Statement": format!("{start}{table}{end}"), "Parameters": parameters }))
 }
 
 /// The same with literals. The values are numbers, and text without quotes.
-pub(super) fn literal_statement(kind: &str, table: &str, item: &Value) -> Option<Value> {
+pub(crate) fn literal_statement(kind: &str, table: &str, item: &Value) -> Option<Value> {
     let mut forms = [&SHORT_UPDATE].into_iter().chain(&FORMS);
     let (_, start, end, names) = forms.find(|it| it.0 == kind)?;
     let mut end = (*end).to_owned();

@@ -9,6 +9,7 @@
 mod campaign;
 mod differences;
 mod execute;
+mod machine;
 mod paths;
 mod regressions;
 mod schedule;
@@ -30,6 +31,8 @@ use crate::campaign::TargetFactory;
 use crate::expectations::Gate;
 use crate::instances::Instances;
 pub(crate) use execute::{Execution, case_of, model_failure};
+#[doc(hidden)]
+pub use machine::script_of;
 #[doc(hidden)]
 pub use paths::PathCounts;
 pub use regressions::load_regressions;
@@ -113,7 +116,7 @@ impl Explorer {
             // Concurrent programs would advance each other's clock.
             settings.jobs = 1;
         } else {
-            // Waits take real time here, so programs are kept shorter.
+            // Waits take real time here, so the programs of expectations are kept shorter.
             settings.programs.wait_s_max = settings.wait_s_max;
             settings.programs.length /= 3;
         }

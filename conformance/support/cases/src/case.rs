@@ -41,7 +41,7 @@ pub use files::{ExportStep, ObjectStep, ObjectsStep, PutStep};
 pub(crate) use step::kinds;
 pub use step::{CallStep, EachStep, ItemsStep, LetStep, PagesStep, Raw, Step, TableStep, WaitStep};
 #[doc(hidden)]
-pub use stories::ion_line;
+pub use stories::{DETOURS, ITSELF, MEANWHILE, TOGETHER, ion_line};
 pub use table::TableSpec;
 
 /// A test of one behaviour: a title, the clauses that it checks, and the steps.

@@ -1,6 +1,5 @@
-//! Performs an operation: checks its precondition, adds its steps to the case, and changes the expected state.
-//!
-//! `None` says that a precondition does not hold. The operation has then sent no request of its own.
+//! Performs an operation that the state [allows](crate::precondition::allows): adds its steps to the program, and changes the
+//! expected state. Nothing here can fail.
 
 mod backups;
 mod exports;
@@ -11,81 +10,109 @@ mod settings;
 mod tables;
 mod writes;
 
-use serde_json::{Value, json};
+use lookback_cases::case::{CallStep, Quantity, Step};
+use lookback_traffic::rng::SeededRng;
+use serde_json::json;
 
-use super::Machine;
-use super::operation::{Name, Operation};
-use super::state::{INSTANT_S, Time};
-use crate::recovery::situation::Path;
-use crate::recovery::{Origin, merged};
-use crate::rng::SeededRng;
+use crate::operation::{Files, Name, Number, Operation, Scope, Source};
+use crate::state::{BAND_S, INSTANT_S, Job, LAG_S, NO_LAG_S};
+use crate::step::{self, Checks, call, define, status, variable};
+use crate::{Machine, Origin, Path};
 
-/// What `"wait_s": "lag"` lasts, and by how much the runner extends a wait of such a length for a service that lags more.
-const LAG_S: i64 = 660;
+/// By how much the runner extends a wait of about [`LAG_S`] for a service that lags more.
 const LAG_EXTENSION_S: i64 = 1800;
 /// The time that a request without a job may take, on average.
 const REQUEST_S: i64 = 5;
-const WITHIN_S: u64 = crate::recovery::timeline::JOB_S_MAX;
-
-pub(super) fn full_name(name: &str) -> String {
-    format!("${{case}}-{name}")
-}
-
-pub(super) fn variable(kind: &str, number: usize) -> String {
-    format!("${{{kind}{number}}}")
-}
-
-fn call(operation: &str, input: Value) -> Value {
-    json!({ "call": operation, "in": merged(json!({}), input) })
-}
+/// The time allowed for a backup, a restore, an export, an import or a new index.
+const WITHIN_S: i64 = 1860;
+/// The errors of a table that is too new for backups (PITR-CFG-020, BACKUP-CREATE-011).
+const NOT_READY_ERRORS: [&str; 2] = [
+    "TableNotFoundException",
+    "ContinuousBackupsUnavailableException",
+];
 
 impl Machine {
-    pub(super) fn apply(&mut self, operation: &Operation) -> Option<()> {
-        self.perform(operation)?;
-        self.origin.step += 1;
-        Some(())
+    /// Waits for what stands in the way of an operation, as far as there is time. Waiting is never wrong, whatever follows.
+    pub(super) fn prepare(&mut self, operation: &Operation) {
+        match *operation {
+            Operation::Overlap(ref operation, _) => self.prepare(operation),
+            Operation::CreateTable(..) | Operation::Configure(..) => self.await_jobs(),
+            Operation::DeleteBackup(number) => self.await_backup_job(number),
+            Operation::Restore(source, name, _) => {
+                self.reserve_target(name);
+                match source {
+                    Source::Backup(number) => self.await_backup_job(number),
+                    Source::Instant(table, instant) => self.await_instant(table, instant),
+                    Source::Latest(table) => {
+                        if let Some(since_s) = self.state.recovery(table).map(|it| it.since_s) {
+                            self.wait_until_restorable(since_s);
+                        }
+                    }
+                }
+            }
+            Operation::Export(export) => match export.scope {
+                Scope::Instant(last) | Scope::Period { to: last, .. } => {
+                    self.await_instant(export.table, last)
+                }
+                Scope::Present => {
+                    let since_s = self.state.recovery(export.table).map(|it| it.since_s);
+                    if self.state.can_wait(self.state.left_s(since_s, BAND_S)) {
+                        self.wait_after(since_s, BAND_S);
+                    }
+                }
+            },
+            Operation::Import(ref files, _, name) => {
+                self.reserve_target(name);
+                self.await_jobs_if(|_| matches!(files, Files::OfExport(_)));
+            }
+            _ => {}
+        }
     }
 
-    pub(super) fn perform(&mut self, operation: &Operation) -> Option<()> {
+    pub(super) fn apply(&mut self, operation: &Operation) {
         match *operation {
             Operation::CreateTable(name, ref definition) => self.create_table(name, definition),
-            Operation::DeleteTable(name) => self.delete_table(name)?,
-            Operation::Configure(name, ref setting) => self.configure(name, setting)?,
-            Operation::Namesake(name, place) => self.visit_namesake(name, place)?,
-            Operation::Write(ref write) => self.write(write, None)?,
-            Operation::InvalidWrite(ref write) => self.invalid_write(write)?,
-            Operation::Race(name, ref item, clients) => self.race(name, item, clients)?,
+            Operation::DeleteTable(name) => self.delete_table(name),
+            Operation::Configure(name, ref setting) => self.configure(name, setting),
+            Operation::Namesake(name, place) => self.visit_namesake(name, place),
+            Operation::Write(ref write) => self.write(write, false),
+            Operation::InvalidWrite(ref write) => self.invalid_write(write),
+            Operation::Race(name, ref item, clients) => self.race(name, item, clients),
             Operation::Overlap(ref operation, ref writers) => {
                 self.beside = Some(writers.clone());
-                let performed = self.perform(operation);
+                self.apply(operation);
                 self.beside = None;
-                performed?;
             }
-            Operation::RepeatTransaction => self.repeat_transaction()?,
-            Operation::RepeatImport(name) => self.repeat_import(name)?,
+            Operation::RepeatTransaction => self.repeat_transaction(),
+            Operation::RepeatImport(name) => self.repeat_import(name),
             Operation::Wait(seconds) => self.wait(seconds),
+            Operation::AwaitRestorable => self.await_restorable(),
             Operation::SaveInstant => self.save_instant(),
+            Operation::SaveInstantAfter(name, from, seconds) => {
+                self.save_instant_after(name, from, seconds)
+            }
+            Operation::ForgetInstant(name, number) => self
+                .state
+                .recovery_mut(name)
+                .instants
+                .retain(|it| *it != number),
             Operation::DefineExpiry(ahead_s) => self.define_expiry(ahead_s),
-            Operation::CreateBackup(name) => self.create_backup(name)?,
-            Operation::DeleteBackup(number) => self.delete_backup(number)?,
+            Operation::CreateBackup(name) => self.create_backup(name),
+            Operation::DeleteBackup(number) => self.delete_backup(number),
             Operation::Restore(source, name, ref overrides) => {
-                self.restore(source, name, overrides)?
+                self.restore(source, name, overrides)
             }
-            Operation::Export(export) => self.export(export)?,
-            Operation::ExportExactPeriod(name, from, seconds) => {
-                self.export_exact_period(name, from, seconds)?
-            }
-            Operation::FailingExport(name) => self.failing_export(name)?,
-            Operation::Upload(ref object) => self.upload(object)?,
+            Operation::Export(export) => self.export(export),
+            Operation::FailingExport(name) => self.failing_export(name),
+            Operation::Upload(ref object) => self.upload(object),
             Operation::Import(ref files, ref definition, name) => {
-                self.import(files, definition, name)?
+                self.import(files, definition, name)
             }
             Operation::CheckPast {
                 table,
                 seed,
                 instant_count,
             } => {
-                self.state.table(table)?.recovery.as_ref()?;
                 self.end_period();
                 self.check_past(&mut SeededRng::new(seed, 0), table, instant_count);
             }
@@ -95,13 +122,12 @@ impl Machine {
                 instant_count,
             } => self.check_invariant(seed, instant_count),
         }
-        Some(())
     }
 
     /// Says what the next steps check, and by which clause.
     pub(super) fn about(&mut self, subject: &str, clause: &'static str) {
         self.origin = Origin {
-            step: self.origin.step,
+            operation: self.origin.operation,
             subject: subject.to_owned(),
             clause,
             ..Origin::default()
@@ -109,28 +135,30 @@ impl Machine {
     }
 
     /// The same for steps without which no item comes back.
-    fn about_path(&mut self, path: Path, subject: &str, clause: &'static str) {
+    pub(super) fn about_path(&mut self, path: Path, subject: &str, clause: &'static str) {
         self.about(subject, clause);
         (self.origin.path, self.origin.is_needed_for_recovery) = (Some(path), true);
     }
 
-    pub(super) fn push(&mut self, step: Value) {
-        self.script.push(step, self.origin.clone());
+    pub(super) fn push(&mut self, step: Step) {
+        self.program.steps.push((step, self.origin.clone()));
         self.state.now.s_max += REQUEST_S;
     }
 
-    /// Adds the request of an operation, with what other clients write beside it.
-    fn request(&mut self, step: Value) {
-        self.push(step);
+    fn send(&mut self, step: CallStep) {
+        self.push(Step::Call(Box::new(step)));
+    }
+
+    /// Sends the request of an operation, with what other clients write beside it.
+    fn request(&mut self, step: CallStep) {
+        self.send(step);
         self.write_beside(None);
     }
 
-    /// Adds a request that has to be rejected. The catalogue checks which error that is.
-    fn reject(&mut self, step: &Value, subject: &str, clause: &'static str) {
+    /// Sends a request that has to be rejected. The catalogue checks which error that is.
+    fn reject(&mut self, step: CallStep, subject: &str, clause: &'static str) {
         self.about(subject, clause);
-        self.push(
-            json!({ "call": step.get("call"), "in": step.get("in"), "expect": { "status": 400 } }),
-        );
+        self.send(call(&step.call, step.input).expect(status(400)));
     }
 
     fn next_number(&mut self) -> usize {
@@ -138,15 +166,16 @@ impl Machine {
         self.name_count
     }
 
-    fn arn(&self, name: Name) -> Option<String> {
-        Some(variable("arn", *self.state.names.get(name)?))
+    fn arn(&self, name: Name) -> String {
+        variable("arn", self.state.position(name))
     }
 
     pub(super) fn wait(&mut self, seconds: i64) {
         // A copy that is ACTIVE too early would fill up unseen.
         self.await_jobs();
         self.about("wait", "");
-        self.push(json!({ "wait_s": seconds }));
+        self.push(step::wait(step::seconds(seconds)));
+        self.state.spend(seconds);
         self.state.pass(
             seconds,
             if seconds < LAG_S / 2 {
@@ -159,24 +188,42 @@ impl Machine {
 
     /// Waits until so long after an event.
     fn wait_after(&mut self, event_s: Option<i64>, gap_s: i64) {
-        if let Some(left_s @ 1..) = event_s.map(|it| it + gap_s - self.state.now.s_min) {
+        if let left_s @ 1.. = self.state.left_s(event_s, gap_s) {
             self.wait(left_s);
         }
     }
 
-    pub(super) fn wait_until_restorable(&mut self, at_s: i64) {
-        if self.state.restorable_s < Some(at_s) {
-            self.await_jobs();
-            self.about("wait", "");
-            self.push(json!({ "wait_s": "lag" }));
-            self.state.restorable_s = Some(self.state.now.s_min);
-            self.state.pass(LAG_S, LAG_EXTENSION_S);
+    fn await_backup_job(&mut self, number: Number) {
+        self.await_jobs_if(|it| matches!(it, Job::Backup(own) if *own == number));
+    }
+
+    fn await_instant(&mut self, table: Name, instant: Number) {
+        if let Some(at) = self.state.recoverable(table, instant) {
+            self.wait_until_restorable(at.s_min);
         }
+    }
+
+    /// Does nothing if there is no time for that.
+    pub(super) fn wait_until_restorable(&mut self, at_s: i64) {
+        if !self.state.is_restorable(at_s) {
+            self.attempt(&Operation::AwaitRestorable);
+        }
+    }
+
+    fn await_restorable(&mut self) {
+        self.await_jobs();
+        self.about("wait", "");
+        self.push(step::wait(Quantity::Binding("lag".to_owned())));
+        self.state.restorable_s = Some(self.state.now.s_min);
+        self.state.spend(self.state.lag_s());
+        // On a real clock, the runner ends this wait early if the service reports no lag.
+        let s_min = self.state.wait_s_left.map_or(LAG_S, |_| NO_LAG_S);
+        self.state.pass(s_min, LAG_S - s_min + LAG_EXTENSION_S);
     }
 
     pub(super) fn save_instant(&mut self) {
         let (number, now) = (self.state.instants.len(), self.state.now);
-        self.push(json!({ "let": { format!("instant{number}"): "${now}" } }));
+        self.push(define("instant", number, json!("${now}")));
         self.state.instants.push(now);
         let recoveries = self
             .state
@@ -188,19 +235,34 @@ impl Machine {
         }
     }
 
+    fn save_instant_after(&mut self, name: Name, from: Number, seconds: i64) {
+        let (number, end) = (
+            self.state.instants.len(),
+            self.state.instant(from).plus(seconds),
+        );
+        self.wait_after(Some(end.s_min), BAND_S);
+        self.push(define(
+            "instant",
+            number,
+            json!({ "$add": [variable("instant", from), seconds] }),
+        ));
+        self.state.instants.push(end);
+        self.state.recovery_mut(name).instants.push(number);
+    }
+
     fn define_expiry(&mut self, ahead_s: i64) {
-        let (number, Time { s_min, s_max }) = (self.state.expiries.len(), self.state.now);
+        let (number, time) = (self.state.expiries.len(), self.state.now.plus(ahead_s));
         let exact = variable("exact_expiry", number);
-        self.push(
-            json!({ "let": { format!("exact_expiry{number}"): { "$add": ["${now}", ahead_s] } } }),
-        );
-        self.push(
-            json!({ "let": { format!("expiry{number}"): { "$first": [exact + ".", "."] } } }),
-        );
-        let time = Time {
-            s_min: s_min + ahead_s,
-            s_max: s_max + ahead_s,
-        };
+        self.push(define(
+            "exact_expiry",
+            number,
+            json!({ "$add": ["${now}", ahead_s] }),
+        ));
+        self.push(define(
+            "expiry",
+            number,
+            json!({ "$first": [exact + ".", "."] }),
+        ));
         self.state.expiries.insert(variable("expiry", number), time);
     }
 }

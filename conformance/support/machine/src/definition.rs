@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::Item;
 use super::operation::Overrides;
-use crate::recovery::merged;
+use crate::step::merged;
 
 /// Enough for every write of a program, and within the quota of an account for all its tables.
 pub(super) const CAPACITY_UNITS: u64 = 100;

@@ -9,6 +9,7 @@ mod controls;
 mod exhaustive;
 mod hard;
 mod imports;
+mod real_clock;
 mod scalars;
 mod values;
 mod waits;
@@ -17,16 +18,13 @@ mod writes;
 use std::collections::BTreeSet;
 
 use bursts::Burst;
-use proptest::prelude::{Strategy, any};
 use values::World;
 pub(super) use values::large_text;
 
 use super::operation::{Name, Operation};
-use super::state::{DAY_S, HOUR_S, RETENTION_DAYS};
-use super::{Feature, Machine};
-use crate::recovery::Script;
-use crate::rng::SeededRng;
-use crate::story::IonLine;
+use super::state::{DAY_S, HOUR_S, RETENTION_DAYS, State};
+use super::{Feature, Machine, Program};
+use lookback_traffic::rng::SeededRng;
 
 /// What is known of a random program before it is drawn.
 #[derive(Clone, Debug)]
@@ -39,12 +37,8 @@ pub struct Plan {
     pub features: BTreeSet<Feature>,
     /// It has about so many operations, and usually a few more.
     pub length: usize,
-}
-
-/// Random programs as a proptest strategy.
-pub fn plans(has_small_data: bool) -> impl Strategy<Value = Plan> {
-    (any::<u64>(), 0..64_u64)
-        .prop_map(move |(seed, number)| Plan::new(seed, number, has_small_data))
+    /// On a real clock, how long it may wait in all.
+    wait_s_max: Option<i64>,
 }
 
 /// One way to draw the next few operations on a table.
@@ -116,28 +110,36 @@ impl Plan {
             has_small_data,
             features,
             length,
+            wait_s_max: None,
         }
     }
 
-    /// The program as a case: the same on every machine.
-    pub fn draw(&self, ion_line: IonLine) -> Script {
+    /// The program: the same on every machine.
+    pub fn draw(&self) -> Program {
         let mut rng = SeededRng::new(self.seed, self.number);
         let mut draw = Draw {
             world: World::new(&mut rng, self),
             deck: Vec::new(),
             expiry_waits: 0,
-            machine: Machine::new(self.features.clone(), ion_line),
+            machine: Machine::new(State {
+                wait_s_left: self.wait_s_max,
+                ..State::new(self.features.clone())
+            }),
             rng,
             focus: None,
             known_tables: 0,
         };
-        draw.machine.script.takes_detours = true;
+        draw.machine.program.takes_detours = true;
+        if self.burst.is_some() {
+            // A provisioned table would throttle it.
+            draw.machine
+                .state
+                .features
+                .remove(&Feature::CapacityChanges);
+        }
         match self.burst {
-            Some(burst) => {
-                // A provisioned table would throttle it.
-                draw.machine.features.remove(&Feature::CapacityChanges);
-                draw.burst(burst, self.length);
-            }
+            _ if self.wait_s_max.is_some() => draw.around_one_pause(self),
+            Some(burst) => draw.burst(burst, self.length),
             None => {
                 for end in (CHECK_INTERVAL..=self.length).step_by(CHECK_INTERVAL) {
                     draw.operations_until(end);
@@ -158,7 +160,7 @@ impl Plan {
             Some(Burst::Writes) => draw.check_after_a_year(),
             Some(_) => None,
         };
-        draw.machine.script
+        draw.machine.program
     }
 }
 
@@ -177,7 +179,7 @@ struct Draw {
 
 impl Draw {
     fn apply(&mut self, operation: Operation) -> Option<()> {
-        self.machine.apply(&operation)
+        self.machine.advance(&operation).then_some(())
     }
 
     fn apply_all(&mut self, operations: impl IntoIterator<Item = Operation>) {
@@ -224,7 +226,7 @@ impl Draw {
     }
 
     fn operations_until(&mut self, count: usize) {
-        while self.machine.origin.step < count {
+        while self.machine.origin.operation < count {
             if self.deck.is_empty() {
                 let cards = CHOICES.map(|(choice, count)| vec![choice; count]).concat();
                 self.deck = self.rng.sample(cards, usize::MAX);
@@ -242,6 +244,10 @@ impl Draw {
         if let Some(table) = self.table() {
             self.backup(table);
         }
+        self.check_invariant(instant_count);
+    }
+
+    fn check_invariant(&mut self, instant_count: usize) {
         let seed = self.rng.below(u64::MAX);
         self.apply(Operation::Check {
             seed,
@@ -279,16 +285,12 @@ impl Draw {
         if self.chance(40) && !keeps_items {
             self.days("");
         }
-        let seed = self.rng.below(u64::MAX);
-        self.apply(Operation::Check {
-            seed,
-            instant_count: 1,
-        });
+        self.check_invariant(1);
     }
 
     /// An on-demand backup never expires.
     fn check_after_a_year(&mut self) -> Option<()> {
-        self.apply(Operation::Wait(370 * DAY_S));
+        self.apply(Operation::Wait(370 * DAY_S))?;
         self.apply(Operation::Check {
             seed: 0,
             instant_count: 0,

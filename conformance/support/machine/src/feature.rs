@@ -1,6 +1,6 @@
 //! What a service may lack, and a program may do without.
 
-use crate::recovery::situation::Path;
+use crate::{Known, Path};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Feature {
@@ -32,6 +32,10 @@ pub enum Feature {
     OtherRegions,
     OtherAccounts,
     TimeToLive,
+    /// The latest restorable time follows the present at once.
+    NoLag,
+    /// A restore to a time after the latest restorable one is accepted.
+    RecentRestores,
 }
 
 impl Feature {
@@ -75,15 +79,36 @@ impl Feature {
         Self::TABLE.into_iter().map(|it| it.0)
     }
 
+    /// The features that matter only on a real clock, because they save waits.
+    pub(super) const OF_REAL_CLOCK: [(Self, &str); 2] = [
+        (Self::NoLag, "exact restores to a point in time"),
+        (Self::RecentRestores, "restores to a recent time"),
+    ];
+
+    /// The features of programs on a real clock. They protect no table: there may be no time to end that, or to clean up after it.
+    pub fn on_real_clock() -> impl Iterator<Item = Self> {
+        let others = Self::OF_REAL_CLOCK.map(|it| it.0);
+        Self::all()
+            .filter(|it| *it != Self::DeletionProtection)
+            .chain(others)
+    }
+
     pub fn name(self) -> &'static str {
-        let row = Self::TABLE.into_iter().find(|it| it.0 == self);
-        row.map_or("", |it| it.1)
+        let mut rows = Self::TABLE
+            .map(|it| (it.0, it.1))
+            .into_iter()
+            .chain(Self::OF_REAL_CLOCK);
+        rows.find(|it| it.0 == self)
+            .known("the name of a feature")
+            .1
     }
 
     /// The features without which a service cannot offer this one.
     pub fn needs(self) -> &'static [Self] {
         match self {
-            Self::Exports | Self::RecoveryPeriods => &[Self::PointInTime],
+            Self::Exports | Self::RecoveryPeriods | Self::NoLag | Self::RecentRestores => {
+                &[Self::PointInTime]
+            }
             Self::SystemBackups => &[Self::Backups, Self::PointInTime],
             Self::IncrementalExports | Self::IonExports | Self::FilteredExports => &[Self::Exports],
             Self::IonImports | Self::CsvImports | Self::ZstdImports => &[Self::Imports],

@@ -6,7 +6,7 @@ use std::rc::Rc;
 use lookback_protocol::number::Number;
 use serde_json::{Value, json};
 
-use super::Item;
+use super::{Item, Known};
 
 /// What one key may hold, with `None` for no item. There are several where the contract leaves a choice.
 pub(super) type Candidates = Vec<Option<Rc<Item>>>;
@@ -23,7 +23,7 @@ pub(super) fn canonical(value: &Value) -> String {
             Vec::from_iter(list.iter().map(canonical)).join(",")
         ),
         Some((set, Value::Array(members))) => {
-            let kind = set.get(..1).unwrap_or_default();
+            let kind = set.strip_suffix('S').known("the type of a set");
             let mut members =
                 Vec::from_iter(members.iter().map(|it| canonical(&json!({ kind: it }))));
             members.sort_unstable();
@@ -131,6 +131,26 @@ pub(super) struct Record {
     pub new: Option<Rc<Item>>,
 }
 
+/// What a read has to return.
+pub(super) enum Expected {
+    Exactly(Vec<Value>),
+    /// Parts of items, of which some item has each of the first, and no item any of the second.
+    Partly {
+        contain: Vec<Value>,
+        lack: Vec<Value>,
+    },
+}
+
+impl Expected {
+    /// The fields `are`, `contain` and `lack` of a step.
+    pub fn into_lists(self) -> [Option<Vec<Value>>; 3] {
+        match self {
+            Self::Exactly(items) => [Some(items), None, None],
+            Self::Partly { contain, lack } => [None, Some(contain), Some(lack)],
+        }
+    }
+}
+
 impl Contents {
     pub fn is_certain(&self) -> bool {
         self.0.iter().all(|it| it.1.len() == 1)
@@ -172,10 +192,10 @@ impl Contents {
         mixtures
     }
 
-    /// The fields of an `items` or `export` step that hold whichever candidates the service has chosen.
-    pub fn expectation(&self) -> Value {
+    /// What holds whichever candidates the service has chosen.
+    pub fn expected(&self) -> Expected {
         if self.is_certain() {
-            return json!({ "are": Vec::from_iter(self.certain_items()) });
+            return Expected::Exactly(self.certain_items().map(|it| json!(it)).collect());
         }
         let common = self.0.iter().filter_map(|(key, candidates)| {
             let items = Option::<Vec<_>>::from_iter(candidates.iter().map(Option::as_deref))?;
@@ -186,6 +206,9 @@ impl Contents {
             Some(common)
         });
         let absent = self.0.iter().filter(|it| it.1 == [None]).map(|it| &*it.0);
-        json!({ "contain": Vec::from_iter(common), "lack": Vec::from_iter(absent) })
+        Expected::Partly {
+            contain: common.map(Value::from).collect(),
+            lack: absent.map(|it| json!(it)).collect(),
+        }
     }
 }

@@ -3,13 +3,14 @@
 //! It follows from the state alone, so no list of operations can forget what an event might have damaged. Every table and every
 //! backup is checked. Instants and the files of exports pile up, so each check takes the latest and a sample of the others.
 
+use lookback_cases::case::{ExportStep, Step};
+use lookback_traffic::rng::SeededRng;
 use serde_json::json;
 
-use super::apply::{full_name, variable};
-use super::operation::{Export, Name, Number, Overrides, Scope, Source};
-use super::state::{BAND_S, DAY_S, INSTANT_S, PERIOD_S_MIN};
-use super::{Feature, Machine};
-use crate::rng::SeededRng;
+use crate::operation::{Export, Name, Number, Operation, Overrides, Scope, Source};
+use crate::state::{BAND_S, DAY_S, INSTANT_S, PERIOD_S_MIN};
+use crate::step::{define, files_of, full_name, pages, variable};
+use crate::{Feature, Known, Machine, Path};
 
 /// Shorter than the 90 days for which an export is described.
 const EXPORT_AGE_S_MAX: i64 = 80 * DAY_S;
@@ -21,9 +22,7 @@ impl Machine {
         let rng = &mut SeededRng::new(seed, 0);
         self.await_jobs();
         let names = Vec::from_iter(self.state.names.keys().copied());
-        let has_past = names
-            .iter()
-            .any(|it| self.state.table(it).is_some_and(|it| it.recovery.is_some()));
+        let has_past = names.iter().any(|it| self.state.recovery(it).is_some());
         if has_past {
             self.end_period();
         }
@@ -38,7 +37,11 @@ impl Machine {
                 .count();
             self.check_past(rng, name, instant_count.min((states + 1) / 3));
         }
-        self.check_backups(rng);
+        for number in self.state.existing_backups() {
+            let overrides = self.any_overrides(rng);
+            self.recover(Operation::Restore(Source::Backup(number), None, overrides));
+        }
+        self.check_listing(rng);
         // After the new exports, which may have damaged them.
         let earlier = Vec::from_iter(0..self.state.exports.len().saturating_sub(1));
         for number in rng.sample(earlier, instant_count) {
@@ -46,24 +49,33 @@ impl Machine {
                 self.read_export(number);
             }
         }
-        if has_past {
+        if has_past && self.state.can_wait(BAND_S) {
             self.save_instant();
             self.wait(BAND_S);
         }
     }
 
     /// Makes the last writes restorable, with an instant after them that can end the period of an incremental export.
+    /// If time is short, the instant is only far enough from the writes for a restore.
     pub(super) fn end_period(&mut self) {
-        self.wait(
-            BAND_S
-                + if self.has(Feature::IncrementalExports) {
-                    PERIOD_S_MIN
-                } else {
-                    0
-                },
-        );
+        let period_s = BAND_S + i64::from(self.has(Feature::IncrementalExports)) * PERIOD_S_MIN;
+        let wait_s = match self.state.can_wait(period_s + self.state.lag_s()) {
+            true => period_s,
+            false if self.state.can_wait(2 * INSTANT_S) => INSTANT_S,
+            false => return,
+        };
+        self.wait(wait_s);
         self.save_instant();
-        self.wait_until_restorable(self.state.now.s_min);
+        if !self.attempt(&Operation::AwaitRestorable) {
+            self.wait(INSTANT_S);
+        }
+    }
+
+    /// Starts a job if that is possible, and compares its result.
+    fn recover(&mut self, job: Operation) -> bool {
+        let has_started = self.attempt(&job);
+        self.await_jobs();
+        has_started
     }
 
     pub(super) fn is_described(&self, export: Number) -> bool {
@@ -71,93 +83,157 @@ impl Machine {
         export.is_some_and(|it| self.state.now.s_max - it.created.s_max < EXPORT_AGE_S_MAX)
     }
 
-    fn check_table(&mut self, name: Name) -> Option<()> {
+    fn check_table(&mut self, name: Name) {
         self.state.pass(0, 0);
-        let table = self.state.table(name)?;
+        let table = self.state.existing(name);
         let (definition, contents) = (table.shape.definition.clone(), table.history.present());
         self.about("live table", "ITEM-024");
         self.read_table(&full_name(name), &definition, &contents);
-        Some(())
     }
 
-    fn check_backups(&mut self, rng: &mut SeededRng) -> Option<()> {
-        for number in self.state.existing_backups() {
-            let overrides = self.any_overrides(rng);
-            self.restore(Source::Backup(number), None, &overrides);
-            self.await_jobs();
-        }
-        // A backup that no listing has is lost to its user.
+    /// A backup that no listing has is lost to its user. `None` if there is nothing to list.
+    fn check_listing(&mut self, rng: &mut SeededRng) -> Option<()> {
         let table_of = |number: &Number| {
-            let backup = self.state.backups.get(*number).filter(|it| !it.is_system)?;
-            Some(backup.snapshot.table)
+            let backup = self.state.backups.get(*number).known("a backup");
+            (!backup.is_system).then_some(backup.snapshot.table)
         };
         let backups = self.state.existing_backups();
         let table = table_of(&rng.choose(&backups)?)?;
-        let name = self.state.tables.get(table)?.name;
+        let name = self.state.tables.get(table).known("a table").name;
         // Tables of one name may or may not share a listing (SURVIVAL-003).
         (self.state.tables.iter().rposition(|it| it.name == name) == Some(table)).then_some(())?;
         let listed = backups.iter().filter(|it| table_of(it) == Some(table));
         let listed =
             Vec::from_iter(listed.map(|it| json!({ "BackupArn": variable("backup", *it) })));
         self.about("listing of backups", "LIST-BACKUPS-001");
-        self.push(json!({
-            "pages": "ListBackups",
-            "in": { "TableName": full_name(name), "Limit": listed.len() / 2 + 1 },
-            "collect": "/BackupSummaries",
-            "cursor": "/LastEvaluatedBackupArn",
-            "as_input": "ExclusiveStartBackupArn",
-            "expect": { "body": { "$contains": listed } },
-        }));
+        let input = json!({ "TableName": full_name(name), "Limit": listed.len() / 2 + 1 });
+        let paging = [
+            "/BackupSummaries",
+            "/LastEvaluatedBackupArn",
+            "ExclusiveStartBackupArn",
+        ];
+        self.push(pages(
+            "ListBackups",
+            input,
+            paging,
+            json!({ "$contains": listed }),
+        ));
         Some(())
     }
 
     /// The earliest instants come first, because each job brings them closer to the end of the window.
-    pub(super) fn check_past(
-        &mut self,
-        rng: &mut SeededRng,
-        name: Name,
-        count: usize,
-    ) -> Option<()> {
-        let last = *self.state.table(name)?.recovery.as_ref()?.instants.last()?;
+    pub(super) fn check_past(&mut self, rng: &mut SeededRng, name: Name, count: usize) {
+        let Some(recovery) = self.state.recovery(name) else {
+            return;
+        };
+        // On a real clock, writes may have followed the last instant, or there may be none.
+        let (last, is_real) = (
+            recovery.instants.last().copied(),
+            self.state.wait_s_left.is_some(),
+        );
         if self.has(Feature::PointInTime) {
-            let earlier = self
-                .earlier_instants(rng, name, INSTANT_S, count)
-                .into_iter();
-            let latest = rng.pick(Source::Latest(name), &[Source::Instant(name, last)]);
-            for source in earlier.map(|it| Source::Instant(name, it)).chain([latest]) {
+            let earlier = self.earlier_instants(rng, name, INSTANT_S, count);
+            let mut sources = Vec::from_iter(
+                earlier
+                    .into_iter()
+                    .chain(last)
+                    .map(|it| Source::Instant(name, it)),
+            );
+            if rng.below(2) == 0 {
+                sources.pop_if(|_| !is_real);
+                sources.push(Source::Latest(name));
+            }
+            for source in sources {
                 let overrides = self.any_overrides(rng);
-                self.restore(source, None, &overrides);
-                self.await_jobs();
+                self.recover(Operation::Restore(source, None, overrides));
             }
         }
         if self.has(Feature::Exports) {
-            let earlier = self
-                .earlier_instants(rng, name, BAND_S, count.div_ceil(2))
-                .into_iter();
-            let latest = rng.pick(Scope::Present, &[Scope::Instant(last)]);
-            for scope in earlier.map(Scope::Instant).chain([latest]) {
-                self.export(self.any_export(rng, name, scope));
-                self.await_jobs();
+            let earlier = self.earlier_instants(rng, name, BAND_S, count.div_ceil(2));
+            let latest = rng.pick(None, &[last.filter(|_| !is_real)]);
+            for instant in earlier.into_iter().map(Some).chain([latest]) {
+                let scope = instant.map_or(Scope::Present, Scope::Instant);
+                self.recover(Operation::Export(self.any_export(rng, name, scope)));
             }
         }
         if self.has(Feature::IncrementalExports) {
             for export in self.periods(rng, name, count + 1) {
                 let is_open_ended = self.has(Feature::OpenPeriods) && rng.chance_per_mille(400);
-                if self
-                    .export(Export {
+                let exports = [
+                    Export {
                         is_open_ended,
                         ..export
-                    })
-                    .or_else(|| self.export(export))
-                    .is_some()
+                    },
+                    export,
+                ];
+                if exports
+                    .into_iter()
+                    .any(|it| self.recover(Operation::Export(it)))
                 {
-                    self.await_jobs();
                     let edges = rng.sample(self.instants_amid_writes(name), usize::MAX);
-                    edges.into_iter().find_map(|it| self.export_in_parts(it));
+                    edges.into_iter().any(|it| self.export_in_parts(it));
                 }
             }
         }
-        Some(())
+    }
+
+    /// Exports the period of the latest export again, in two parts, if that is possible. Either may get the writes around the instant
+    /// at which they meet, but together they have to equal the whole (CONSISTENCY-007).
+    fn export_in_parts(&mut self, edge: Number) -> bool {
+        let number = self.state.exports.len() - 1;
+        let whole = self.state.export(number).request;
+        let (
+            Scope::Period {
+                from,
+                to,
+                has_old_images: true,
+            },
+            None,
+        ) = (whole.scope, whole.filter)
+        else {
+            return false;
+        };
+        let parts = [(from, edge), (edge, to)].map(|(from, to)| {
+            self.state.period(whole.table, from, to)?;
+            let scope = Scope::Period {
+                from,
+                to,
+                has_old_images: true,
+            };
+            let part = Export {
+                scope,
+                is_open_ended: false,
+                ..whole
+            };
+            self.state
+                .records(part)
+                .is_none()
+                .then_some(Operation::Export(part))
+        });
+        let [Some(first), Some(second)] = parts else {
+            return false;
+        };
+        if !(self.attempt(&first) && self.attempt(&second)) {
+            return false;
+        }
+        self.await_jobs();
+        let parts = [1, 2].map(|it| variable("records", number + it));
+        self.about_path(
+            Path::Incremental,
+            "adjoining incremental exports",
+            "CONSISTENCY-007",
+        );
+        self.origin.first_read = self.state.export(number).first_read;
+        self.push(define("joined", number, json!({ "$compose": parts })));
+        let changes = Some(variable("joined", number).into());
+        self.compare(
+            Step::Export(Box::new(ExportStep {
+                changes,
+                ..files_of(number)
+            })),
+            false,
+        );
+        true
     }
 
     /// The recoverable instants of a table, each with the number of writes before and after the tolerance around it.

@@ -3,16 +3,24 @@
 //! | module | what it has |
 //! | --- | --- |
 //! | `operation`, `definition`, `write`, `object` | the operations, with literal items, and their requests |
-//! | `state`, `history` | the expected state: each table with the versions of its items, backups, exports and uploaded objects |
-//! | `apply` | for each operation its precondition, its steps in a case, and its effect on the state |
+//! | `state`, `history` | the expected state: each table with the versions of its items, backups, exports, uploaded objects, and the time left for waits |
+//! | `precondition` | whether the state allows an operation |
+//! | `apply` | the steps of an allowed operation, and its effect on the state |
 //! | `invariant` | whatever should be recoverable is recovered and compared |
-//! | `stories`, `probes` | the fixed lists: those of the catalogue, and one for each [`Feature`] |
+//! | `stories`, `probes` | the fixed lists: those for the catalogue, and one for each [`Feature`] |
 //! | `draw` | the random ones |
+//! | `program`, `step` | the result: the runner's own steps, each with what it checks |
 //!
-//! The result is an ordinary case, which the runner judges and blames like any other. No operation depends on a response.
+//! A [`Program`] is an ordinary case, which the runner judges and blames like any other. No operation depends on a response.
+//!
+//! Nothing that is released depends on what this crate writes: the catalogue stores its stories as data. So it is free to change,
+//! and no part of the API. It is as pure as `model/`, and panics if its own state is inconsistent, because a guess could accuse a
+//! correct service.
 //!
 //! `proptest-state-machine` does not fit: it applies and shrinks one transition at a time against a synchronous system, whereas
 //! a whole case has to exist before it is sent to two builds, and shrinking works on the calls of any case.
+
+#![doc(hidden)]
 
 mod apply;
 mod definition;
@@ -22,73 +30,102 @@ mod history;
 mod invariant;
 mod object;
 mod operation;
+mod precondition;
 mod probes;
+mod program;
 mod state;
-pub(crate) mod stories;
+mod step;
+mod stories;
 #[cfg(test)]
 mod tests;
 mod write;
 
-use std::collections::BTreeSet;
-
-pub use draw::{Plan, plans};
+pub use draw::Plan;
 pub use feature::Feature;
+use lookback_cases::finding::RecoveryPath as Path;
 use operation::Operation;
+pub use probes::QUICK_PROBE_S;
+pub use program::{Origin, Program};
+use state::State;
+pub use stories::stories;
 
-use crate::recovery::{Origin, Script};
-use crate::story::IonLine;
-
-/// The field of a case that says, for the position of a call, how many of the writes after it are sent at the same time.
-pub const TOGETHER: &str = "together";
-/// The field of a case whose writes only prepare recoveries, so that plain writes may replace one that the service lacks.
-pub const DETOURS: &str = "detours";
-/// `{"$flush": true}` among the lines of an object starts another gzip member or Zstandard frame.
-pub const FLUSH: &str = "$flush";
+/// The attribute of the time to live.
+const EXPIRES: &str = "expires_s";
 
 /// An item or a key in DynamoDB JSON. Its strings may refer to the variables of the case.
 type Item = serde_json::Map<String, serde_json::Value>;
 
-/// The expected state after some operations, and the case that performs them.
+/// The expected state after some operations, and the program that performs them.
 struct Machine {
-    state: state::State,
-    /// What the invariant may use.
-    features: BTreeSet<Feature>,
+    state: State,
     /// Whether a rejected setting ends the case as unsupported.
     is_probe: bool,
-    script: Script,
+    program: Program,
     /// What the next steps check.
     origin: Origin,
     /// What other clients send beside the request of the current operation.
     beside: Option<operation::Writers>,
     /// Makes the names of variables and of scratch tables unique.
     name_count: usize,
-    ion_line: IonLine,
+    /// The number of the table that the current operation makes, if it gives none a name.
+    scratch_number: usize,
 }
 
 impl Machine {
-    fn new(features: BTreeSet<Feature>, ion_line: IonLine) -> Self {
+    fn new(state: State) -> Self {
         Self {
-            state: state::State::default(),
-            features,
+            state,
             is_probe: false,
-            script: Script::default(),
+            program: Program::default(),
             origin: Origin::default(),
             beside: None,
             name_count: 0,
-            ion_line,
+            scratch_number: 0,
         }
     }
 
-    /// The case of a fixed list, all of whose preconditions have to hold.
-    fn run(mut self, operations: impl IntoIterator<Item = Operation>) -> Script {
-        for operation in operations {
-            let applied = self.apply(&operation);
-            debug_assert!(applied.is_some(), "{operation:?} is not possible");
+    /// Performs an operation if the state allows it, once the jobs in its way have ended and its time has come.
+    fn attempt(&mut self, operation: &Operation) -> bool {
+        self.prepare(operation);
+        let is_allowed = precondition::allows(&self.state, operation);
+        if is_allowed {
+            self.apply(operation);
         }
-        self.script
+        is_allowed
+    }
+
+    /// The same, and counts it as an operation of the program.
+    fn advance(&mut self, operation: &Operation) -> bool {
+        let is_allowed = self.attempt(operation);
+        self.origin.operation += usize::from(is_allowed);
+        is_allowed
+    }
+
+    /// The program of a fixed list, all of whose preconditions have to hold.
+    fn run(mut self, operations: impl IntoIterator<Item = Operation>) -> Program {
+        for operation in operations {
+            let is_allowed = self.advance(&operation);
+            assert!(is_allowed, "{operation:?} is not possible");
+        }
+        self.program
     }
 
     fn has(&self, feature: Feature) -> bool {
-        self.features.contains(&feature)
+        self.state.has(feature)
+    }
+}
+
+/// Takes what a precondition or an invariant has shown to exist.
+trait Known<T> {
+    fn known(self, what: &str) -> T;
+}
+
+impl<T> Known<T> for Option<T> {
+    #[track_caller]
+    fn known(self, what: &str) -> T {
+        match self {
+            Some(it) => it,
+            None => unreachable!("the state machine has lost {what}"),
+        }
     }
 }

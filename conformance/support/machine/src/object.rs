@@ -2,18 +2,37 @@
 
 use std::collections::BTreeSet;
 
+use lookback_cases::case::files::{Compress, FLUSH};
+use lookback_cases::case::{PutStep, ion_line};
 use serde_json::{Value, json};
 
 use super::definition::Definition;
-use super::{FLUSH, Item};
-use crate::recovery::{Format, merged};
-use crate::story::{BUCKET, IonLine, csv_row};
+use crate::step::{BUCKET, merged};
+use crate::{Item, Known};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Format {
+    Json,
+    Ion,
+    Csv,
+}
+
+impl Format {
+    /// The name in requests.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Json => "DYNAMODB_JSON",
+            Self::Ion => "ION",
+            Self::Csv => "CSV",
+        }
+    }
+}
 
 /// The fields of an ImportTable that say how to read its objects.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Encoding {
     pub format: Format,
-    pub compression: Option<&'static str>,
+    pub compression: Option<Compress>,
     pub delimiter: Option<char>,
     pub header_list: Option<Vec<&'static str>>,
 }
@@ -39,19 +58,22 @@ pub(super) struct Layout {
     pub is_flushed: bool,
 }
 
+/// Empty if the item lacks the attribute.
 fn cell<'a>(item: &'a Item, column: &str) -> &'a str {
-    let text = item
-        .get(column)
-        .and_then(|it| it.as_object()?.values().next()?.as_str());
-    text.unwrap_or_default()
+    let text = |value: &'a Value| value.as_object()?.values().next()?.as_str();
+    item.get(column)
+        .map_or("", |it| text(it).known("the text of a cell"))
 }
 
-fn quoted_row(cells: &[&str], delimiter: Option<char>) -> String {
-    let cells = cells.iter().map(|it| match *it {
-        "" => String::new(),
-        text => format!("\"{}\"", text.replace('"', "\"\"")),
+/// A row as in RFC 4180 (IMPORT-053).
+fn csv_row(cells: &[&str], delimiter: char, quotes_all: bool) -> String {
+    let cells = cells.iter().map(|it| {
+        match (quotes_all && !it.is_empty()) || it.contains([delimiter, '"', '\r', '\n']) {
+            true => format!("\"{}\"", it.replace('"', "\"\"")),
+            false => (*it).to_owned(),
+        }
     });
-    Vec::from_iter(cells).join(&delimiter.unwrap_or(',').to_string())
+    Vec::from_iter(cells).join(&delimiter.to_string())
 }
 
 fn ascii_json(value: &Value) -> String {
@@ -63,7 +85,7 @@ fn ascii_json(value: &Value) -> String {
 }
 
 impl Encoding {
-    pub fn of(format: Format, compression: Option<&'static str>) -> Self {
+    pub fn of(format: Format, compression: Option<Compress>) -> Self {
         Self {
             format,
             compression,
@@ -79,7 +101,7 @@ impl Encoding {
         );
         json!({
             "InputFormat": self.format.name(),
-            "InputCompressionType": self.compression,
+            "InputCompressionType": self.compression.map(Compress::name),
             "InputFormatOptions": (csv != json!({})).then(|| json!({ "Csv": csv })),
         })
     }
@@ -128,7 +150,16 @@ impl Object {
         items.collect()
     }
 
-    pub fn step(&self, ion_line: IonLine) -> Value {
+    /// A reader may take an object with a zero among its first bytes for UTF-16.
+    pub fn begins_like_utf_16(&self) -> bool {
+        let PutStep { text, lines, .. } = self.step();
+        let start = text
+            .as_deref()
+            .or_else(|| lines.as_ref()?.first()?.as_str());
+        start.is_some_and(|it| it.bytes().take(4).any(|it| it == 0))
+    }
+
+    pub fn step(&self) -> PutStep {
         let (
             Self {
                 encoding, layout, ..
@@ -138,12 +169,8 @@ impl Object {
         let is_csv = encoding.format == Format::Csv;
         let has_crlf = is_csv && layout.ends_rows_with_crlf;
         let row = |cells: &[&str]| {
-            let write = if layout.escapes_all {
-                quoted_row
-            } else {
-                csv_row
-            };
-            Value::from(write(cells, encoding.delimiter) + if has_crlf { "\r" } else { "" })
+            let row = csv_row(cells, encoding.delimiter.unwrap_or(','), layout.escapes_all);
+            Value::from(row + if has_crlf { "\r" } else { "" })
         };
         let mut lines =
             Vec::from_iter((is_csv && encoding.header_list.is_none()).then(|| row(&columns)));
@@ -157,13 +184,19 @@ impl Object {
         if layout.is_flushed && encoding.compression.is_some() && count > 1 {
             lines.insert(count / 2, json!({ FLUSH: true }));
         }
-        let step = json!({ "put": self.key, "bucket": BUCKET, "compress": encoding.compression });
-        if layout.omits_last_line_feed && !has_crlf && lines.len() == count {
+        let text = (layout.omits_last_line_feed && !has_crlf && lines.len() == count).then(|| {
             let texts = lines
                 .iter()
                 .map(|it| it.as_str().map_or_else(|| it.to_string(), str::to_owned));
-            return merged(step, json!({ "text": Vec::from_iter(texts).join("\n") }));
+            Vec::from_iter(texts).join("\n")
+        });
+        PutStep {
+            put: self.key.clone(),
+            bucket: BUCKET.to_owned(),
+            lines: text.is_none().then_some(lines),
+            text,
+            compress: encoding.compression,
+            note: None,
         }
-        merged(step, json!({ "lines": lines }))
     }
 }

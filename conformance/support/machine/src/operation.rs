@@ -1,10 +1,11 @@
 //! What a story or a random program can do. The state decides whether the service has to accept or to reject it.
 
+use lookback_cases::case::step::OtherCaller;
+
 use super::Item;
 use super::definition::{Definition, Index};
 use super::object::{Encoding, Object};
 use super::write::Write;
-use crate::recovery::Place;
 
 /// The end of a table's name, after the prefix of the case.
 pub(super) type Name = &'static str;
@@ -17,7 +18,7 @@ pub(super) enum Operation {
     DeleteTable(Name),
     Configure(Name, Setting),
     /// A table of the same name comes and goes in another region or account.
-    Namesake(Name, Place),
+    Namesake(Name, OtherCaller),
     Write(Write),
     /// A write that the service has to reject as a whole, because its last change is invalid.
     InvalidWrite(Write),
@@ -30,8 +31,14 @@ pub(super) enum Operation {
     /// Sends the request that has imported a table again, with its token.
     RepeatImport(Name),
     Wait(i64),
+    /// Waits until the latest restorable time has reached the present.
+    AwaitRestorable,
     /// Saves the present as the next instant.
     SaveInstant,
+    /// Waits until exactly so many seconds after an instant, and makes that time the next instant of one table.
+    SaveInstantAfter(Name, Number, i64),
+    /// Keeps later operations from using an instant of a table.
+    ForgetInstant(Name, Number),
     /// Defines the next time to live, this many seconds from now.
     DefineExpiry(i64),
     CreateBackup(Name),
@@ -39,8 +46,6 @@ pub(super) enum Operation {
     /// Starts a restore. Without a name, the copy is only compared.
     Restore(Source, Option<Name>, Overrides),
     Export(Export),
-    /// Waits for the end of a period that begins at an instant and lasts exactly so many seconds, and exports it.
-    ExportExactPeriod(Name, Number, i64),
     /// An export to a bucket that does not exist.
     FailingExport(Name),
     Upload(Object),

@@ -1,60 +1,112 @@
 //! For each feature, a short list of operations on plain items that shows whether a service offers it, and whether it works at all.
 
-use serde_json::{Value, json};
+use lookback_cases::case::files::Compress;
+use lookback_cases::case::step::OtherCaller;
+use lookback_cases::case::{CallStep, Expectation, Step};
+use serde_json::json;
 
-use super::apply::{full_name, variable};
-use super::definition::{Attribute, Definition, Index};
-use super::object::Encoding;
-use super::operation::Operation::{
+use crate::definition::{Attribute, Definition, Index};
+use crate::object::{Encoding, Format};
+use crate::operation::Operation::{
     self, Await, Check, Configure, CreateBackup, CreateTable, DeleteTable, Restore, Wait,
 };
-use super::operation::{Export, Overrides, Scope, Setting, Source};
-use super::state::{BAND_S, EXPIRY_WAIT_S, PERIOD_S_MIN};
-use super::stories::{CHECK, KEYS, TABLE, import, item, kept_by, key, put};
-use super::write::{Action, Edit, Route, Write};
-use super::{Feature, Machine};
-use crate::recovery::situation::Path;
-use crate::recovery::{Format, Origin, Place, Script};
-use crate::story::{EXPIRES, IonLine};
+use crate::operation::{Export, Overrides, Scope, Setting, Source};
+use crate::state::{BAND_S, EXPIRY_WAIT_S, INSTANT_S, PERIOD_S_MIN, State};
+use crate::step::{BUCKET, Checks, body, call, full_name, merged, variable};
+use crate::stories::{CHECK, KEYS, TABLE, import, item, kept_by, key, put};
+use crate::write::{Action, Edit, Route, Write};
+use crate::{EXPIRES, Feature, Machine, Origin, Path, Program};
+
+/// The longest that a probe waits on a real clock.
+pub const QUICK_PROBE_S: u64 = 3 * INSTANT_S as u64;
 
 impl Feature {
     /// If the service `has_backups`, a change of a table has to spare one that was taken before.
-    pub fn probe(self, has_backups: bool, ion_line: IonLine) -> Script {
-        let path = (self == Self::SystemIndexes).then_some(Self::SystemBackups);
-        let machine = Machine {
-            is_probe: true,
-            ..Machine::new([path.unwrap_or(self)].into(), ion_line)
+    pub fn probe(self, has_backups: bool) -> Program {
+        let program = self.machine(None).run(self.operations(has_backups));
+        with_question(program, self.last_question())
+    }
+
+    /// The probe for a real clock. It leaves out the long waits, so it may show only that the service offers the feature.
+    pub fn quick_probe(self) -> Program {
+        let is_about_waits = matches!(self, Self::NoLag | Self::RecentRestores);
+        let mut machine = self.machine(Some(if is_about_waits {
+            QUICK_PROBE_S as i64
+        } else {
+            0
+        }));
+        let operations = match self {
+            Self::IncrementalExports | Self::OpenPeriods => kept_by(Path::Export, []),
+            _ => self.operations(false),
         };
-        let mut script = machine.run(self.operations(has_backups));
-        if let Some(step) = self.last_question() {
-            script.push(
-                step,
-                Origin {
-                    step: script.operation_count(),
-                    ..Origin::default()
-                },
-            );
+        for operation in operations {
+            machine.advance(&operation);
         }
-        script
+        machine.program.has_bucket |= matches!(self, Self::IncrementalExports | Self::OpenPeriods);
+        with_question(machine.program, self.quick_question())
+    }
+
+    fn machine(self, wait_s_left: Option<i64>) -> Machine {
+        let path = (self == Self::SystemIndexes).then_some(Self::SystemBackups);
+        let state = State {
+            wait_s_left,
+            ..State::new([path.unwrap_or(self)])
+        };
+        Machine {
+            is_probe: true,
+            ..Machine::new(state)
+        }
     }
 
     /// The step that shows a feature to be missing, if no request for it is rejected.
-    fn last_question(self) -> Option<Value> {
-        match self {
-            Self::TimeToLive => Some(json!({
-                "call": "GetItem",
-                "in": { "TableName": full_name(TABLE), "Key": key("b"), "ConsistentRead": true },
-                "expect": { "absent": ["/Item/pk"] },
-                "else_unspecified": "expired items are not deleted",
-            })),
-            Self::SystemIndexes => Some(json!({
-                "call": "DescribeTable",
-                "in": { "TableName": full_name(TABLE) },
-                "expect": { "body": { "Table": { "GlobalSecondaryIndexes": [{ "IndexName": "index" }], "LocalSecondaryIndexes": [{ "IndexName": "local" }] } } },
-                "else_unspecified": "the restored table has no indexes",
-            })),
-            _ => None,
-        }
+    fn last_question(self) -> Option<CallStep> {
+        let (step, expectation, reason) = match self {
+            Self::TimeToLive => (
+                call(
+                    "GetItem",
+                    json!({ "TableName": full_name(TABLE), "Key": key("b"), "ConsistentRead": true }),
+                ),
+                Expectation {
+                    absent: vec!["/Item/pk".to_owned()],
+                    ..Expectation::default()
+                },
+                "expired items are not deleted",
+            ),
+            Self::SystemIndexes => (
+                call("DescribeTable", json!({ "TableName": full_name(TABLE) })),
+                body(
+                    json!({ "Table": { "GlobalSecondaryIndexes": [{ "IndexName": "index" }], "LocalSecondaryIndexes": [{ "IndexName": "local" }] } }),
+                ),
+                "the restored table has no indexes",
+            ),
+            _ => return None,
+        };
+        Some(step.expect(expectation).or_unsupported(reason))
+    }
+
+    /// A request that would need a long wait to be valid. Any response but "not implemented" shows that the feature is offered.
+    fn quick_question(self) -> Option<CallStep> {
+        let step = match self {
+            Self::PointInTime => {
+                let input = json!({ "SourceTableName": full_name(TABLE), "TargetTableName": full_name("copy"), "UseLatestRestorableTime": true });
+                call("RestoreTableToPointInTime", input)
+            }
+            Self::IncrementalExports | Self::OpenPeriods => {
+                let end =
+                    json!({ "ExportToTime": (self != Self::OpenPeriods).then_some("${now}") });
+                let input = json!({
+                    "TableArn": variable("arn", 0),
+                    "S3Bucket": BUCKET,
+                    "ExportType": "INCREMENTAL_EXPORT",
+                    "IncrementalExportSpecification": merged(json!({ "ExportFromTime": "${now}" }), end),
+                });
+                call("ExportTableToPointInTime", input)
+            }
+            // Programs on a real clock do not rely on the deletion of expired items.
+            Self::TimeToLive => return None,
+            _ => return self.last_question(),
+        };
+        Some(step.observed())
     }
 
     fn operations(self, has_backups: bool) -> Vec<Operation> {
@@ -117,7 +169,7 @@ impl Feature {
             Self::Imports => import(Encoding::of(Format::Json, None), items()),
             Self::IonImports => import(Encoding::of(Format::Ion, None), items()),
             Self::CsvImports => import(Encoding::of(Format::Csv, None), items()),
-            Self::ZstdImports => import(Encoding::of(Format::Json, Some("ZSTD")), items()),
+            Self::ZstdImports => import(Encoding::of(Format::Json, Some(Compress::Zstd)), items()),
             Self::IonExports => export(Export {
                 is_ion: true,
                 ..present
@@ -184,8 +236,8 @@ impl Feature {
                 let toggle = Configure(TABLE, Setting::ToggleProtection);
                 live(&[toggle.clone(), DeleteTable(TABLE), toggle])
             }
-            Self::OtherRegions => live(&[Operation::Namesake(TABLE, Place::OtherRegion)]),
-            Self::OtherAccounts => live(&[Operation::Namesake(TABLE, Place::OtherAccount)]),
+            Self::OtherRegions => live(&[Operation::Namesake(TABLE, OtherCaller::OtherRegion)]),
+            Self::OtherAccounts => live(&[Operation::Namesake(TABLE, OtherCaller::OtherAccount)]),
             Self::TimeToLive => {
                 let mut expiring = key("b");
                 expiring.insert(EXPIRES.to_owned(), json!({ "N": variable("expiry", 0) }));
@@ -197,6 +249,30 @@ impl Feature {
                     Wait(EXPIRY_WAIT_S),
                 ]
             }
+            Self::NoLag => kept(Path::PointInTime, &[Operation::AwaitRestorable]),
+            Self::RecentRestores => vec![
+                CreateTable(TABLE, Definition::of(&KEYS)),
+                put(item("a", "first")),
+                Wait(INSTANT_S),
+                Configure(TABLE, Setting::Recovery(None)),
+                Wait(INSTANT_S),
+                Operation::SaveInstant,
+                Wait(INSTANT_S),
+                put(item("b", "first")),
+                Restore(Source::Instant(TABLE, 0), None, Overrides::default()),
+                Await,
+            ],
         }
     }
+}
+
+fn with_question(mut program: Program, question: Option<CallStep>) -> Program {
+    let origin = Origin {
+        operation: program.steps.last().map_or(0, |it| it.1.operation + 1),
+        ..Origin::default()
+    };
+    program
+        .steps
+        .extend(question.map(|it| (Step::Call(Box::new(it)), origin)));
+    program
 }

@@ -1,23 +1,37 @@
 //! What the service has to hold after the operations so far.
 
+mod exports;
+mod imports;
+mod writes;
+
 use std::collections::{BTreeMap, BTreeSet};
 
+use lookback_cases::case::CallStep;
 use serde_json::Value;
 
 use super::definition::{Attribute, Definition};
 use super::history::{Contents, History};
 use super::object::Object;
 use super::operation::{Export, Name, Number};
-use crate::recovery::{Origin, timeline};
-use crate::story::EXPIRES;
+use crate::{EXPIRES, Feature, Known, Origin};
 
-pub(super) const HOUR_S: i64 = timeline::HOUR_S as i64;
-pub(super) const DAY_S: i64 = timeline::DAY_S as i64;
-pub(super) const BAND_S: i64 = timeline::BACKUP_TOLERANCE_S as i64;
-pub(super) const INSTANT_S: i64 = timeline::PITR_TOLERANCE_S as i64;
-pub(super) const PERIOD_S_MIN: i64 = timeline::EXPORT_PERIOD_S_MIN as i64;
-pub(super) const CHANGE_S_MAX: i64 = timeline::CHANGE_S_MAX as i64;
-pub(super) const EXPIRY_WAIT_S: i64 = timeline::TTL_DELETION_S as i64;
+pub(super) const HOUR_S: i64 = 3_600;
+pub(super) const DAY_S: i64 = 24 * HOUR_S;
+/// Just over the minute by which the items of a backup or an export may be older or newer than its time (CONSISTENCY-001).
+pub(super) const BAND_S: i64 = 61;
+/// The same for a restore to a point in time: its resolution (PITR-RESTORE-011), and the error in the estimate of the service's clock.
+pub(super) const INSTANT_S: i64 = 5;
+/// The shortest period of an incremental export (EXPORT-INCR-006).
+pub(super) const PERIOD_S_MIN: i64 = 900;
+/// What `"wait_s": "lag"` lasts, and what it lasts on a real clock if the service reports no lag.
+pub(super) const LAG_S: i64 = 660;
+pub(super) const NO_LAG_S: i64 = 5;
+/// The time allowed for a change that is no job.
+pub(super) const CHANGE_S_MAX: i64 = 300;
+/// The time allowed for deleting expired items, which usually takes two days (TTL-006).
+pub(super) const EXPIRY_WAIT_S: i64 = 5 * DAY_S;
+/// A change of the time to live takes up to an hour, during which another is rejected and deletions may go on.
+pub(super) const TIME_TO_LIVE_CHANGE_S: i64 = 2 * HOUR_S;
 /// Users report restores of an hour.
 pub(super) const JOB_S_MAX: i64 = HOUR_S + 60;
 pub(super) const RETENTION_DAYS: i64 = 35;
@@ -31,7 +45,11 @@ pub(super) struct Time {
 
 #[derive(Default)]
 pub(super) struct State {
+    /// What operations may use.
+    pub features: BTreeSet<Feature>,
     pub now: Time,
+    /// How long the program may still wait. `None` on a movable clock, where waits take no time.
+    pub wait_s_left: Option<i64>,
     /// Up to this time, the past is known to be restorable.
     pub restorable_s: Option<i64>,
     pub instants: Vec<Time>,
@@ -46,7 +64,7 @@ pub(super) struct State {
     pub objects: BTreeMap<String, Object>,
     pub jobs: Vec<Job>,
     /// The step of the latest transaction with a token.
-    pub transaction: Option<(Value, Time)>,
+    pub transaction: Option<(CallStep, Time)>,
 }
 
 /// What a copy inherits beside the items.
@@ -73,7 +91,7 @@ pub(super) struct Table {
     /// Whether it began with items, from a restore or an import.
     pub is_copy: bool,
     /// The request that has imported it.
-    pub import: Option<Value>,
+    pub import: Option<CallStep>,
     pub deleted_s: Option<i64>,
 }
 
@@ -117,7 +135,7 @@ pub(super) enum Job {
     Export(Number),
     Restore(NewTable, Snapshot),
     /// With its request, and the steps that wait for its end.
-    Import(NewTable, Contents, Value, Vec<Value>),
+    Import(NewTable, Contents, Box<CallStep>, Vec<CallStep>),
 }
 
 pub(super) struct NewTable {
@@ -125,6 +143,15 @@ pub(super) struct NewTable {
     pub name: Option<Name>,
     pub shape: Shape,
     pub origin: Origin,
+}
+
+impl Time {
+    pub fn plus(self, seconds: i64) -> Self {
+        Self {
+            s_min: self.s_min + seconds,
+            s_max: self.s_max + seconds,
+        }
+    }
 }
 
 impl Shape {
@@ -157,12 +184,98 @@ impl Snapshot {
 }
 
 impl State {
+    /// The state of an empty service on a movable clock.
+    pub fn new(features: impl IntoIterator<Item = Feature>) -> Self {
+        Self {
+            features: features.into_iter().collect(),
+            ..Self::default()
+        }
+    }
+
+    pub fn has(&self, feature: Feature) -> bool {
+        self.features.contains(&feature)
+    }
+
+    pub fn can_wait(&self, seconds: i64) -> bool {
+        self.wait_s_left.is_none_or(|it| seconds <= it)
+    }
+
+    pub fn spend(&mut self, seconds: i64) {
+        assert!(self.can_wait(seconds), "a program waits longer than it may");
+        self.wait_s_left = self.wait_s_left.map(|it| it - seconds);
+    }
+
+    /// How long it takes until the present is restorable.
+    pub fn lag_s(&self) -> i64 {
+        if self.has(Feature::NoLag) {
+            NO_LAG_S
+        } else {
+            LAG_S
+        }
+    }
+
+    /// The time from now until so long after an event; 0 if that has passed.
+    pub fn left_s(&self, event_s: Option<i64>, gap_s: i64) -> i64 {
+        event_s.map_or(0, |it| it + gap_s - self.now.s_min).max(0)
+    }
+
+    pub fn is_restorable(&self, at_s: i64) -> bool {
+        Some(at_s) <= self.restorable_s
+    }
+
     pub fn table(&self, name: Name) -> Option<&Table> {
         self.tables.get(*self.names.get(name)?)
     }
 
-    pub fn table_mut(&mut self, name: Name) -> Option<&mut Table> {
-        self.tables.get_mut(*self.names.get(name)?)
+    pub fn recovery(&self, name: Name) -> Option<&Recovery> {
+        self.table(name)?.recovery.as_ref()
+    }
+
+    #[track_caller]
+    pub fn position(&self, name: Name) -> usize {
+        *self.names.get(name).known("a table")
+    }
+
+    #[track_caller]
+    pub fn existing(&self, name: Name) -> &Table {
+        self.table(name).known("a table")
+    }
+
+    #[track_caller]
+    pub fn existing_mut(&mut self, name: Name) -> &mut Table {
+        let position = self.position(name);
+        self.tables.get_mut(position).known("a table")
+    }
+
+    #[track_caller]
+    pub fn recovery_mut(&mut self, name: Name) -> &mut Recovery {
+        self.existing_mut(name)
+            .recovery
+            .as_mut()
+            .known("a recovery window")
+    }
+
+    #[track_caller]
+    pub fn instant(&self, number: Number) -> Time {
+        *self.instants.get(number).known("an instant")
+    }
+
+    #[track_caller]
+    pub fn export(&self, number: Number) -> &Exported {
+        self.exports.get(number).known("an export")
+    }
+
+    pub fn leaves_backup(&self, table: &Table) -> bool {
+        table.recovery.is_some() && self.has(Feature::SystemBackups)
+    }
+
+    /// When a table of the same name was last deleted, if the SYSTEM backups of the two have to be told apart.
+    pub fn previous_deletion_s(&self, table: &Table) -> Option<i64> {
+        let namesakes = self.tables.iter().filter(|it| it.name == table.name);
+        namesakes
+            .filter_map(|it| it.deleted_s)
+            .max()
+            .filter(|_| self.leaves_backup(table))
     }
 
     pub fn add_table(&mut self, name: Name, shape: Shape, contents: Contents) {
@@ -188,15 +301,45 @@ impl State {
     }
 
     pub fn contents(&self, snapshot: Snapshot) -> Contents {
-        let table = self.tables.get(snapshot.table);
-        table
-            .map(|it| it.history.between(snapshot.from_s, snapshot.to_s))
-            .unwrap_or_default()
+        let table = self
+            .tables
+            .get(snapshot.table)
+            .known("the table of a snapshot");
+        table.history.between(snapshot.from_s, snapshot.to_s)
+    }
+
+    /// A table as it was at an instant, or else at its latest restorable time.
+    pub fn past(&self, name: Name, instant: Option<Number>) -> (Snapshot, Shape) {
+        let since_s = self.recovery(name).known("a recovery window").since_s;
+        let at_s = instant.map(|it| self.instant(it).s_min);
+        let mut snapshot = Snapshot::around(
+            self.position(name),
+            at_s.unwrap_or(self.now.s_min),
+            INSTANT_S,
+        );
+        let restorable_s = self.restorable_s.filter(|it| since_s <= *it);
+        match at_s {
+            Some(at_s) if self.is_restorable(at_s) => {}
+            // After the latest restorable time, it is only known that the copy has nothing from a later one (PITR-RESTORE-004).
+            Some(_) => snapshot.from_s = restorable_s.unwrap_or(since_s) - INSTANT_S + 1,
+            None => {
+                (snapshot.from_s, snapshot.to_s) = (
+                    restorable_s.known("a restorable time") + 1,
+                    snapshot.to_s + 1,
+                )
+            }
+        }
+        let table = self.existing(name);
+        // The copy may have the settings of that time, or those of the present.
+        match table.reshaped_s >= Some(snapshot.from_s) {
+            true => (snapshot, table.shape.keys_only()),
+            false => (snapshot, table.shape.clone()),
+        }
     }
 
     /// The time of an instant that is in the recovery window of a table.
     pub fn recoverable(&self, name: Name, instant: Number) -> Option<Time> {
-        let recovery = self.table(name)?.recovery.as_ref()?;
+        let recovery = self.recovery(name)?;
         self.instants
             .get(instant)
             .copied()
@@ -205,7 +348,7 @@ impl State {
 
     /// Whether an instant is certainly too early. A shorter period may have been reset (PITR-CFG-013), so the longest counts.
     pub fn is_before_window(&self, name: Name, instant: Number) -> bool {
-        let recovery = self.table(name).and_then(|it| it.recovery.as_ref());
+        let recovery = self.recovery(name);
         let oldest_s = self.now.s_min - RETENTION_DAYS * DAY_S;
         recovery
             .zip(self.instants.get(instant))
@@ -267,11 +410,7 @@ impl State {
             }) = &mut table.recovery
             {
                 let earliest_s = now.s_max + JOB_S_MAX - *period_days * DAY_S;
-                instants.retain(|it| {
-                    self.instants
-                        .get(*it)
-                        .is_some_and(|it| it.s_max > earliest_s)
-                });
+                instants.retain(|it| self.instants.get(*it).known("an instant").s_max > earliest_s);
             }
             if table.has_time_to_live {
                 expire(&mut table.history, &self.expiries, [before, now]);

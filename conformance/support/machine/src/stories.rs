@@ -1,21 +1,20 @@
 //! Fixed lists of operations, which the catalogue takes through each path.
+//!
+//! The catalogue has their steps as data, in `corpus/stories/`. An edit here, or anywhere in this crate, does not change those.
 
 use serde_json::json;
 
-use super::apply::variable;
 use super::definition::{Attribute, Definition};
 use super::draw::large_text;
-use super::object::{Encoding, Object};
+use super::object::{Encoding, Format, Object};
 use super::operation::Operation::{
     self, Check, Configure, CreateBackup, CreateTable, DefineExpiry, DeleteTable, Race, Wait,
 };
 use super::operation::{Files, Name, Setting};
-use super::state::BAND_S;
+use super::state::{BAND_S, State};
+use super::step::variable;
 use super::write::{Action, Write};
-use super::{Feature, Item, Machine};
-use crate::recovery::situation::Path;
-use crate::recovery::{Format, Script};
-use crate::story::{EXPIRES, IonLine};
+use super::{EXPIRES, Feature, Item, Machine, Path, Program};
 
 pub(super) const TABLE: Name = "t";
 pub(super) const KEYS: [Attribute; 2] = [Attribute("pk", "S"), Attribute("sk", "N")];
@@ -51,14 +50,12 @@ const STORIES: [(&str, Story, &[Path]); 3] = [
     ),
 ];
 
-/// The name of each story on each of its paths, and the function that makes its case.
-pub(crate) fn all() -> impl Iterator<Item = (String, impl Fn(IonLine) -> Script)> {
+/// The name of each story on each of its paths, and its program.
+pub fn stories() -> impl Iterator<Item = (String, Program)> {
     STORIES.into_iter().flat_map(|(name, story, paths)| {
         paths.iter().map(move |&path| {
-            let script = move |ion_line| {
-                Machine::new([Feature::of_path(path)].into(), ion_line).run(story(path))
-            };
-            (format!("{}-{name}", word(path)), script)
+            let machine = Machine::new(State::new([Feature::of_path(path)]));
+            (format!("{}-{name}", word(path)), machine.run(story(path)))
         })
     })
 }

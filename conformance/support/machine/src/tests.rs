@@ -1,3 +1,6 @@
+use std::collections::BTreeSet;
+
+use lookback_cases::case::load;
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
@@ -8,19 +11,12 @@ use super::state::DAY_S;
 use super::stories::{CHECK, KEYS, TABLE, item, key, put};
 use super::*;
 
-fn ion_line(item: &Value) -> String {
-    item.to_string()
-}
-
 /// The steps of some operations on a new table.
 fn steps(operations: Vec<Operation>) -> Vec<Value> {
-    let machine = Machine::new(
-        [Feature::PointInTime, Feature::SystemBackups].into(),
-        ion_line,
-    );
-    let script =
+    let machine = Machine::new(State::new([Feature::PointInTime, Feature::SystemBackups]));
+    let program =
         machine.run([vec![CreateTable(TABLE, Definition::of(&KEYS))], operations].concat());
-    script.fields()["steps"].as_array().unwrap().clone()
+    program.steps.iter().map(|it| it.0.to_json()).collect()
 }
 
 /// What is expected of each restored table.
@@ -147,7 +143,7 @@ fn either_of_two_imported_items_may_win_but_not_their_mixture() {
         )
     };
     let absent = |items| {
-        let encoding = object::Encoding::of(crate::recovery::Format::Json, None);
+        let encoding = object::Encoding::of(object::Format::Json, None);
         copies(stories::import(encoding, items))[0]["lack"][0].clone()
     };
     assert_eq!(
@@ -160,7 +156,7 @@ fn either_of_two_imported_items_may_win_but_not_their_mixture() {
 #[test]
 fn the_second_program_takes_over_a_mebibyte_of_difficult_text_through_each_path() {
     for seed in 0..3 {
-        let script = Plan::new(seed, 1, false).draw(ion_line);
+        let program = Plan::new(seed, 1, false).draw();
         let bytes = |step: &Value| -> usize {
             let items = step["are"]
                 .as_array()
@@ -176,22 +172,13 @@ fn the_second_program_takes_over_a_mebibyte_of_difficult_text_through_each_path(
                 .map(|it| it[1].len() * it[2].parse::<usize>().unwrap())
                 .sum()
         };
-        let fields = script.fields();
-        let steps = fields["steps"]
-            .as_array()
-            .unwrap()
-            .iter()
-            .zip(script.origins());
+        let steps = program.steps.iter();
         let paths = BTreeSet::from_iter(
             steps
-                .filter(|it| bytes(it.0) > 1 << 20)
+                .filter(|it| bytes(&it.0.to_json()) > 1 << 20)
                 .filter_map(|it| it.1.path),
         );
-        assert_eq!(
-            paths,
-            crate::recovery::situation::Path::ALL.into(),
-            "seed {seed}"
-        );
+        assert_eq!(paths, Path::ALL.into(), "seed {seed}");
     }
 }
 
@@ -200,25 +187,134 @@ fn no_object_begins_like_utf_16() {
     use super::object::{Encoding, Object};
     let encoding = Encoding {
         header_list: Some(vec!["pk", "sk"]),
-        ..Encoding::of(crate::recovery::Format::Csv, None)
+        ..Encoding::of(object::Format::Csv, None)
     };
     let upload = |name| {
-        Machine::new(BTreeSet::new(), ion_line).apply(&Upload(Object::new(
+        Machine::new(State::default()).attempt(&Upload(Object::new(
             "a".to_owned(),
             &encoding,
             vec![key(name)],
         )))
     };
-    assert_eq!([upload("a\0"), upload("abcd\0")], [None, Some(())]);
+    assert_eq!([upload("a\0"), upload("abcd\0")], [false, true]);
+}
+
+#[test]
+fn every_story_is_possible() {
+    for (name, story) in stories() {
+        assert!(!story.case(name).steps.is_empty());
+    }
+}
+
+#[test]
+fn a_program_is_the_case_that_its_file_gives() {
+    for number in [0, 2] {
+        let typed = Plan::new(7, number, true)
+            .on_real_clock(7_200)
+            .draw()
+            .case("a/b".to_owned());
+        let read = load::parse("a/b", "b.json", &typed.source.to_string()).unwrap();
+        assert!(
+            format!("{typed:?}") == format!("{read:?}"),
+            "program {number}"
+        );
+    }
+}
+
+#[test]
+fn an_operation_that_needs_more_time_than_is_left_is_not_possible() {
+    let is_possible = |wait_s_left, feature: Option<Feature>| {
+        let mut machine = Machine::new(State {
+            wait_s_left: Some(wait_s_left),
+            ..State::new(feature)
+        });
+        let enable = Configure(TABLE, Setting::Recovery(None));
+        for operation in [
+            CreateTable(TABLE, Definition::of(&KEYS)),
+            enable,
+            Wait(5),
+            SaveInstant,
+        ] {
+            assert!(machine.attempt(&operation));
+        }
+        machine.attempt(&Restore(
+            Source::Instant(TABLE, 0),
+            None,
+            Overrides::default(),
+        ))
+    };
+    assert_eq!(
+        [is_possible(664, None), is_possible(665, None)],
+        [false, true]
+    );
+    let no_lag = Some(Feature::NoLag);
+    assert_eq!(
+        [is_possible(9, no_lag), is_possible(10, no_lag)],
+        [false, true]
+    );
+}
+
+#[test]
+fn a_restore_after_the_latest_restorable_time_may_be_older_but_not_newer() {
+    let state = State {
+        wait_s_left: Some(15),
+        ..State::new([Feature::RecentRestores])
+    };
+    let program = Machine::new(state).run([
+        CreateTable(TABLE, Definition::of(&KEYS)),
+        put(key("before the window")),
+        Wait(5),
+        Configure(TABLE, Setting::Recovery(None)),
+        put(key("in the window")),
+        Wait(5),
+        SaveInstant,
+        Wait(5),
+        put(key("later")),
+        Restore(Source::Instant(TABLE, 0), None, Overrides::default()),
+        Await,
+    ]);
+    let scan = program
+        .steps
+        .iter()
+        .find(|it| it.1.compares_items)
+        .unwrap()
+        .0
+        .to_json();
+    assert_eq!(
+        [&scan["contain"], &scan["lack"]],
+        [&json!([key("before the window")]), &json!([key("later")])]
+    );
+}
+
+#[test]
+fn no_program_waits_longer_than_a_real_clock_allows() {
+    for (number, wait_s_max) in (0..).zip([1, 20, 75, 75, 75, 200, 800, 1_200, 2_000]) {
+        let mut plan = Plan::new(7, number, true).on_real_clock(wait_s_max);
+        let without_lag_s = plan.draw().case(String::new()).waits_s_without_lag();
+        plan.features.remove(&Feature::NoLag);
+        let with_lag_s = plan.draw().case(String::new()).waits_s();
+        assert!(
+            without_lag_s.max(with_lag_s) <= wait_s_max as f64,
+            "program {number}"
+        );
+    }
+}
+
+#[test]
+#[should_panic = "has lost the table of a snapshot"]
+fn a_snapshot_of_no_table_is_not_taken_for_an_empty_one() {
+    State::default().contents(state::Snapshot::around(0, 0, 1));
 }
 
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(6))]
 
     #[test]
-    fn a_program_depends_on_its_plan_alone_and_uses_only_its_features(plan in plans(true)) {
-        let text = plan.draw(ion_line).case_file("", "", "");
-        prop_assert!(text == plan.draw(ion_line).case_file("", "", ""));
+    fn a_program_depends_on_its_plan_alone_and_uses_only_its_features(seed: u64, number in 0..64_u64) {
+        let plan = Plan::new(seed, number, true);
+        let fields = plan.draw().fields();
+        let text = json!(fields).to_string();
+        prop_assert!(fields == plan.draw().fields());
         for (feature, word) in [
             (Feature::Imports, "ImportTable"),
             (Feature::Transactions, "TransactWriteItems"),

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use lookback_cases::case::CallStep;
+use lookback_traffic::statements::statement;
 use serde_json::{Map, Value, json};
 
 use super::Item;
 use super::operation::Name;
-use crate::recovery::merged;
-use crate::story::{batch_checks, statement};
+use crate::step::{Checks, body, call, merged, status};
 
 /// The attribute that makes an item large. No update is possible on such an item, which may be at the limit of its size.
 pub(super) const LARGE: &str = "value";
@@ -202,6 +203,16 @@ impl Action {
     }
 }
 
+/// A batch makes some progress (ITEM-016), and the whole of it can be repeated.
+fn until_processed(batch: CallStep) -> CallStep {
+    let any_left = json!({ "UnprocessedItems": { "$all": [{ "$type": "object" }, { "$not": { "$exactly": {} } }] } });
+    CallStep {
+        until: Some(body(json!({ "$not": any_left }))),
+        always: Some(status(200)),
+        ..batch.or_unsupported("a batch may leave writes unprocessed")
+    }
+}
+
 impl Write {
     pub fn new(route: Route, table: Name, actions: impl IntoIterator<Item = Action>) -> Self {
         Self {
@@ -225,8 +236,14 @@ impl Write {
             .collect()
     }
 
-    /// The step of the case, given what each change calls its table. `None` if the route has no such request.
-    pub fn step(&self, tables: &[String], token: &str) -> Option<Value> {
+    /// Whether its route has a request for its changes.
+    pub fn has_request(&self) -> bool {
+        self.step(str::to_owned, "").is_some()
+    }
+
+    /// The step of the case, given what it calls each table. `None` if the route has no such request.
+    pub fn step(&self, name_of: impl Fn(Name) -> String, token: &str) -> Option<CallStep> {
+        let tables = Vec::from_iter(self.changes.iter().map(|it| name_of(it.0)));
         let changes = tables.iter().zip(self.changes.iter().map(|it| &it.1));
         let mut inputs = changes
             .clone()
@@ -256,12 +273,17 @@ impl Write {
         Some(match (self.route, first) {
             (Route::Single, _) => {
                 let (kind, input) = inputs.next()?;
-                json!({ "call": format!("{kind}Item"), "in": merged(input, json!({ "ReturnValues": self.return_values })) })
+                call(
+                    &format!("{kind}Item"),
+                    merged(input, json!({ "ReturnValues": self.return_values })),
+                )
             }
             (Route::Transaction { has_token }, _) => {
                 let items = Value::from_iter(inputs.map(|(kind, it)| json!({ kind: it })));
-                let token = json!({ "ClientRequestToken": has_token.then_some(token) });
-                json!({ "call": "TransactWriteItems", "in": merged(json!({ "TransactItems": items }), token) })
+                call(
+                    "TransactWriteItems",
+                    json!({ "TransactItems": items, "ClientRequestToken": has_token.then_some(token) }),
+                )
             }
             _ if self.condition.is_some() => return None,
             (Route::Batch, _) => {
@@ -273,20 +295,30 @@ impl Write {
                         .or_default()
                         .push(json!({ format!("{kind}Request"): input }));
                 }
-                let step = json!({ "call": "BatchWriteItem", "in": { "RequestItems": requests } });
-                merged(step, json!((tables.len() > 1).then(batch_checks)))
+                let step = call("BatchWriteItem", json!({ "RequestItems": requests }));
+                if tables.len() > 1 {
+                    until_processed(step)
+                } else {
+                    step
+                }
             }
             (Route::Legacy, Action::Update(key, edits)) => {
                 let updates = edits
                     .iter()
                     .map(|(name, it)| Some((*name, it.attribute_update()?)));
                 let updates = Option::<Value>::from_iter(updates)?;
-                json!({ "call": "UpdateItem", "in": { "TableName": table, "Key": key, "AttributeUpdates": updates } })
+                call(
+                    "UpdateItem",
+                    json!({ "TableName": table, "Key": key, "AttributeUpdates": updates }),
+                )
             }
             (Route::Legacy, _) => return None,
             (Route::Statement, _) => {
                 let item = first.result(None)?.unwrap_or_else(|| first.item().clone());
-                json!({ "call": "ExecuteStatement", "in": statement(first.input().0, table, &item.into())? })
+                call(
+                    "ExecuteStatement",
+                    statement(first.input().0, table, &item.into())?,
+                )
             }
         })
     }

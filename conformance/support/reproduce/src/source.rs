@@ -1,9 +1,9 @@
 //! Reads the lines of an import's source as items, and writes them again, so that every edit of items applies to each format.
 
+pub use lookback_cases::case::files::FLUSH;
 use lookback_formats::Format;
 use lookback_protocol::export::ExportRecord;
 use lookback_protocol::wire::AnswerItem;
-pub use lookback_traffic::machine::FLUSH;
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 

@@ -20,12 +20,11 @@ mod shrink;
 pub mod situation;
 mod state;
 mod step;
-pub(crate) mod timeline;
+mod timeline;
 
 pub use generate::Programs;
 #[doc(hidden)]
 pub use script::RECOVERY_CLAUSES;
-pub(crate) use script::{NOT_READY_ERRORS, merged, with_retries};
 pub use script::{Origin, Script};
 pub use shrink::RecoveryValueTree;
 #[doc(hidden)]

@@ -2,9 +2,9 @@
 //! (corpus/situations.md). One restore then proves hundreds of facts, and the wrong keys say what the defect is.
 //!
 //! These stories are released, and expectations identify their steps by position. A new one is a list of the operations of
-//! [`crate::machine`], so that random programs have them too.
+//! `lookback-machine`, so that random programs have them too.
 //!
-//! - `keys` and `hard_keys` generate the combinations, and `writes` and `statements` their requests;
+//! - `keys` and `hard_keys` generate the combinations, and `writes` their requests;
 //! - `teller` and `recoveries` turn a plot into the steps of a case, and keep track of what each table holds;
 //! - `plots` and `imports` are the first stories of each path;
 //! - `dimensions`, `hurried`, `removals`, `expiry` and `overlap` are the plots that `crossing` tells on every path, and `refusals`
@@ -27,7 +27,6 @@ mod plots;
 mod recoveries;
 mod refusals;
 mod removals;
-mod statements;
 mod survivors;
 mod teller;
 #[cfg(test)]
@@ -38,15 +37,10 @@ use std::sync::LazyLock;
 
 use serde_json::{Map, Value};
 
-use crate::machine::stories;
+pub use crate::statements::without_statements;
 use crossing::Path;
 pub use explain::{Explanation, WrongKeys, explain};
-pub(crate) use imports::csv_row;
-pub(crate) use statements::statement;
-pub use statements::without_statements;
-pub(crate) use teller::BUCKET;
 use teller::Teller;
-pub(crate) use writes::{EXPIRES, batch_checks};
 
 /// Writes an item in DynamoDB JSON as a line of Ion, without its line feed. This crate does not know that format.
 pub type IonLine = fn(&Value) -> String;
@@ -114,15 +108,11 @@ const OF_ONE_PATH: [Named<IonLine>; 23] = [
 
 /// The name of every story.
 pub fn names() -> impl Iterator<Item = String> {
-    let released = STORIES.iter().map(|(name, _)| name.clone());
-    released.chain(stories::all().map(|(name, _)| name))
+    STORIES.iter().map(|(name, _)| name.clone())
 }
 
 /// The fields of a story's case, without those that describe it. `None` if there is no such story.
 pub fn case_members(name: &str, ion_line: IonLine) -> Option<Map<String, Value>> {
-    if let Some((_, script)) = stories::all().find(|(known, _)| known == name) {
-        return Some(script(ion_line).fields());
-    }
     let (_, plot) = STORIES.iter().find(|(known, _)| known == name)?;
     Some(plot(ion_line).into_case_members())
 }

@@ -188,7 +188,7 @@ impl Session<'_> {
             table_watch: None,
         };
         let mut settings = args.recovery_settings(seed, false, None)?;
-        settings.keeps_going = true;
+        (settings.keeps_going, settings.is_guided) = (true, args.expectations.is_none());
         let (explorer, mut summary) = (
             Explorer::new(metered.factory.clone(), settings),
             Summary::default(),

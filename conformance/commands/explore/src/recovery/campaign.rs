@@ -47,8 +47,11 @@ impl Explorer {
         builds: Option<&Builds<'_>>,
     ) -> Result<Option<Schedule<'_>>, Abort> {
         let settings = &self.settings;
-        if settings.is_guided && self.has_movable_clock {
-            return Ok(Some(Schedule::of_machine(settings)));
+        if settings.is_guided {
+            return Ok(Some(match self.has_movable_clock {
+                true => Schedule::of_machine(settings),
+                false => self.schedule_on_real_clock(summary, builds).await?,
+            }));
         }
         let missing = self.probe(summary, builds).await?;
         if missing.is_superset(
@@ -197,7 +200,7 @@ impl Explorer {
         }
     }
 
-    async fn run_batch(
+    pub(super) async fn run_batch(
         &self,
         batch: Vec<Planned>,
         wait_s_max: u64,

@@ -15,8 +15,8 @@ use lookback_cases::target::model::Model;
 use lookback_cases::tier::Tier;
 use lookback_cases::words;
 use lookback_command::CommandError;
+use lookback_machine::Feature;
 use lookback_reproduce::Failure;
-use lookback_traffic::machine::Feature;
 use lookback_traffic::recovery::situation::Path;
 use lookback_traffic::recovery::{Program, Script};
 use tokio::task::JoinSet;
@@ -39,8 +39,9 @@ pub(crate) enum Abort {
 /// A program before it runs.
 #[derive(Clone)]
 pub(crate) struct Planned {
-    /// `None` for one of the state machine, which is only its script.
+    /// `None` for one of the state machine, which is `typed`.
     pub program: Option<Program>,
+    typed: Option<Arc<lookback_machine::Program>>,
     pub script: Arc<Script>,
     /// The feature of which it is the probe.
     pub probed: Option<Feature>,
@@ -54,16 +55,22 @@ impl From<Program> for Planned {
             steps: program.steps().len() as u64,
             script: program.script().into(),
             program: Some(program),
+            typed: None,
             probed: None,
         }
     }
 }
 
 impl Planned {
-    pub fn of_machine(script: Script, probed: Option<Feature>, steps: u64) -> Self {
+    pub fn of_machine(
+        program: lookback_machine::Program,
+        probed: Option<Feature>,
+        steps: u64,
+    ) -> Self {
         Self {
             program: None,
-            script: script.into(),
+            script: super::script_of(&program).into(),
+            typed: Some(program.into()),
             probed,
             steps,
         }
@@ -80,7 +87,7 @@ pub(crate) struct Execution {
     /// The steps of the test case, each with the program step that it came from (its origin).
     pub script: Arc<Script>,
     /// The feature of which it is the probe.
-    probed: Option<Feature>,
+    pub probed: Option<Feature>,
     pub case: Case,
     pub run: CaseResult,
 }
@@ -142,7 +149,10 @@ impl Explorer {
         on_finished: impl Fn(&Planned),
     ) -> Result<Vec<Execution>, Abort> {
         let cases = programs.iter().enumerate();
-        let cases = cases.map(|(position, it)| case_of(&it.script, position));
+        let cases = cases.map(|(position, it)| match &it.typed {
+            Some(program) => Ok(program.case(id_at(position))),
+            None => case_of(&it.script, position),
+        });
         let cases = cases.collect::<Result<Vec<_>, _>>()?;
         let mut ended = Vec::new();
         let on_finished = |run: &CaseResult| {
@@ -184,9 +194,13 @@ impl Explorer {
     }
 }
 
+fn id_at(position: usize) -> String {
+    format!("recovery/{position:06}")
+}
+
 /// The case of a program that has this position in its batch.
 pub(crate) fn case_of(script: &Script, position: usize) -> Result<Case, Abort> {
-    let id = format!("recovery/{position:06}");
+    let id = id_at(position);
     load::parse(&id, &id, &script.case_file("A recovery program", "", ""))
         .map_err(|error| Abort::InvalidCase(error.to_string()))
 }

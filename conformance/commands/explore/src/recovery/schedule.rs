@@ -1,22 +1,20 @@
 //! Decides which recovery programs a run takes.
 //!
-//! On a movable clock they come from the [state machine](lookback_traffic::machine): a probe of each feature, and then random
-//! programs. Each waits for the probes of its own features, so a probe that waits for a real timer holds up only some. No other
-//! result has a bearing on the programs, and neither has the order in which they end.
+//! They come from the [state machine](lookback_machine): a probe of each feature, and then random programs. On a movable clock, each
+//! waits for the probes of its own features, so a probe that waits for a real timer holds up only some. On a real clock, all probes
+//! have ended first. No other result has a bearing on the programs, and neither has the order in which they end.
 //!
-//! With `--expectations` or on a real clock, they are those of [`lookback_traffic::recovery`], which fit into `--max-wait`, and stay
-//! the same from one release to the next.
+//! With `--expectations`, they are those of [`lookback_traffic::recovery`], which stay the same from one release to the next.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lookback_cases::case::ion_line;
-use lookback_traffic::machine::{Feature, Plan};
+use lookback_machine::{Feature, Plan};
 use lookback_traffic::recovery;
 
 use super::Settings;
 use super::execute::Planned;
 
-/// On a real clock, so many programs have small tables: emulators are slow on large ones, and most defects show on small ones.
+/// On a real clock, so many programs of expectations have small tables: emulators are slow on large ones, and most defects show on small ones.
 pub(super) const FIRST_PROGRAMS: u64 = 32;
 /// Of so many programs, one still uses the features that are broken, because they may have a second defect.
 const BROKEN_INTERVAL: u64 = 6;
@@ -61,6 +59,8 @@ struct Queue {
     support: BTreeMap<Feature, Support>,
     /// The running programs with a time to live.
     expiring: BTreeSet<u64>,
+    /// On a real clock, how long a program may wait.
+    wait_s_max: Option<u64>,
 }
 
 impl<'a> Schedule<'a> {
@@ -75,6 +75,28 @@ impl<'a> Schedule<'a> {
                 ..Queue::default()
             }),
         }
+    }
+
+    /// The schedule after the quick probes. Those that have failed run again, with the time that any program has.
+    pub fn on_real_clock(settings: &'a Settings, support: BTreeMap<Feature, Support>) -> Self {
+        let broken = support
+            .iter()
+            .filter(|it| *it.1 == Support::Broken)
+            .map(|it| *it.0);
+        let queue = Queue {
+            probes: (0..).zip(broken.take(Feature::all().count())).collect(),
+            support,
+            wait_s_max: Some(settings.wait_s_max),
+            ..Queue::default()
+        };
+        Self {
+            source: Source::Machine(queue),
+            ..Self::of_machine(settings)
+        }
+    }
+
+    pub fn has_recovery(&self) -> bool {
+        matches!(&self.source, Source::Machine(it) if it.has_recovery())
     }
 
     pub fn released(
@@ -145,6 +167,7 @@ impl<'a> Schedule<'a> {
                         number - Feature::all().count() as u64,
                         programs.has_small_data,
                     );
+                    let plan = queue.wait_s_max.into_iter().fold(plan, Plan::on_real_clock);
                     self.steps += plan.length as u64;
                     queue
                         .plans
@@ -177,6 +200,10 @@ impl Queue {
     }
 
     fn next_probe(&mut self) -> Option<(u64, Planned)> {
+        if self.wait_s_max.is_some() {
+            let (number, feature) = self.probes.pop_first().filter(|_| self.has_recovery())?;
+            return Some((number, Planned::of_machine(feature.quick_probe(), None, 0)));
+        }
         let backups = self.support.get(&Feature::Backups).copied();
         loop {
             let (&number, &feature) = self.probes.iter().find(|(_, it)| {
@@ -192,7 +219,7 @@ impl Queue {
                 return Some((
                     number,
                     Planned::of_machine(
-                        feature.probe(backups == Some(Support::Works), ion_line),
+                        feature.probe(backups == Some(Support::Works)),
                         Some(feature),
                         0,
                     ),
@@ -215,14 +242,12 @@ impl Queue {
             Some(Support::Broken) => position % BROKEN_INTERVAL == FIRST_WITH_BROKEN,
             support => support == Some(&Support::Works),
         });
-        self.expiring.extend(
-            plan.features
-                .contains(&Feature::TimeToLive)
-                .then_some(number),
-        );
+        let waits_for_expiry =
+            plan.features.contains(&Feature::TimeToLive) && self.wait_s_max.is_none();
+        self.expiring.extend(waits_for_expiry.then_some(number));
         Some((
             number,
-            Planned::of_machine(plan.draw(ion_line), None, plan.length as u64),
+            Planned::of_machine(plan.draw(), None, plan.length as u64),
         ))
     }
 }

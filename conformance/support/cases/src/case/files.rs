@@ -10,6 +10,10 @@ use serde_json::Value;
 
 use super::expectation::{Expectation, Quantity};
 
+/// `{"$flush": true}` among the lines of an object starts another gzip member or Zstandard frame.
+#[doc(hidden)]
+pub const FLUSH: &str = "$flush";
+
 /// The key by which a `put` step sets the policy of its bucket.
 #[doc(hidden)]
 pub const POLICY_KEY: &str = "?policy";

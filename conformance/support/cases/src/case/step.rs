@@ -1,5 +1,6 @@
 //! The steps of a case: each has exactly one *verb*, the JSON field (such as `call` or `wait_s`) that determines its kind.
 
+mod json;
 pub(crate) mod kinds;
 
 use std::collections::BTreeMap;

@@ -1,18 +1,57 @@
-//! Expands a case file with a `story` field: its tables and steps are generated (docs/cases.md).
+//! Expands a case file with a `story` field: its steps are those of `corpus/stories/`, or generated (docs/cases.md).
 
 use std::collections::BTreeMap;
 
 use lookback_formats::Format;
 use lookback_protocol::export::ExportRecord;
 use lookback_protocol::wire::AnswerItem;
-use lookback_traffic::machine::{DETOURS, TOGETHER};
-use lookback_traffic::story::{self, MEANWHILE};
+use lookback_traffic::story;
+pub use lookback_traffic::story::{ITSELF, MEANWHILE};
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
 use super::walk::{Problem, deserialize_at, reject_generated_fields};
+use crate::corpus::Source;
 
 pub(super) const FIELD: &str = "story";
+/// The field of a case that says, for the position of a call, how many of the writes after it are sent at the same time.
+pub const TOGETHER: &str = "together";
+/// The field of a case whose writes only prepare recoveries, so that plain writes may replace one that the service lacks.
+pub const DETOURS: &str = "detours";
+
+/// The text of each story that is stored as data, by its name. A name means the same in every corpus, so these are the built-in ones.
+fn stored() -> impl Iterator<Item = (String, String)> {
+    let files = Source::BuiltIn.files("stories").into_iter().flatten();
+    files.filter_map(|(path, text)| {
+        let name = path.strip_prefix("stories/")?.strip_suffix(".json")?;
+        Some((name.to_owned(), text))
+    })
+}
+
+fn names() -> Vec<String> {
+    story::names().chain(stored().map(|it| it.0)).collect()
+}
+
+/// The fields of a story's case, without those that describe it.
+fn fields_of(name: &Value) -> Result<Map<String, Value>, Problem> {
+    if let Some(fields) = name
+        .as_str()
+        .and_then(|it| story::case_members(it, ion_line))
+    {
+        return Ok(fields);
+    }
+    let (name, text) = stored().find(|it| *name == it.0).ok_or_else(|| {
+        let help = format!("the stories are {}", names().join(", "));
+        Problem::new("/story", format!("there is no story {name}"), help)
+    })?;
+    serde_json::from_str(&text).map_err(|error| {
+        Problem::new(
+            "/story",
+            format!("corpus/stories/{name}.json: {error}"),
+            "fix that file",
+        )
+    })
+}
 
 /// The case of a file. `file` has the other fields.
 pub(super) fn expand(name: &Value, file: &Map<String, Value>) -> Result<Value, Problem> {
@@ -20,16 +59,7 @@ pub(super) fn expand(name: &Value, file: &Map<String, Value>) -> Result<Value, P
         "steps", "tables", "buckets", "needs", "datasets", "programs",
     ];
     reject_generated_fields(FIELD, &generated_fields, file)?;
-    let fields = name
-        .as_str()
-        .and_then(|it| story::case_members(it, ion_line));
-    let mut case = fields.ok_or_else(|| {
-        let help = format!(
-            "the stories are {}",
-            Vec::from_iter(story::names()).join(", ")
-        );
-        Problem::new("/story", format!("there is no story {name}"), help)
-    })?;
+    let mut case = fields_of(name)?;
     case.extend(file.clone());
     Ok(case.into())
 }
@@ -74,7 +104,7 @@ pub fn ion_line(item: &Value) -> String {
 pub(super) fn add_to_schema(schema: &mut schemars::Schema) {
     let field = json!({
         "description": "Generated tables and steps, in which every key stands for how and when it was written, and what it holds.",
-        "enum": Vec::from_iter(story::names()),
+        "enum": names(),
     });
     super::schema::add_alternative_to_steps(schema, FIELD, field);
     let counts = |how| {

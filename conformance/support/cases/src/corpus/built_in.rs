@@ -6,7 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The folders of the corpus that a run reads.
-pub const FOLDERS: [&str; 9] = [
+pub const FOLDERS: [&str; 10] = [
     "cases",
     "clauses",
     "exploration",
@@ -14,6 +14,7 @@ pub const FOLDERS: [&str; 9] = [
     "paths",
     "profiles",
     "records",
+    "stories",
     "targets",
     "traces",
 ];

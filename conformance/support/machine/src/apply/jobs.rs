@@ -1,21 +1,24 @@
 //! The ends of backups, restores, exports and imports. Until then, writes and other jobs run beside them.
 
-use super::full_name;
-use crate::machine::Machine;
-use crate::machine::history::Contents;
-use crate::machine::operation::Name;
-use crate::machine::state::{JOB_S_MAX, Job, NewTable, Shape};
-use crate::recovery::Origin;
+use crate::history::Contents;
+use crate::operation::Name;
+use crate::state::{JOB_S_MAX, Job, NewTable, Shape};
+use crate::step::full_name;
+use crate::{Machine, Origin};
 
 impl Machine {
-    /// The name of a job's table. A running job need not have reserved its own yet, so one of that name ends first.
-    pub(super) fn target_name(&mut self, name: Option<Name>) -> String {
-        let scratch = format!("copy{}", self.next_number());
-        let target = full_name(name.unwrap_or(&scratch));
+    /// A running job need not have reserved the name of its table yet, so one with the same name ends first.
+    pub(super) fn reserve_target(&mut self, name: Option<Name>) {
+        self.scratch_number = self.next_number();
+        let target = self.target_name(name);
         self.await_jobs_if(
             |it| matches!(it, Job::Restore(it, _) | Job::Import(it, ..) if it.full_name == target),
         );
-        target
+    }
+
+    /// The name of the table that the current operation makes.
+    pub(super) fn target_name(&self, name: Option<Name>) -> String {
+        full_name(name.unwrap_or(&format!("copy{}", self.scratch_number)))
     }
 
     pub(super) fn new_table(
@@ -38,11 +41,11 @@ impl Machine {
         }
     }
 
-    pub(in crate::machine) fn await_jobs(&mut self) {
+    pub(crate) fn await_jobs(&mut self) {
         for job in std::mem::take(&mut self.state.jobs) {
             if let Job::Restore(table, _) | Job::Import(table, ..) = &job {
                 self.origin = Origin {
-                    step: self.origin.step,
+                    operation: self.origin.operation,
                     ..table.origin.clone()
                 };
             }
@@ -55,10 +58,10 @@ impl Machine {
                 Job::Restore(table, snapshot) => self.receive(table, self.state.contents(snapshot)),
                 Job::Import(table, contents, request, polls) => {
                     let name = table.name;
-                    polls.into_iter().for_each(|it| self.push(it));
+                    polls.into_iter().for_each(|it| self.send(it));
                     self.receive(table, contents);
-                    if let Some(table) = name.and_then(|it| self.state.table_mut(it)) {
-                        table.import = Some(request);
+                    if let Some(name) = name {
+                        self.state.existing_mut(name).import = Some(*request);
                     }
                 }
             }

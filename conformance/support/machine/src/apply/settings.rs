@@ -1,16 +1,18 @@
 //! Changes of a table's settings, none of which may cost it an item or a backup.
 
+use lookback_cases::case::CallStep;
 use serde_json::{Value, json};
 
-use super::{WITHIN_S, call, full_name};
-use crate::machine::Machine;
-use crate::machine::definition::{CAPACITY_UNITS, Index};
-use crate::machine::operation::{Name, Setting};
-use crate::machine::state::{BAND_S, CHANGE_S_MAX, HOUR_S, JOB_S_MAX, RETENTION_DAYS, Recovery};
-use crate::recovery::{NOT_READY_ERRORS, merged, with_retries};
-use crate::story::EXPIRES;
+use super::{NOT_READY_ERRORS, WITHIN_S};
+use crate::definition::{CAPACITY_UNITS, Index};
+use crate::operation::{Name, Setting};
+use crate::state::{
+    BAND_S, CHANGE_S_MAX, JOB_S_MAX, RETENTION_DAYS, Recovery, TIME_TO_LIVE_CHANGE_S,
+};
+use crate::step::{Checks, body, call, full_name, merged, status};
+use crate::{EXPIRES, Machine};
 
-fn update_table(name: Name, input: Value) -> Value {
+fn update_table(name: Name, input: Value) -> CallStep {
     call(
         "UpdateTable",
         merged(input, json!({ "TableName": full_name(name) })),
@@ -18,11 +20,10 @@ fn update_table(name: Name, input: Value) -> Value {
 }
 
 impl Machine {
-    pub(super) fn configure(&mut self, name: Name, setting: &Setting) -> Option<()> {
-        self.await_jobs();
+    pub(super) fn configure(&mut self, name: Name, setting: &Setting) {
         self.state.transaction = None;
         let now_s = self.state.now.s_min;
-        let table = self.state.table_mut(name)?;
+        let table = self.state.existing_mut(name);
         let (subject, clause, input) = match *setting {
             Setting::Recovery(days) => return self.set_recovery(name, true, days),
             Setting::NoRecovery => return self.set_recovery(name, false, None),
@@ -48,7 +49,6 @@ impl Machine {
             }
             Setting::RaiseCapacity => {
                 let definition = &mut table.shape.definition;
-                (table.shape.is_complete && !definition.has_global_index()).then_some(())?;
                 let mode = definition.capacity_units.is_none().then_some("PROVISIONED");
                 *definition.capacity_units.get_or_insert(CAPACITY_UNITS) += 1;
                 table.reshaped_s = Some(now_s);
@@ -58,20 +58,20 @@ impl Machine {
         };
         self.about(subject, clause);
         // The catalogue checks the settings themselves. Here they are only something that happens to a table.
-        let excuse = json!({ "expect": { "status": 200 }, "else_unspecified": "the setting cannot be changed" });
-        self.request(merged(
-            update_table(name, input),
-            json!(self.is_probe.then_some(excuse)),
-        ));
+        self.request(match update_table(name, input) {
+            step if self.is_probe => step
+                .expect(status(200))
+                .or_unsupported("the setting cannot be changed"),
+            step => step,
+        });
         self.await_table(&full_name(name), "ACTIVE", JOB_S_MAX);
         if matches!(setting, Setting::ToggleProtection) {
             // DynamoDB throttles a second change that follows at once.
             self.wait(BAND_S);
         }
-        Some(())
     }
 
-    fn set_recovery(&mut self, name: Name, is_on: bool, days: Option<i64>) -> Option<()> {
+    fn set_recovery(&mut self, name: Name, is_on: bool, days: Option<i64>) {
         let specification = merged(
             json!({ "PointInTimeRecoveryEnabled": is_on }),
             json!({ "RecoveryPeriodInDays": days }),
@@ -79,11 +79,10 @@ impl Machine {
         let input = json!({ "TableName": full_name(name), "PointInTimeRecoverySpecification": specification });
         let step = call("UpdateContinuousBackups", input);
         if days > Some(RETENTION_DAYS) {
-            self.reject(&step, "recovery settings", "PITR-CFG-015");
-            return Some(());
+            return self.reject(step, "recovery settings", "PITR-CFG-015");
         }
         let since_s = self.state.now.s_min;
-        let table = self.state.table_mut(name)?;
+        let table = self.state.existing_mut(name);
         if is_on {
             let new = Recovery {
                 since_s,
@@ -93,21 +92,19 @@ impl Machine {
             let recovery = table.recovery.get_or_insert(new);
             recovery.period_days = days.unwrap_or(recovery.period_days);
         } else {
-            table.recovery.take()?;
+            table.recovery = None;
         }
         self.about("recovery settings", "PITR-CFG-015");
-        self.request(with_retries(step, &NOT_READY_ERRORS, CHANGE_S_MAX as u64));
+        self.request(step.retried(&NOT_READY_ERRORS, CHANGE_S_MAX));
         self.state.pass(0, CHANGE_S_MAX);
-        Some(())
     }
 
-    /// A change takes up to an hour, during which another is rejected and deletions may go on.
-    fn toggle_time_to_live(&mut self, name: Name) -> Option<()> {
-        let table = self.state.table(name)?;
+    fn toggle_time_to_live(&mut self, name: Name) {
+        let table = self.state.existing(name);
         let is_on = !table.has_time_to_live;
-        self.wait_after(table.time_to_live_changed_s, 2 * HOUR_S);
+        self.wait_after(table.time_to_live_changed_s, TIME_TO_LIVE_CHANGE_S);
         let now_s = self.state.now.s_min;
-        let table = self.state.table_mut(name)?;
+        let table = self.state.existing_mut(name);
         (table.has_time_to_live, table.time_to_live_changed_s) = (true, Some(now_s));
         self.state.pass(0, 0);
         let specification = json!({ "AttributeName": EXPIRES, "Enabled": is_on });
@@ -117,18 +114,14 @@ impl Machine {
             json!({ "TableName": full_name(name), "TimeToLiveSpecification": specification }),
         ));
         if !is_on {
-            self.wait(2 * HOUR_S);
-            self.state.table_mut(name)?.has_time_to_live = false;
+            self.wait(TIME_TO_LIVE_CHANGE_S);
+            self.state.existing_mut(name).has_time_to_live = false;
         }
-        Some(())
     }
 
-    fn toggle_index(&mut self, name: Name, index: &Index) -> Option<()> {
+    fn toggle_index(&mut self, name: Name, index: &Index) {
         let now_s = self.state.now.s_min;
-        let table = self
-            .state
-            .table_mut(name)
-            .filter(|it| it.shape.is_complete)?;
+        let table = self.state.existing_mut(name);
         table.reshaped_s = Some(now_s);
         let definition = &mut table.shape.definition;
         let is_deleted = definition
@@ -156,13 +149,12 @@ impl Machine {
         };
         self.about("change of an index", "TABLE-011");
         self.request(update_table(name, input));
-        self.push(json!({
-            "call": "DescribeTable",
-            "in": { "TableName": full_name(name) },
-            "until": { "body": { "Table": { "TableStatus": "ACTIVE", "GlobalSecondaryIndexes": indexes } } },
-            "within_s": WITHIN_S,
-        }));
+        let is_done = body(
+            json!({ "Table": { "TableStatus": "ACTIVE", "GlobalSecondaryIndexes": indexes } }),
+        );
+        self.send(
+            call("DescribeTable", json!({ "TableName": full_name(name) })).until(is_done, WITHIN_S),
+        );
         self.state.pass(0, JOB_S_MAX);
-        Some(())
     }
 }

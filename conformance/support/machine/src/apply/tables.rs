@@ -1,35 +1,42 @@
 //! Tables come and go.
 
+use lookback_cases::case::step::OtherCaller;
+use lookback_cases::case::{CallStep, Need, OneOrMany, Step, TableStep};
 use serde_json::json;
 
-use super::{WITHIN_S, call, full_name, variable};
-use crate::machine::definition::Definition;
-use crate::machine::history::Contents;
-use crate::machine::operation::Name;
-use crate::machine::state::{BAND_S, Backup, CHANGE_S_MAX, JOB_S_MAX, Job, Shape, Snapshot};
-use crate::machine::{Feature, Machine};
-use crate::recovery::situation::Path;
-use crate::recovery::{NOT_READY_ERRORS, Place, merged, with_retries};
+use super::{NOT_READY_ERRORS, WITHIN_S};
+use crate::definition::Definition;
+use crate::history::Contents;
+use crate::operation::Name;
+use crate::state::{BAND_S, Backup, CHANGE_S_MAX, JOB_S_MAX, Job, Shape, Snapshot};
+use crate::step::{
+    Checks, body, call, define, error, full_name, merged, seconds, status, variable,
+};
+use crate::{Feature, Known, Machine, Path};
 
 impl Machine {
     pub(super) fn await_table(&mut self, table: &str, status: &str, slack_s: i64) {
-        self.push(json!({ "table": table, "becomes": status, "within_s": WITHIN_S }));
+        self.push(Step::Table(TableStep {
+            table: table.to_owned(),
+            becomes: status.to_owned(),
+            within_s: Some(seconds(WITHIN_S)),
+            note: None,
+        }));
         self.state.pass(0, slack_s);
     }
 
     /// Makes an ACTIVE table available to later operations.
     pub(super) fn add_table(&mut self, name: Name, shape: Shape, contents: Contents) {
-        let bind = json!({ format!("arn{}", self.state.tables.len()): "/Table/TableArn" });
+        let step = call("DescribeTable", json!({ "TableName": full_name(name) }));
         self.about("new table", "TABLE-001");
-        self.push(json!({ "call": "DescribeTable", "in": { "TableName": full_name(name) }, "bind": bind }));
+        self.send(step.bind("arn", self.state.tables.len(), "/Table/TableArn"));
         self.state.add_table(name, shape, contents);
     }
 
     pub(super) fn create_table(&mut self, name: Name, definition: &Definition) {
-        self.await_jobs();
         let step = call("CreateTable", definition.input(&full_name(name)));
         if self.state.names.contains_key(name) {
-            return self.reject(&step, "existing table", "TABLE-004");
+            return self.reject(step, "existing table", "TABLE-004");
         }
         self.about("new table", "TABLE-001");
         self.request(step);
@@ -37,14 +44,16 @@ impl Machine {
         self.add_table(name, Shape::of(definition), Contents::default());
     }
 
-    pub(super) fn delete_table(&mut self, name: Name) -> Option<()> {
-        let (position, table) = (*self.state.names.get(name)?, self.state.table(name)?);
+    pub(super) fn delete_table(&mut self, name: Name) {
+        let (position, table) = (self.state.position(name), self.state.existing(name));
         let mut step = call("DeleteTable", json!({ "TableName": full_name(name) }));
         if table.is_protected {
-            self.reject(&step, "protected table", "TABLE-014");
-            return Some(());
+            return self.reject(step, "protected table", "TABLE-014");
         }
-        let leaves_backup = table.recovery.is_some() && self.has(Feature::SystemBackups);
+        let (leaves_backup, earlier_s) = (
+            self.state.leaves_backup(table),
+            self.state.previous_deletion_s(table),
+        );
         // It is not known whether a SYSTEM backup has indexes (SYSTEM-BACKUP-011). If a service restores them, they have to be right.
         let shape = match self.has(Feature::SystemIndexes) && !self.is_probe {
             true => Shape {
@@ -54,49 +63,37 @@ impl Machine {
             false => table.shape.keys_only(),
         };
         // Only a backup is known to survive a deletion right after its request.
-        if self
-            .state
-            .jobs
-            .iter()
-            .any(|it| !matches!(it, Job::Backup(_)))
-        {
-            self.await_jobs();
-        }
-        let namesakes = self.state.tables.iter().filter(|it| it.name == name);
-        let earlier_s = namesakes
-            .filter_map(|it| it.deleted_s)
-            .max()
-            .filter(|_| leaves_backup);
+        self.await_jobs_if(|it| !matches!(it, Job::Backup(_)));
         let number = self.state.backups.len();
         // A time tells its SYSTEM backup from those of earlier tables of this name.
         let since = earlier_s.map(|_| {
             self.wait_after(earlier_s, BAND_S);
-            self.push(
-                json!({ "let": { format!("since{number}"): { "$add": ["${now}", -BAND_S / 2] } } }),
-            );
+            self.push(define(
+                "since",
+                number,
+                json!({ "$add": ["${now}", -BAND_S / 2] }),
+            ));
             variable("since", number)
         });
         let created = self.state.now;
         if !self.state.jobs.is_empty() {
-            step = with_retries(step, &["ResourceInUseException"], WITHIN_S);
+            step = step.retried(&["ResourceInUseException"], WITHIN_S);
             self.state.pass(0, JOB_S_MAX);
         }
         self.about("deletion of a table", "TABLE-012");
-        self.push(step);
+        self.send(step);
         self.write_beside(Some(name));
         self.await_table(&full_name(name), "GONE", CHANGE_S_MAX);
-        self.state.table_mut(name)?.deleted_s = Some(created.s_min);
+        self.state.existing_mut(name).deleted_s = Some(created.s_min);
         self.state.names.remove(name);
         self.state.transaction = None;
         if leaves_backup {
             self.about_path(Path::SystemBackup, "SYSTEM backup", "SYSTEM-BACKUP-001");
             let input = json!({ "TableName": full_name(name), "BackupType": "SYSTEM", "TimeRangeLowerBound": since });
-            let poll = json!({
-                "until": { "body": { "BackupSummaries": { "$contains": [{ "BackupType": "SYSTEM" }] } } },
-                "within_s": CHANGE_S_MAX,
-                "bind": { format!("backup{number}"): "/BackupSummaries/0/BackupArn" },
-            });
-            self.push(merged(call("ListBackups", input), poll));
+            let listed =
+                body(json!({ "BackupSummaries": { "$contains": [{ "BackupType": "SYSTEM" }] } }));
+            let poll = call("ListBackups", input).until(listed, CHANGE_S_MAX);
+            self.send(poll.bind("backup", number, "/BackupSummaries/0/BackupArn"));
             self.state.pass(0, CHANGE_S_MAX);
             let snapshot = Snapshot {
                 table: position,
@@ -111,52 +108,49 @@ impl Machine {
                 deleted_s: None,
             });
         }
-        Some(())
     }
 
     /// The other table gets another item under a key of this one, and a history if this one has one.
-    pub(super) fn visit_namesake(&mut self, name: Name, place: Place) -> Option<()> {
-        let (table, name) = (self.state.table(name)?, full_name(name));
-        let (key, _) = table.history.present().0.pop()?;
+    pub(super) fn visit_namesake(&mut self, name: Name, place: OtherCaller) {
+        let (table, name) = (self.state.existing(name), full_name(name));
+        let (key, _) = table.history.present().0.pop().known("a key");
         let item = merged(json!(*key), json!({ "v": { "S": "of another table" } }));
         let named = |operation, more| call(operation, merged(json!({ "TableName": name }), more));
-        let poll = |until| {
-            merged(
-                named("DescribeTable", json!({})),
-                json!({ "until": until, "within_s": CHANGE_S_MAX }),
-            )
-        };
+        let poll = |until| named("DescribeTable", json!({})).until(until, CHANGE_S_MAX);
         let create = call(
             "CreateTable",
             Definition::of(&table.shape.definition.keys).input(&name),
         );
-        let excuse = "a table name belongs to all regions or accounts";
         let mut steps = vec![
-            merged(
-                create,
-                json!({ "expect": { "status": 200 }, "else_unspecified": excuse }),
-            ),
-            poll(json!({ "body": { "Table": { "TableStatus": "ACTIVE" } } })),
+            create
+                .expect(status(200))
+                .or_unsupported("a table name belongs to all regions or accounts"),
+            poll(body(json!({ "Table": { "TableStatus": "ACTIVE" } }))),
         ];
         if table.recovery.is_some() {
             let enable = json!({ "PointInTimeRecoverySpecification": { "PointInTimeRecoveryEnabled": true } });
-            steps.push(with_retries(
-                named("UpdateContinuousBackups", enable),
-                &NOT_READY_ERRORS,
-                CHANGE_S_MAX as u64,
-            ));
+            steps.push(
+                named("UpdateContinuousBackups", enable).retried(&NOT_READY_ERRORS, CHANGE_S_MAX),
+            );
         }
         steps.extend([
             named("PutItem", json!({ "Item": item })),
             named("DeleteTable", json!({})),
-            poll(json!({ "error": "ResourceNotFoundException" })),
+            poll(error(OneOrMany::One(
+                "ResourceNotFoundException".to_owned(),
+            ))),
         ]);
         self.about("table of the same name elsewhere", "TABLE-004");
-        self.script.needs.insert(place.need());
+        self.program.needs.insert(match place {
+            OtherCaller::OtherRegion => Need::TwoRegions,
+            OtherCaller::OtherAccount => Need::TwoAccounts,
+        });
         for step in steps {
-            self.push(merged(step, json!({ "as": place })));
+            self.send(CallStep {
+                caller: Some(place),
+                ..step
+            });
         }
         self.state.pass(0, 3 * CHANGE_S_MAX);
-        Some(())
     }
 }

@@ -4,14 +4,14 @@ use serde_json::json;
 
 use super::Draw;
 use super::values::{large_ascii, large_text, numbered_key, plain, wide_attributes};
-use crate::machine::definition::{Attribute, Definition};
-use crate::machine::object::{Encoding, Object};
-use crate::machine::operation::Operation::{self, CreateBackup, Wait};
-use crate::machine::operation::{Export, Files, Name, Number, Overrides, Scope, Source, Writers};
-use crate::machine::state::{BAND_S, DAY_S, PERIOD_S_MIN};
-use crate::machine::write::{Action, Edit, LARGE, Route, Write};
-use crate::machine::{Feature, Item};
-use crate::recovery::Format;
+use crate::definition::{Attribute, Definition};
+use crate::object::Format;
+use crate::object::{Encoding, Object};
+use crate::operation::Operation::{self, CreateBackup, Wait};
+use crate::operation::{Export, Files, Name, Number, Overrides, Scope, Source, Writers};
+use crate::state::{BAND_S, DAY_S, PERIOD_S_MIN};
+use crate::write::{Action, Edit, LARGE, Route, Write};
+use crate::{Feature, Item};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Burst {
@@ -85,7 +85,7 @@ impl Draw {
     pub(super) fn recoverable_table(&mut self) -> Option<(Name, Vec<Attribute>)> {
         let table = self.table()?;
         self.enable_recovery(table);
-        self.apply_all(Operation::quiet_instant(BAND_S));
+        self.quiet_instant(BAND_S);
         let shape = &self.machine.state.table(table)?.shape;
         Some((table, shape.definition.keys.clone()))
     }
@@ -131,9 +131,9 @@ impl Draw {
         self.require(Feature::IncrementalExports)?;
         let from = self.machine.state.instants.len();
         item.insert(LARGE.to_owned(), json!({ "S": large_text(2, 409_300) }));
-        self.apply_all(Operation::quiet_instant(BAND_S));
+        self.quiet_instant(BAND_S);
         self.apply(Operation::Write(Write::single(table, Action::Put(item))));
-        self.apply_all(Operation::quiet_instant(PERIOD_S_MIN));
+        self.quiet_instant(PERIOD_S_MIN);
         let period = Scope::Period {
             from,
             to: from + 1,
@@ -192,7 +192,7 @@ impl Draw {
             table,
             &Vec::from_iter(items.iter().cloned().map(Action::Put)),
         );
-        self.apply_all(Operation::quiet_instant(BAND_S));
+        self.quiet_instant(BAND_S);
         // A job that takes several pages gives other clients time.
         if self.machine.has(Feature::Backups) {
             self.amid_deletions(table, CreateBackup(table));
@@ -274,7 +274,7 @@ impl Draw {
         let prefix = format!("{}/", encoding.format.name());
         // The uploads count as one operation, so that they do not use up the steps of a run.
         for (items, number) in items.chunks(per_object).zip(1_000..) {
-            self.machine.perform(&Operation::Upload(Object::new(
+            self.machine.attempt(&Operation::Upload(Object::new(
                 format!("{prefix}{number}"),
                 &encoding,
                 items.to_vec(),
@@ -292,7 +292,7 @@ impl Draw {
             let edits = [("v", Edit::Set(plain("N", version)))].into();
             let update = Action::Update(numbered_key(&schema, 0, 1), edits);
             self.machine
-                .perform(&Operation::Write(Write::single(table, update)));
+                .attempt(&Operation::Write(Write::single(table, update)));
             if version % 23 == 12 {
                 self.batch(table);
                 let backup = self.require(Feature::Backups).map(|()| CreateBackup(table));

@@ -1,14 +1,15 @@
 //! Draws the operations on tables, backups and exports.
 
+use lookback_cases::case::step::OtherCaller;
+
 use super::values::numbered_key;
 use super::{Choice, Draw};
-use crate::machine::Feature;
-use crate::machine::definition::{Attribute, CAPACITY_UNITS, Definition, Index};
-use crate::machine::invariant::{GLOBAL_INDEXES, LOCAL_INDEX};
-use crate::machine::operation::Operation::{self, Configure, Wait};
-use crate::machine::operation::{Name, Scope, Setting, Source};
-use crate::machine::state::{BAND_S, DAY_S, EXPIRY_WAIT_S, HOUR_S, INSTANT_S};
-use crate::recovery::Place;
+use crate::Feature;
+use crate::definition::{Attribute, CAPACITY_UNITS, Definition, Index};
+use crate::invariant::{GLOBAL_INDEXES, LOCAL_INDEX};
+use crate::operation::Operation::{self, Configure, Wait};
+use crate::operation::{Name, Scope, Setting, Source};
+use crate::state::{BAND_S, DAY_S, EXPIRY_WAIT_S, HOUR_S, INSTANT_S};
 
 /// Each check restores every backup, so one is deleted when there are more.
 const BACKUPS_MAX: usize = 4;
@@ -100,6 +101,7 @@ impl Draw {
         let later = keys.split_off(self.rng.pick(0, &[keys.len() / 3, keys.len()]));
         self.fill(name, &keys);
         if self.chance(85) {
+            self.wait_if_lag_is_too_long();
             self.enable_recovery(name);
         }
         self.fill(name, &later);
@@ -150,7 +152,7 @@ impl Draw {
             .then(|| self.rng.pick(2, &[7, 35]));
         self.amid_writes(table, 35, Configure(table, Setting::Recovery(days)))?;
         if self.chance(60) {
-            self.apply_all(Operation::quiet_instant(BAND_S));
+            self.quiet_instant(BAND_S);
         }
         Some(())
     }
@@ -235,8 +237,8 @@ impl Draw {
 
     pub(super) fn namesake(&mut self, table: Name) -> Option<()> {
         let places = vec![
-            (Feature::OtherRegions, Place::OtherRegion),
-            (Feature::OtherAccounts, Place::OtherAccount),
+            (Feature::OtherRegions, OtherCaller::OtherRegion),
+            (Feature::OtherAccounts, OtherCaller::OtherAccount),
         ];
         let (_, place) = self
             .rng

@@ -9,12 +9,12 @@ use serde_json::{Value, json};
 use super::Draw;
 use super::hard::{hard_attributes, lookalikes};
 use super::values::{numbered_key, plain};
-use crate::machine::history::key_id;
-use crate::machine::object::Encoding;
-use crate::machine::operation::{Export, Name, Number, Operation, Scope};
-use crate::machine::state::{BAND_S, PERIOD_S_MIN};
-use crate::machine::write::{ALIASED, Action, Edit, Route, Write};
-use crate::machine::{Feature, Item};
+use crate::history::key_id;
+use crate::object::Encoding;
+use crate::operation::{Export, Name, Number, Operation, Scope};
+use crate::state::{BAND_S, PERIOD_S_MIN};
+use crate::write::{ALIASED, Action, Edit, Route, Write};
+use crate::{Feature, Item};
 
 fn with<'a>(item: &Item, attributes: impl IntoIterator<Item = (&'a str, Value)>) -> Item {
     let attributes = attributes
@@ -174,16 +174,16 @@ impl Draw {
     fn change_and_recover(&mut self, table: Name, earlier: &[Action], changes: Vec<Write>) {
         let from = self.machine.state.instants.len();
         self.send_batches(table, earlier);
-        self.apply_all(Operation::quiet_instant(BAND_S));
+        self.quiet_instant(BAND_S);
         self.apply_all(
             self.require(Feature::Backups)
                 .map(|()| Operation::CreateBackup(table)),
         );
         for write in changes {
             // They count as one operation, so that they do not use up the steps of a run.
-            self.machine.perform(&Operation::Write(write));
+            self.machine.attempt(&Operation::Write(write));
         }
-        self.apply_all(Operation::quiet_instant(PERIOD_S_MIN));
+        self.quiet_instant(PERIOD_S_MIN);
         self.apply_all(
             self.require(Feature::Backups)
                 .map(|()| Operation::CreateBackup(table)),

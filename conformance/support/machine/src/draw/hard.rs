@@ -4,8 +4,8 @@ use serde_json::{Value, json};
 
 use super::scalars::composed;
 use super::values::plain;
-use crate::machine::history::canonical;
-use crate::rng::SeededRng;
+use crate::history::canonical;
+use lookback_traffic::rng::SeededRng;
 
 // A store may also take the two of a pair for one.
 #[rustfmt::skip]

@@ -1,14 +1,15 @@
 //! Draws uploads and their imports.
 
+use lookback_cases::case::files::Compress;
 use serde_json::json;
 
 use super::Draw;
 use super::values::numbered_key;
-use crate::machine::definition::{Attribute, Definition};
-use crate::machine::object::{Encoding, Layout, Object};
-use crate::machine::operation::{Files, Name, Operation};
-use crate::machine::{Feature, Item};
-use crate::recovery::Format;
+use crate::definition::{Attribute, Definition};
+use crate::object::Format;
+use crate::object::{Encoding, Layout, Object};
+use crate::operation::{Files, Name, Operation};
+use crate::{Feature, Item};
 
 /// Within a folder. An import of the first also reads the next two.
 const PREFIXES: [&str; 4] = ["a", "a/", "ab/", "b/"];
@@ -40,9 +41,9 @@ impl Draw {
             .collect()
     }
 
-    pub(super) fn compression(&mut self) -> Option<&'static str> {
-        let zstd = self.require(Feature::ZstdImports).map(|()| "ZSTD");
-        self.rng.pick(None, &[Some("GZIP"), zstd])
+    pub(super) fn compression(&mut self) -> Option<Compress> {
+        let zstd = self.require(Feature::ZstdImports).map(|()| Compress::Zstd);
+        self.rng.pick(None, &[Some(Compress::Gzip), zstd])
     }
 
     /// The number of a folder, which may have objects from earlier imports.

@@ -1,6 +1,6 @@
 //! Composes strings, numbers and bytes at random, for the combinations that no list of hard values has.
 
-use crate::rng::SeededRng;
+use lookback_traffic::rng::SeededRng;
 
 /// Each means something in JSON, Ion, CSV, a URL or a format string.
 #[rustfmt::skip]

@@ -7,13 +7,13 @@ use serde_json::{Value, json};
 use super::hard::{NAMES, lookalikes, pairs};
 use super::scalars::composed;
 use super::{Burst, Draw, Plan};
-use crate::machine::definition::Attribute;
-use crate::machine::history::canonical;
-use crate::machine::object::Encoding;
-use crate::machine::operation::Name;
-use crate::machine::{Feature, Item};
-use crate::rng::SeededRng;
-use crate::story::EXPIRES;
+use crate::EXPIRES;
+use crate::definition::Attribute;
+use crate::history::canonical;
+use crate::object::Encoding;
+use crate::operation::Name;
+use crate::{Feature, Item, Known};
+use lookback_traffic::rng::SeededRng;
 
 /// With which a store may join the two parts of a key. The first are the most common.
 const SEPARATORS: [&str; 10] = ["#", "|", ":", "/", "", "\0", "_", "-", ",", "~"];
@@ -51,7 +51,7 @@ pub(super) struct World {
 }
 
 /// Text of about this size, with line breaks, quotes, delimiters and characters of every length. `number` shifts them.
-pub(in crate::machine) fn large_text(number: usize, bytes: usize) -> String {
+pub(crate) fn large_text(number: usize, bytes: usize) -> String {
     const UNIT: &str = "é漢😀漢😀\"a\",\n\\漢😀漢😀";
     format!(
         "{}${{repeat:{UNIT}:{}}}",
@@ -199,7 +199,8 @@ impl World {
         self.schemas
             .iter()
             .find(|it| it.0 == schema)
-            .map_or(&[], |it| &it.1)
+            .map(|it| &it.1)
+            .known("the keys of a schema")
     }
 }
 

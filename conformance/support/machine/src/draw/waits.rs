@@ -1,10 +1,10 @@
 //! Draws waits, from a second to more than 35 days, and the instants in them.
 
 use super::Draw;
-use crate::machine::Feature;
-use crate::machine::operation::Operation::{self, SaveInstant, Wait};
-use crate::machine::operation::{Name, Scope, Source};
-use crate::machine::state::{BAND_S, DAY_S, HOUR_S, INSTANT_S, PERIOD_S_MIN, RETENTION_DAYS};
+use crate::Feature;
+use crate::operation::Operation::{self, SaveInstant, Wait};
+use crate::operation::{Export, Name, Scope, Source};
+use crate::state::{BAND_S, DAY_S, HOUR_S, INSTANT_S, PERIOD_S_MIN, RETENTION_DAYS};
 
 /// The longest that a program waits in all.
 const WAITS_S_MAX: i64 = 120 * DAY_S;
@@ -12,6 +12,15 @@ const WAITS_S_MAX: i64 = 120 * DAY_S;
 const EXPIRY_WAITS_MAX: usize = 1;
 
 impl Draw {
+    /// An instant with no write for so long on either side, or for as long as a restore needs if time is short.
+    pub(super) fn quiet_instant(&mut self, margin_s: i64) {
+        let state = &self.machine.state;
+        let margin_s = [margin_s, margin_s.min(INSTANT_S)]
+            .into_iter()
+            .find(|it| state.can_wait(2 * it));
+        self.apply_all(margin_s.into_iter().flat_map(Operation::quiet_instant));
+    }
+
     pub(super) fn pause(&mut self, table: Name) -> Option<()> {
         let margin_s = self.rng.pick(
             1,
@@ -25,12 +34,16 @@ impl Draw {
                 PERIOD_S_MIN,
             ],
         );
-        self.apply_all(Operation::quiet_instant(margin_s));
+        self.quiet_instant(margin_s);
         self.single_writes(table)
     }
 
     /// An instant in the midst of writes, at which two periods can meet.
     pub(super) fn edge(&mut self, table: Name) -> Option<()> {
+        self.machine
+            .state
+            .can_wait(2 * (BAND_S + PERIOD_S_MIN + 1))
+            .then_some(())?;
         self.apply_all([Wait(BAND_S), SaveInstant, Wait(PERIOD_S_MIN + 1)]);
         self.batch(table);
         self.apply(SaveInstant);
@@ -43,13 +56,13 @@ impl Draw {
     pub(super) fn uniform_period(&mut self, table: Name) -> Option<()> {
         self.require(Feature::IncrementalExports)?;
         let from = self.machine.state.instants.len();
-        self.apply_all(Operation::quiet_instant(BAND_S));
+        self.quiet_instant(BAND_S);
         if self.chance(40) {
             self.rewrite(table);
         } else if self.chance(65) {
             self.uniform_writes(table);
         }
-        self.apply_all(Operation::quiet_instant(PERIOD_S_MIN));
+        self.quiet_instant(PERIOD_S_MIN);
         self.single_writes(table);
         let period = Scope::Period {
             from,
@@ -67,19 +80,31 @@ impl Draw {
             self.machine.state.instants.len(),
             self.rng.pick(PERIOD_S_MIN, &[DAY_S]),
         );
-        self.apply_all(Operation::quiet_instant(BAND_S));
+        self.quiet_instant(BAND_S);
         self.batch(table);
-        self.apply(Operation::ExportExactPeriod(table, from, seconds))
+        let to = self.machine.state.instants.len();
+        self.machine
+            .attempt(&Operation::SaveInstantAfter(table, from, seconds))
+            .then_some(())?;
+        let period = Scope::Period {
+            from,
+            to,
+            has_old_images: true,
+        };
+        let exported = self.apply(Operation::Export(Export::plain(table, period)));
+        // Nothing else may use the instant, because the waits around a computed one cannot be shrunk.
+        self.machine.attempt(&Operation::ForgetInstant(table, to));
+        exported
     }
 
     /// Nearly the longest period, with writes at both ends. Midnight is likely to lie between them.
     pub(super) fn hours(&mut self, table: Name) -> Option<()> {
-        self.apply_all(Operation::quiet_instant(BAND_S));
+        self.quiet_instant(BAND_S);
         self.single_writes(table);
         let hours = self.rng.pick(20, &[20, 9]);
         self.apply(Wait(hours * HOUR_S));
         self.single_writes(table);
-        self.apply_all(Operation::quiet_instant(BAND_S));
+        self.quiet_instant(BAND_S);
         Some(())
     }
 
@@ -89,13 +114,14 @@ impl Draw {
     }
 
     pub(super) fn wait_between_instants(&mut self, seconds: i64) -> Option<()> {
-        (self.machine.state.now.s_min + seconds < WAITS_S_MAX).then_some(())?;
+        let state = &self.machine.state;
+        (state.now.s_min + seconds < WAITS_S_MAX && state.can_wait(seconds)).then_some(())?;
         if seconds >= 2 * DAY_S && self.machine.state.would_expire(seconds) {
             (self.expiry_waits < EXPIRY_WAITS_MAX).then_some(())?;
             self.expiry_waits += 1;
         }
         self.apply_all([Wait(BAND_S), SaveInstant, Wait(seconds)]);
-        self.apply_all(Operation::quiet_instant(BAND_S));
+        self.quiet_instant(BAND_S);
         Some(())
     }
 
@@ -110,7 +136,7 @@ impl Draw {
             .period_days;
         (days < RETENTION_DAYS || self.chance(40)).then_some(())?;
         let instant = self.machine.state.instants.len();
-        self.apply_all(Operation::quiet_instant(BAND_S));
+        self.quiet_instant(BAND_S);
         self.single_writes(table);
         self.wait_between_instants(days * DAY_S - 3 * HOUR_S)?;
         // A service may trim its log only when it is written to.

@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use serde_json::json;
 
 use super::{Choice, Draw};
-use crate::machine::history::key_id;
-use crate::machine::operation::{Name, Operation, Writers};
-use crate::machine::state::{BAND_S, INSTANT_S};
-use crate::machine::write::{Action, Edit, Route, Write};
-use crate::machine::{Feature, Item};
-use crate::story::EXPIRES;
+use crate::EXPIRES;
+use crate::history::key_id;
+use crate::operation::{Name, Operation, Writers};
+use crate::state::{BAND_S, INSTANT_S};
+use crate::write::{Action, Edit, Route, Write};
+use crate::{Feature, Item};
 
 impl Draw {
     /// The keys that have an item.
@@ -209,10 +209,10 @@ impl Draw {
         // Only a case that takes a path gets past a service without PartiQL, and a saved case may end at any step.
         let has_recovered = self
             .machine
-            .script
-            .origins()
+            .program
+            .steps
             .iter()
-            .any(|it| it.compares_items);
+            .any(|it| it.1.compares_items);
         (has_recovered && key.keys().eq(["pk", "sk"])).then_some(())?;
         let actions = self.rng.sample(
             vec![
@@ -237,7 +237,7 @@ impl Draw {
         for _ in 0..count {
             let action = self.action(table, key.clone(), Route::Single)?;
             self.apply(Operation::Write(Write::single(table, action)));
-            self.apply_all(margin_s.into_iter().flat_map(Operation::quiet_instant));
+            margin_s.into_iter().for_each(|it| self.quiet_instant(it));
         }
         Some(())
     }

@@ -10,7 +10,6 @@ mod tables;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(crate) use backups::NOT_READY_ERRORS;
 use serde_json::{Value, json};
 
 use super::situation::{Pair, Path, Situation};
@@ -25,11 +24,11 @@ pub struct Script {
     steps: Vec<Value>,
     origins: Vec<Origin>,
     /// Whether the case needs an S3 bucket, for exports or imports.
-    pub(crate) has_bucket: bool,
+    has_bucket: bool,
     /// The other regions and accounts that the case needs.
-    pub(crate) needs: BTreeSet<&'static str>,
-    /// See [`DETOURS`](crate::machine::DETOURS).
-    pub(crate) takes_detours: bool,
+    needs: BTreeSet<&'static str>,
+    /// Whether plain writes may replace one that the service lacks.
+    takes_detours: bool,
     /// For each kind of overlap and the position of a call, how many of the next steps overlap with it.
     overlaps: BTreeMap<&'static str, BTreeMap<usize, usize>>,
     /// Whether a service that cannot bring a situation about ends the case as unsupported, instead of failing it.
@@ -409,7 +408,7 @@ fn expected_items(versions: VersionRange) -> Value {
 }
 
 /// A call that is repeated while it is rejected with one of the `errors`.
-pub(crate) fn with_retries(call: Value, errors: &[&str], within_s: u64) -> Value {
+fn with_retries(call: Value, errors: &[&str], within_s: u64) -> Value {
     merged(
         call,
         json!({ "until": { "status": 200 }, "always": { "error": errors }, "within_s": within_s }),
@@ -417,7 +416,7 @@ pub(crate) fn with_retries(call: Value, errors: &[&str], within_s: u64) -> Value
 }
 
 /// Merges two JSON objects and drops the null members.
-pub(crate) fn merged(mut object: Value, more: Value) -> Value {
+fn merged(mut object: Value, more: Value) -> Value {
     if let (Value::Object(members), Value::Object(more)) = (&mut object, more) {
         members.extend(more);
         members.retain(|_, value| !value.is_null());

@@ -72,7 +72,7 @@ macro_rules! situations {
 
         #[test]
         fn every_situation_is_documented() {
-            let page = include_str!("../../../../corpus/situations.md");
+            let page = include_str!("../../../../../corpus/situations.md");
             $($(assert!(page.contains(concat!("| `", $topic, "` | `", $name, "` |", $about, " |")), $name);)*)*
         }
     };

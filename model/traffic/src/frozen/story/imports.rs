@@ -111,7 +111,7 @@ impl Source {
 }
 
 /// A row as in RFC 4180, with quotes only where they are needed (IMPORT-053).
-pub(crate) fn csv_row(cells: &[&str], delimiter: Option<char>) -> String {
+fn csv_row(cells: &[&str], delimiter: Option<char>) -> String {
     let delimiter = delimiter.unwrap_or(',');
     let cells = cells
         .iter()

@@ -12,7 +12,7 @@ use super::writes::{self, Change, Version};
 pub(super) const TABLE: &str = "${t}";
 /// Another table, whose name begins with that of the first.
 pub(super) const NEIGHBOUR: &str = "${t2}";
-pub(crate) const BUCKET: &str = "${files}";
+pub(super) const BUCKET: &str = "${files}";
 pub(super) const DAY_S: u64 = 86_400;
 
 /// The most writes in a BatchWriteItem (ITEM-016).

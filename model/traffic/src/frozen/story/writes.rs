@@ -3,12 +3,12 @@
 use serde_json::{Map, Value, json};
 
 use super::keys::{Action, Key, Route, Twist, Way};
-use super::statements::{literal_statement, statement};
+use crate::statements::{literal_statement, statement};
 
 /// The attribute that a filtered export selects by, and the value that it selects.
 pub(super) const TIER: (&str, &str) = ("tier", "gold");
 /// The attribute of the time to live.
-pub(crate) const EXPIRES: &str = "expires_s";
+pub(super) const EXPIRES: &str = "expires_s";
 
 /// One write of one item.
 #[derive(Clone)]
@@ -231,7 +231,7 @@ pub(super) fn step(way: Way, changes: &[(&str, &Change)]) -> Value {
 }
 
 /// A batch makes some progress (ITEM-016), and the whole of it can be repeated.
-pub(crate) fn batch_checks() -> Value {
+pub(super) fn batch_checks() -> Value {
     json!({
         "until": { "body": { "$not": { "UnprocessedItems": { "$all": [{ "$type": "object" }, { "$not": { "$exactly": {} } }] } } } },
         "always": { "status": 200 },

@@ -6,13 +6,10 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use lookback_traffic::machine::TOGETHER;
-use lookback_traffic::story::MEANWHILE;
-
 use super::cursor::Cursor;
 use super::env::Env;
 use crate::bind::Bindings;
-use crate::case::Step;
+use crate::case::{MEANWHILE, Step, TOGETHER};
 use crate::target::{RawAnswer, Request, Unreachable};
 
 /// The pause before the first write. Each further one is twice as long, so a few writes meet a window of any length.

@@ -6,11 +6,10 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use lookback_client::ledger::Resource;
 use lookback_formats::Md5;
-use lookback_traffic::machine::FLUSH;
 use serde_json::{Map, Value, json};
 
 use super::generated::source::generated_objects;
-use crate::case::files::{Compress, ObjectStep, ObjectsStep, POLICY_KEY, PutStep};
+use crate::case::files::{Compress, FLUSH, ObjectStep, ObjectsStep, POLICY_KEY, PutStep};
 use crate::case::{Case, Expectation, generated};
 use crate::finding::Finding;
 use crate::journal::Stop;

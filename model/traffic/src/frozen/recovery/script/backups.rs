@@ -8,7 +8,7 @@ use crate::recovery::timeline::{CHANGE_S_MAX, JOB_S_MAX};
 use crate::recovery::{Burst, Id, NewTable, Overrides};
 
 /// The errors of a table that is too new for backups (PITR-CFG-020, BACKUP-CREATE-011).
-pub(crate) const NOT_READY_ERRORS: [&str; 2] = [
+pub(super) const NOT_READY_ERRORS: [&str; 2] = [
     "TableNotFoundException",
     "ContinuousBackupsUnavailableException",
 ];

@@ -1,11 +1,33 @@
 //! A script as a list of steps, and as the file of a case.
 
-use serde_json::{Map, Value, json};
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::{Value, json};
 
 use super::{Origin, Script};
-use crate::machine::DETOURS;
 
 impl Script {
+    /// The script of a program from another generator.
+    #[doc(hidden)]
+    pub fn of_steps(
+        steps: impl Iterator<Item = (Value, Origin)>,
+        has_bucket: bool,
+        needs: BTreeSet<&'static str>,
+        takes_detours: bool,
+        overlaps: BTreeMap<&'static str, BTreeMap<usize, usize>>,
+    ) -> Self {
+        let (steps, origins) = steps.unzip();
+        Self {
+            steps,
+            origins,
+            has_bucket,
+            needs,
+            takes_detours,
+            overlaps,
+            ..Self::default()
+        }
+    }
+
     /// The origin of each step of the case.
     pub fn origins(&self) -> &[Origin] {
         &self.origins
@@ -33,18 +55,6 @@ impl Script {
         script
     }
 
-    pub(crate) fn push(&mut self, step: Value, origin: Origin) {
-        self.steps.push(step);
-        self.origins.push(origin);
-    }
-
-    /// Lets all steps since the one at `first` overlap with it.
-    pub(crate) fn overlap_from(&mut self, kind: &'static str, first: usize) {
-        if let count @ 1.. = self.steps.len().saturating_sub(first + 1) {
-            self.overlaps.entry(kind).or_default().insert(first, count);
-        }
-    }
-
     /// The fields of the case that say how its steps run.
     fn settings(&self) -> impl Iterator<Item = (&str, Value)> {
         let settings = [
@@ -53,16 +63,10 @@ impl Script {
                 json!(Vec::from_iter(self.has_bucket.then_some("files"))),
             )),
             (!self.needs.is_empty()).then(|| ("needs", json!(self.needs))),
-            self.takes_detours.then_some((DETOURS, json!(true))),
+            self.takes_detours.then_some(("detours", json!(true))),
         ];
         let overlaps = self.overlaps.iter().map(|(kind, it)| (*kind, json!(it)));
         settings.into_iter().flatten().chain(overlaps)
-    }
-
-    /// The fields of the case, without those that describe it.
-    pub(crate) fn fields(&self) -> Map<String, Value> {
-        let fields = self.settings().chain([("steps", json!(self.steps))]);
-        fields.map(|(name, it)| (name.to_owned(), it)).collect()
     }
 
     /// The text of the case file, with one step on each line. A failure is reported under `clause`, unless that is empty.

@@ -1,0 +1,126 @@
+//! Takes the programs of the [state machine](lookback_machine), and finds out which features they may use on a real clock.
+
+use std::collections::BTreeMap;
+
+use lookback_cases::run::Verdict;
+use lookback_machine::{Feature, Program, QUICK_PROBE_S};
+use lookback_traffic::recovery::{Origin, Script};
+
+use super::execute::{Abort, Execution, Planned, path_of};
+use super::schedule::{Schedule, Support};
+use super::{Explorer, Summary};
+use crate::baseline::Builds;
+
+/// A program in the form in which findings keep those of both generators, and cut them at their step.
+#[doc(hidden)]
+pub fn script_of(program: &Program) -> Script {
+    let steps = program.steps.iter().map(|(step, it)| {
+        let mut origin = Origin::default();
+        (origin.step, origin.subject, origin.clause) =
+            (it.operation, it.subject.clone(), it.clause);
+        (origin.path, origin.first_read) = (it.path.map(path_of), it.first_read);
+        origin.is_needed_for_recovery = it.is_needed_for_recovery;
+        (origin.compares_items, origin.may_be_empty) = (it.compares_items, it.may_be_empty);
+        (step.to_json(), origin)
+    });
+    let needs = program.needs.iter().map(|it| it.name()).collect();
+    Script::of_steps(
+        steps,
+        program.has_bucket,
+        needs,
+        program.takes_detours,
+        program.overlaps.clone(),
+    )
+}
+
+impl Explorer {
+    /// All probes run at once, and get only seconds, because a service says at once what it does not offer. So short a time
+    /// proves no defect: the schedule repeats the probes that fail, beside its first programs.
+    pub(super) async fn schedule_on_real_clock(
+        &self,
+        summary: &mut Summary,
+        builds: Option<&Builds<'_>>,
+    ) -> Result<Schedule<'_>, Abort> {
+        let wait_s_max = self.settings.wait_s_max;
+        let probes =
+            Feature::on_real_clock().map(|it| Planned::of_machine(it.quick_probe(), Some(it), 0));
+        let probes = self.run_batch(
+            probes.collect(),
+            QUICK_PROBE_S.min(wait_s_max),
+            None,
+            builds,
+            |_| {},
+        );
+        let mut support = BTreeMap::new();
+        let mut reasons = BTreeMap::new();
+        for probe in probes.await? {
+            summary.leftovers.extend_from_slice(&probe.run.leftovers);
+            let Some(feature) = probe.probed else {
+                continue;
+            };
+            let has_basis = feature
+                .needs()
+                .iter()
+                .all(|it| support.get(it).is_some_and(|it| *it != Support::Missing));
+            support.insert(
+                feature,
+                if has_basis {
+                    quick_support(&probe, feature)
+                } else {
+                    Support::Missing
+                },
+            );
+            if let (true, Some((Verdict::Unsupported, why))) =
+                (has_basis, probe.inconclusive_verdict())
+            {
+                reasons.insert(feature, why.to_owned());
+            }
+        }
+        // Without this feature, the programs wait for the time to become restorable.
+        reasons.remove(&Feature::RecentRestores);
+        let no_lag = Some(Feature::NoLag).filter(|it| support.get(it) == Some(&Support::Works));
+        let needs_more = |it: Feature| Some(it.wait_s_min(no_lag)).filter(|it| *it > wait_s_max);
+        let advice =
+            |wait_s| format!("needs a clock that Lookback can advance, or --max-wait {wait_s}");
+        if let (Some(_), None, Some(wait_s)) = (
+            reasons.remove(&Feature::NoLag),
+            no_lag,
+            needs_more(Feature::NoLag),
+        ) {
+            reasons.insert(
+                Feature::NoLag,
+                format!("the latest restorable time lags; {}", advice(wait_s)),
+            );
+        }
+        for feature in [Feature::IncrementalExports, Feature::OpenPeriods] {
+            if let (Some(wait_s), Some(support)) = (needs_more(feature), support.get_mut(&feature))
+                && std::mem::replace(support, Support::Missing) != Support::Missing
+                && feature.is_path()
+            {
+                reasons.insert(feature, advice(wait_s));
+            }
+        }
+        let schedule = Schedule::on_real_clock(&self.settings, support);
+        // A service without recovery lacks much else, which does not matter.
+        reasons.retain(|it, _| schedule.has_recovery() || it.is_path());
+        summary.left_out.extend(
+            reasons
+                .into_iter()
+                .map(|(it, why)| (it.name().to_owned(), why)),
+        );
+        Ok(schedule)
+    }
+}
+
+/// A service that is still at work when the time of a probe ends has accepted the feature.
+fn quick_support(probe: &Execution, feature: Feature) -> Support {
+    // Only the end of these probes shows their feature.
+    let needs_its_end = matches!(feature, Feature::SystemIndexes | Feature::NoLag);
+    match probe.inconclusive_verdict() {
+        Some(_) if needs_its_end => Support::Missing,
+        Some((verdict, _)) if verdict != Verdict::Unsupported && probe.run.failure.is_none() => {
+            Support::Works
+        }
+        _ => probe.support(feature),
+    }
+}
