@@ -13,6 +13,7 @@ mod packaged;
 mod sibling;
 mod sweep;
 
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::ExitCode;
 
 use clap::parser::ValueSource;
@@ -84,7 +85,8 @@ fn block_on(command: impl Future<Output = ExitCode>) -> ExitCode {
         .enable_all()
         .build()
     {
-        Ok(runtime) => runtime.block_on(command),
+        Ok(runtime) => catch_unwind(AssertUnwindSafe(|| runtime.block_on(command)))
+            .unwrap_or_else(|_| report_error(&CommandError::internal(None))),
         Err(error) => report_error(&CommandError(format!("cannot start: {error}"))),
     }
 }

@@ -178,6 +178,20 @@ async fn the_first_programs_of_a_guided_run_judge_every_path() {
 }
 
 #[tokio::test]
+async fn a_restore_of_the_present_is_found_on_a_real_clock_although_the_window_lags() {
+    let mut settings = settings(0);
+    settings.is_guided = true;
+    let target: TargetFactory = Arc::new(|| {
+        let mut target = ModifiedTarget::new(service(IGNORES_RESTORE_TIME)());
+        target.description.movable_clock = false;
+        Arc::new(target)
+    });
+    let run = explore(target, settings).await.recovery;
+    let causes = Vec::from_iter(run.findings.iter().map(|it| &it.cause));
+    assert_eq!(causes, ["point in time: extra items"], "{run}");
+}
+
+#[tokio::test]
 async fn a_wrong_live_table_is_in_the_table_and_keeps_no_path_from_being_judged() {
     let adds_attribute: Defect = |_, operation, request| {
         (operation == "PutItem").then(|| request["Item"]["added"] = json!({ "BOOL": true }));
@@ -479,6 +493,7 @@ fn default_exploration_passes_on_the_reference_server_with_and_without_the_sdk()
     for extra_args in [&["--seed", "5", "--update-expectations"][..], &["--sdk"]] {
         let output = run(extra_args);
         assert!(output.status.success(), "{output:?}");
+        assert!(String::from_utf8_lossy(&output.stdout).contains("simpler recovery programs"));
         let report: Exploration =
             serde_json::from_slice(&std::fs::read(folder.path().join("run.json")).unwrap())
                 .unwrap();

@@ -161,19 +161,70 @@ async fn check_outwaits_the_slowest_service() {
     assert_none_fails(|_| true).await;
 }
 
+async fn explore_on_real_clock(
+    choices: Choices,
+    edit: impl FnOnce(&mut recovery::Settings),
+) -> Summary {
+    let mut settings = recovery::Settings::default();
+    (settings.seed, settings.keeps_going, settings.is_guided) = (7, true, true);
+    settings.programs.has_small_data = true;
+    edit(&mut settings);
+    let target = move || Arc::new(on_real_clock(choices.clone())) as _;
+    let mut summary = Summary::default();
+    Explorer::new(Arc::new(target), settings)
+        .explore(&mut summary)
+        .await;
+    assert!(
+        summary.findings.is_empty() && summary.steps > 0,
+        "{summary}"
+    );
+    summary
+}
+
 #[tokio::test]
 #[ignore = "takes minutes; .ci/run full runs it"]
 async fn recovery_programs_find_nothing_in_the_slowest_service() {
-    let mut settings = recovery::Settings::default();
-    (settings.seed, settings.steps, settings.keeps_going) = (7, 1_000, true);
-    (settings.wait_s_max, settings.programs.has_small_data) = (7_200, true);
-    let explorer = Explorer::new(Arc::new(|| Arc::new(on_real_clock(slowest()))), settings);
-    let mut summary = Summary::default();
-    explorer.explore(&mut summary).await;
-    assert!(
-        summary.findings.is_empty() && summary.not_compared.is_empty() && summary.steps > 0,
-        "{summary:#?}"
-    );
+    let of_the_machine = (0..20).map(|seed| (seed, 90, true));
+    for (seed, steps, is_guided) in of_the_machine.chain([(7, 1_000, false)]) {
+        let summary = explore_on_real_clock(slowest(), |it| {
+            (it.seed, it.steps, it.is_guided, it.wait_s_max) = (seed, steps, is_guided, 7_200);
+        });
+        assert_eq!(summary.await.not_compared, [""; 0], "seed {seed}");
+    }
+}
+
+#[tokio::test]
+async fn on_a_real_clock_recovery_programs_judge_what_fits_into_their_waits() {
+    let without_lag = Choices {
+        restorable_lag_us: 0,
+        ..Choices::exact()
+    };
+    for (choices, wait_s_max, left_out) in [
+        (without_lag, 75, &["incremental exports"][..]),
+        (
+            Choices::exact(),
+            75,
+            &["exact restores to a point in time", "incremental exports"],
+        ),
+        (Choices::typical(), 7_200, &[]),
+    ] {
+        let summary =
+            explore_on_real_clock(choices, |it| (it.steps, it.wait_s_max) = (90, wait_s_max)).await;
+        assert!(summary.not_compared.is_empty(), "{summary}");
+        let for_time = summary
+            .left_out
+            .iter()
+            .filter(|it| it.1.contains("--max-wait"));
+        assert_eq!(
+            Vec::from_iter(for_time.map(|it| it.0)),
+            left_out,
+            "{summary}"
+        );
+        for subject in ["backup", "SYSTEM backup", "point in time", "full export"] {
+            let is_verified = summary.verified.keys().any(|it| it.starts_with(subject));
+            assert!(is_verified, "{subject}: {summary}");
+        }
+    }
 }
 
 async fn on_slowest_server(words: &str) -> CommandOutput {

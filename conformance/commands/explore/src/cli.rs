@@ -7,11 +7,13 @@ mod monitor;
 mod saved;
 mod services;
 
+use std::panic::AssertUnwindSafe;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
+use futures::FutureExt as _;
 use futures::future::OptionFuture;
 use lookback_cases::aws::names::now_ms;
 use lookback_cases::case::Case;
@@ -125,15 +127,26 @@ impl Session<'_> {
             .seed
             .or(self.expectations.seed)
             .unwrap_or_else(|| now_ms() % 1_000_000);
+        let explored = Box::pin(self.explore_seed(matchers, seed, &regression_cases));
+        let ended = AssertUnwindSafe(explored).catch_unwind().await;
+        ended.unwrap_or_else(|_| Err(CommandError::internal(Some(seed))))
+    }
+
+    async fn explore_seed(
+        &mut self,
+        matchers: Matchers,
+        seed: u64,
+        regression_cases: &[Case],
+    ) -> Result<u8, CommandError> {
+        let args = self.args;
         if args.aws.aws {
-            return self.explore_aws(matchers, seed, &regression_cases).await;
+            return self.explore_aws(matchers, seed, regression_cases).await;
         }
         if args.baseline.name().is_some() {
-            return Box::pin(self.explore_against_baseline(matchers, seed, &regression_cases))
-                .await;
+            return Box::pin(self.explore_against_baseline(matchers, seed, regression_cases)).await;
         }
         let target = Service::open(args.start_cmd.as_deref(), args.at.clone(), args, seed).await?;
-        self.explore_and_clean_up(target, matchers, seed, &regression_cases)
+        self.explore_and_clean_up(target, matchers, seed, regression_cases)
             .await
     }
 
@@ -376,6 +389,9 @@ impl Session<'_> {
                 false => "the steps after an expected loss of data",
             };
             notes.push(format!("{omitted} were left out, because the expectations were written without them: run once with --update-expectations\n"));
+        }
+        if args.expectations.is_some() && args.report.is_none() && run.recovery.programs > 0 {
+            notes.push("note: --expectations runs simpler recovery programs, which find fewer defects; to run the full ones in CI, compare with your main branch by --baseline-cmd\n".to_owned());
         }
         notes.extend(location.map(|it| format!("ran in {it}\n")));
         print(&((self.table_of_paths)(&run.recovery) + &run.text(&self.known) + &notes.concat()));

@@ -7,8 +7,8 @@ use lookback_cases::case::{PutStep, ion_line};
 use serde_json::{Value, json};
 
 use super::definition::Definition;
+use crate::Item;
 use crate::step::{BUCKET, merged};
-use crate::{Item, Known};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Format {
@@ -58,11 +58,10 @@ pub(super) struct Layout {
     pub is_flushed: bool,
 }
 
-/// Empty if the item lacks the attribute.
+/// Empty if the item lacks the attribute, or has a value that CSV cannot hold.
 fn cell<'a>(item: &'a Item, column: &str) -> &'a str {
-    let text = |value: &'a Value| value.as_object()?.values().next()?.as_str();
-    item.get(column)
-        .map_or("", |it| text(it).known("the text of a cell"))
+    let text = || item.get(column)?.as_object()?.values().next()?.as_str();
+    text().unwrap_or("")
 }
 
 /// A row as in RFC 4180 (IMPORT-053).

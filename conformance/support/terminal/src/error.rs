@@ -17,6 +17,18 @@ pub const INTERRUPTED: u8 = 130;
 #[error("{0}")]
 pub struct CommandError(pub String);
 
+impl CommandError {
+    /// The error of a run that has panicked: one of Lookback's own invariants is broken. The panic has printed which.
+    #[doc(hidden)]
+    pub fn internal(seed: Option<u64>) -> Self {
+        let seed = seed.map(|it| format!(" with the seed {it}"));
+        Self(format!(
+            "internal error; this is a defect of Lookback and not of the service, so please report the lines above{}",
+            seed.unwrap_or_default()
+        ))
+    }
+}
+
 /// Prints the error and returns [`EXIT_ERROR`].
 pub fn report_error(error: &CommandError) -> ExitCode {
     crate::print_diagnostic(&format!("error: {error}"));

@@ -186,6 +186,7 @@ async fn run_seed(seed: u64) -> bool {
     let output = scene.run_with(&scene.line, has_output, receiver).await;
     let text = output.out + &output.err;
     assert_ne!(output.status, Some(101), "{about}\n{text}");
+    assert!(!text.contains("internal error;"), "{about}\n{text}");
     scene.assert_harmless();
 
     let leftovers = scene.account.leftovers().await;

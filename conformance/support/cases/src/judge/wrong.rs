@@ -181,8 +181,17 @@ impl Compared {
     /// The wrong items by whose fault they are. Those of the step's own path come first, and those of the live table last.
     fn by_blame(&self, blames: &[Blamed]) -> Vec<(Blamed, Vec<&Wrong>)> {
         let mut groups = BTreeMap::<_, Vec<_>>::new();
-        for (position, wrong) in self.wrongs.iter().enumerate() {
-            let blamed = blames.get(position).copied().unwrap_or_default();
+        let (count, has_blames) = (self.wrongs.len(), !blames.is_empty());
+        assert!(
+            !has_blames || blames.len() == count,
+            "{} blames for {count} wrong items",
+            blames.len()
+        );
+        let blames = blames
+            .iter()
+            .copied()
+            .chain(std::iter::repeat(Blamed::default()));
+        for (wrong, blamed) in self.wrongs.iter().zip(blames) {
             groups.entry(blamed).or_default().push(wrong);
         }
         groups.into_iter().collect()
