@@ -165,7 +165,7 @@ impl Explorer {
     }
 
     /// Takes note of what does not wait for the turn of its program.
-    fn note_end(&self, summary: &mut Summary, execution: &Execution) {
+    pub(super) fn note_end(&self, summary: &mut Summary, execution: &Execution) {
         summary
             .leftovers
             .extend_from_slice(&execution.run.leftovers);
@@ -285,7 +285,12 @@ impl Explorer {
     }
 
     /// Adds one program's results to `summary`. Its findings count only if the reference model passes the same case.
-    fn record(&self, summary: &mut Summary, execution: &Execution, model_failure: Option<String>) {
+    pub(super) fn record(
+        &self,
+        summary: &mut Summary,
+        execution: &Execution,
+        model_failure: Option<String>,
+    ) {
         summary.programs += 1;
         summary
             .broken_features

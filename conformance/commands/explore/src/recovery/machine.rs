@@ -53,8 +53,11 @@ impl Explorer {
         );
         let mut support = BTreeMap::new();
         let mut reasons = BTreeMap::new();
-        for probe in probes.await? {
-            summary.leftovers.extend_from_slice(&probe.run.leftovers);
+        for (probe, number) in probes.await?.into_iter().zip(0..) {
+            self.note_end(summary, &probe);
+            if probe.run.verdict == Verdict::Pass && self.settings.shard.contains(number) {
+                self.record(summary, &probe, None);
+            }
             let Some(feature) = probe.probed else {
                 continue;
             };
