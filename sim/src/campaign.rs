@@ -3,6 +3,7 @@
 //! Seeds are independent, so a campaign can be sharded. Merging the shards gives the same result as a single process.
 
 mod file;
+mod tally;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -16,6 +17,8 @@ use crate::plan::{Plan, Profile};
 use crate::run::Report;
 
 pub use file::{ResultFile, ShardedSeeds};
+#[doc(hidden)]
+pub use tally::{PROMISES, Promise};
 
 /// The format version of a result file that lacks no shard. [`ResultFile`] describes the other format.
 pub const VERSION: u32 = 1;
@@ -101,6 +104,12 @@ pub struct SeedResult {
     pub artefacts: u64,
     /// The number of injected faults.
     pub faults: usize,
+    /// How often each kind of fault fired. One injected fault may fire several, as the outage of a rack crashes its nodes.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub faults_by_kind: BTreeMap<String, u64>,
+    /// How often each promise was checked: `one-minute-window`, `system-backup-expiry`, `rate-limits` and `survival`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub checks_by_promise: BTreeMap<String, u64>,
 }
 
 fn is_zero(number: &usize) -> bool {
@@ -186,6 +195,7 @@ impl Campaign {
             result.calls = stats.calls;
             result.artefacts = stats.artefacts;
             result.faults = report.fault_count();
+            result.tally(report);
             let coverage_counts = &report.sometimes;
             for (name, count) in coverage_counts {
                 *self.reached.entry((*name).to_owned()).or_default() += count;

@@ -186,6 +186,11 @@ pub async fn inject(world: Rc<World>, planned: ScheduledFault) {
     (injection.kind.inject)(&world, injection, planned.lasts_us).await;
 }
 
+/// The records that mark the end of a fault.
+pub(crate) const RECORDED_ENDS: [&str; 9] = [
+    "clock-steady", "disk-has-room", "fast-disk", "fast-links", "honest-disk", "joined", "objects-work", "restarted", "whole-uploads",
+];
+
 /// Records a fault in the event log and the history.
 fn record_fault(world: &World, kind: &str, note: &str) {
     world.log.event("fault", kind, format_args!("{note}"));

@@ -8,7 +8,7 @@
 mod backups;
 mod bounds;
 mod client;
-mod coverage;
+pub(crate) mod coverage;
 mod driver;
 mod expiry;
 mod exports;

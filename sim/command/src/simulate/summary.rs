@@ -1,14 +1,17 @@
 //! The text summary of a campaign.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::time::Duration;
 
 use lookback_command::counted;
+use lookback_sim::campaign::PROMISES;
 use lookback_sim::{Campaign, Finding, Sometimes, recovery};
 
 use super::command;
 
+const FAULT_KINDS_PER_LINE: usize = 5;
 const UNREACHED_LISTED_MAX: usize = 30;
 /// How many seeds are named for one cause.
 const SEEDS_LISTED_MAX: usize = 5;
@@ -82,6 +85,32 @@ fn described(name: &str) -> String {
     }
 }
 
+/// How often each promise was checked, and which faults fired. Files of earlier releases have neither.
+fn promises_and_faults(campaign: &Campaign) -> String {
+    let checks = campaign.totals(|it| &it.checks_by_promise);
+    let mut faults = Vec::from_iter(campaign.totals(|it| &it.faults_by_kind));
+    let mut text = String::new();
+    if checks.is_empty() && faults.is_empty() {
+        return text;
+    }
+    text += "  promises:\n";
+    for promise in &PROMISES {
+        let checked = match checks.get(promise.name) {
+            Some(count) => format!("{} ({})", counted(*count, "check"), promise.check),
+            None if campaign.kind.profile_without_bug() == recovery::PROFILE => "not checked".to_owned(),
+            None => "not checked; --system reference checks it".to_owned(),
+        };
+        let _ = writeln!(text, "    {:<38} {checked}", promise.statement);
+    }
+    faults.sort_by_key(|(_, count)| Reverse(*count));
+    let faults = Vec::from_iter(faults.iter().map(|(kind, count)| format!("{count} {kind}")));
+    if !faults.is_empty() {
+        let lines = faults.chunks(FAULT_KINDS_PER_LINE).map(|it| it.join(", "));
+        let _ = writeln!(text, "  faults that fired:\n    {}", Vec::from_iter(lines).join(",\n    "));
+    }
+    text
+}
+
 /// The summary, with throughput if the elapsed time is given.
 pub fn text(campaign: &Campaign, elapsed: Option<Duration>) -> String {
     let mut text = String::new();
@@ -136,6 +165,7 @@ pub fn text(campaign: &Campaign, elapsed: Option<Duration>) -> String {
         counted(sum(|it| it.faults as u64), "fault"),
         virtual_s(campaign),
     );
+    text += &promises_and_faults(campaign);
     let unknowns = sum(|it| it.unknowns as u64);
     if unknowns > 0 {
         let _ = writeln!(

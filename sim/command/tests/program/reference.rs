@@ -29,8 +29,19 @@ fn read(name: &str) -> Vec<u8> {
 
 #[test]
 fn seeds_have_no_findings_and_cover_forty_virtual_days() {
-    simulate("--system reference --seeds 6 --json clean.json", 0);
+    let printed = simulate("--system reference --seeds 6 --json clean.json", 0);
     let results: Value = serde_json::from_slice(&read("clean.json")).unwrap();
+    let total = |tally: &str, name: &str| -> u64 {
+        let seeds = results["seeds"].as_object().unwrap().values();
+        seeds.filter_map(|it| it[tally][name].as_u64()).sum()
+    };
+    for promise in &lookback_sim::campaign::PROMISES {
+        let line = printed.lines().find(|it| it.contains(promise.statement));
+        let checks = format!(" {} check", total("checks_by_promise", promise.name));
+        assert!(line.unwrap().contains(&checks), "{printed}");
+    }
+    let fired = format!(" {} delayed", total("faults_by_kind", "delayed"));
+    assert!(printed.contains(&fired), "{printed}");
     for seed in 1..=6 {
         let result = &results["seeds"][seed.to_string()];
         assert!(result["virtual_us"].as_i64() >= Some(40 * lookback_protocol::time::DAY_US));
