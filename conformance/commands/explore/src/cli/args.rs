@@ -96,9 +96,6 @@ pub struct ExploreArgs {
     pub start_cmd: Option<String>,
     #[command(flatten)]
     pub(crate) baseline: BaselineArgs,
-    /// With a baseline: allow a regression, named as in a report, or by a case of check that shows it; may be repeated
-    #[arg(long, value_name = "NAME", value_delimiter = ',', requires = "baseline_build", help_heading = KNOWN)]
-    pub(crate) accept: Vec<String>,
     #[command(flatten)]
     pub aws: AwsArgs,
     #[command(flatten)]
@@ -162,6 +159,9 @@ pub struct ExploreArgs {
     /// Write the report as JUnit XML
     #[arg(long, value_name = "FILE", conflicts_with_all = ["known", "agree"], help_heading = KNOWN)]
     pub(crate) junit: Option<PathBuf>,
+    /// With a baseline: allow a regression, named as in a report, or by a case of check that shows it; may be repeated
+    #[arg(long, value_name = "NAME", value_delimiter = ',', requires = "baseline_build", help_heading = KNOWN)]
+    pub(crate) accept: Vec<String>,
     /// With a baseline: write the comparison as one page of HTML
     #[arg(long, value_name = "FILE", conflicts_with = "report", help_heading = KNOWN)]
     pub(crate) html: Option<PathBuf>,
