@@ -36,7 +36,7 @@ pub fn step(finding: &Finding) -> String {
     let origin = match finding.blamed {
         Blamed::LiveTable => " (the live table showed the same)".to_owned(),
 
-        Blamed::Unjudged => " (no control says whose fault it is)".to_owned(),
+        Blamed::Unjudged => " (the source table could not be read)".to_owned(),
         blamed => phrases::origin(blamed),
     };
     let text = format!("{} {label}{origin}", finding.step.position);

@@ -21,7 +21,7 @@ fn every_fault_and_choice_fails_a_script_that_works_without_it() {
         "| `kind` | what happens |",
     );
     let choices = listed(
-        include_str!("../../../../docs/rehearse.md"),
+        include_str!("../../../../corpus/choices.md"),
         "| name | in a report |",
     );
     assert!(faults.contains(&"stale_read") && choices.contains(&"long_waits"));

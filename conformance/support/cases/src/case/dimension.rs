@@ -52,10 +52,10 @@ impl Dimension {
     pub fn words(self) -> &'static str {
         match self {
             Self::Writes => "ways to write",
-            Self::Keys => "hard keys",
+            Self::Keys => "edge-case keys",
             Self::Restored => "restored tables",
             Self::Imported => "imported tables",
-            Self::Hurried => "a hurried client",
+            Self::Hurried => "calls without a pause",
             Self::Overlap => "a second client",
             Self::Races => "races",
             Self::Changes => "UpdateTable",
@@ -65,7 +65,7 @@ impl Dimension {
             Self::TimeToLive => "time to live",
             Self::TimeToLiveOff => "turning time to live off",
             Self::Age => "35 days",
-            Self::Values => "hard values",
+            Self::Values => "edge-case values",
             Self::LargeText => "large text",
             Self::Volume => "10,000 items",
         }

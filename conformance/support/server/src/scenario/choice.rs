@@ -131,7 +131,7 @@ mod tests {
 
     #[test]
     fn every_choice_is_selected_by_some_seeds_and_documented() {
-        let page = include_str!("../../../../../docs/rehearse.md");
+        let page = include_str!("../../../../../corpus/choices.md");
         for choice in Choice::all() {
             let seeds = (1..=200).filter(|seed| Choice::random_subset(*seed).contains(&choice));
             assert!((3..190).contains(&seeds.count()), "{choice}");
