@@ -188,7 +188,15 @@ pub async fn inject(world: Rc<World>, planned: ScheduledFault) {
 
 /// The records that mark the end of a fault.
 pub(crate) const RECORDED_ENDS: [&str; 9] = [
-    "clock-steady", "disk-has-room", "fast-disk", "fast-links", "honest-disk", "joined", "objects-work", "restarted", "whole-uploads",
+    "clock-steady",
+    "disk-has-room",
+    "fast-disk",
+    "fast-links",
+    "honest-disk",
+    "joined",
+    "objects-work",
+    "restarted",
+    "whole-uploads",
 ];
 
 /// Records a fault in the event log and the history.

@@ -18,6 +18,7 @@ pub struct Promise {
     pub statement: &'static str,
     /// What one check does.
     pub check: &'static str,
+    /// A workload records a backup's items as an artefact, and a recovery program counts a coverage point instead.
     artefact_kind: Option<&'static str>,
     points: &'static [CoveragePoint],
 }
@@ -29,14 +30,17 @@ pub const PROMISES: [Promise; 4] = [
         statement: "a backup is accurate to one minute",
         check: "an on-demand backup is compared with the writes",
         artefact_kind: Some("on-demand-backup"),
-        points: &[],
+        points: &[CoveragePoint::UserBackupRestored],
     },
     Promise {
         name: "system-backup-expiry",
         statement: "a SYSTEM backup expires after 35 days",
         check: "a restore seconds before or after that time",
         artefact_kind: None,
-        points: &[CoveragePoint::RestoreBeforeExpiry, CoveragePoint::GoneAfterExpiry],
+        points: &[
+            CoveragePoint::RestoreBeforeExpiry,
+            CoveragePoint::GoneAfterExpiry,
+        ],
     },
     Promise {
         name: "rate-limits",
@@ -50,7 +54,10 @@ pub const PROMISES: [Promise; 4] = [
         statement: "a backup survives its table",
         check: "a restore after the table's deletion",
         artefact_kind: Some("system-backup"),
-        points: &[CoveragePoint::RestoreAfterDeletion],
+        points: &[
+            CoveragePoint::RestoreAfterDeletion,
+            CoveragePoint::SystemBackupRestored,
+        ],
     },
 ];
 

@@ -159,7 +159,10 @@ impl Client {
         let restored_table = self.scan_restored_table(&reply, &source).await?;
         self.driver
             .count_if(was_source_recreated, CoveragePoint::RestoreAfterRecreation);
-        if !backup.is_system {
+        if backup.is_system {
+            self.driver.count(CoveragePoint::SystemBackupRestored);
+        } else {
+            self.driver.count(CoveragePoint::UserBackupRestored);
             self.driver
                 .count_if(source.is_deleted, CoveragePoint::RestoreAfterDeletion);
             self.driver.count_if(

@@ -20,6 +20,10 @@ crate::sometimes::coverage_points! {
     BackupThrottled "backup-throttled";
     /// A write is rejected because its table has just been deleted.
     WriteRacesDeletion "write-races-a-deletion";
+    /// A USER backup is restored and read.
+    UserBackupRestored "user-backup-restored";
+    /// A SYSTEM backup is restored and read.
+    SystemBackupRestored "system-backup-restored";
     /// A USER backup is restored after its table was deleted.
     RestoreAfterDeletion "restore-after-deletion";
     /// A backup is restored while another table has the name of its source.

@@ -97,7 +97,9 @@ fn promises_and_faults(campaign: &Campaign) -> String {
     for promise in &PROMISES {
         let checked = match checks.get(promise.name) {
             Some(count) => format!("{} ({})", counted(*count, "check"), promise.check),
-            None if campaign.kind.profile_without_bug() == recovery::PROFILE => "not checked".to_owned(),
+            None if campaign.kind.profile_without_bug() == recovery::PROFILE => {
+                "not checked".to_owned()
+            }
             None => "not checked; --system reference checks it".to_owned(),
         };
         let _ = writeln!(text, "    {:<38} {checked}", promise.statement);
@@ -106,7 +108,11 @@ fn promises_and_faults(campaign: &Campaign) -> String {
     let faults = Vec::from_iter(faults.iter().map(|(kind, count)| format!("{count} {kind}")));
     if !faults.is_empty() {
         let lines = faults.chunks(FAULT_KINDS_PER_LINE).map(|it| it.join(", "));
-        let _ = writeln!(text, "  faults that fired:\n    {}", Vec::from_iter(lines).join(",\n    "));
+        let _ = writeln!(
+            text,
+            "  faults that fired:\n    {}",
+            Vec::from_iter(lines).join(",\n    ")
+        );
     }
     text
 }
