@@ -54,7 +54,7 @@ fn days_pass_on_a_preloaded_clock_and_on_the_services_own() {
 }
 
 #[test]
-#[cfg(target_arch = "x86_64")]
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 fn a_service_that_loses_the_library_is_traced() {
     let ran = assert_pass_on(
         &format!("env -i {}", service::command("signatures")),
@@ -64,13 +64,14 @@ fn a_service_that_loses_the_library_is_traced() {
 }
 
 #[test]
-#[cfg(target_arch = "x86_64")]
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 fn a_service_that_does_not_start_under_the_library_is_traced() {
     let command = format!("test -z \"$LD_PRELOAD\" && {}", service::command(""));
     assert_pass_on(&command, &[LONG_WAIT]);
 }
 
 #[test]
+#[cfg(target_os = "linux")]
 fn a_service_with_tls_signatures_and_a_port_for_s3_keeps_its_clock() {
     let command = format!("S3_PORT={{s3-port}} {}", service::command("tls signatures"));
     let ran = assert_pass_on(&command, &[LONG_WAIT, "export-incr/insert"]);
@@ -82,6 +83,7 @@ fn a_service_with_tls_signatures_and_a_port_for_s3_keeps_its_clock() {
 }
 
 #[test]
+#[cfg(target_os = "linux")]
 fn a_clock_that_stops_working_judges_nothing() {
     let ran = run(
         "check",
@@ -180,6 +182,7 @@ fn a_request_that_breaks_one_instance_only_fails_nothing() {
 }
 
 #[test]
+#[cfg(target_os = "linux")]
 fn a_service_that_follows_no_clock_runs_on_the_real_one_and_the_output_says_why() {
     let command = service::command("no-clock");
     let ran = run(

@@ -88,7 +88,9 @@ async fn serve() {
 async fn answer(State(front): State<Arc<Front>>, request: Request) -> Response<Body> {
     let (mut head, body) = request.into_parts();
     let mut body = axum::body::to_bytes(body, usize::MAX).await.unwrap();
-    if head.uri.path().starts_with("/_lookback") && !front.traits.contains("protocol") {
+    // Only on Linux can Lookback move the clock of a service that offers none.
+    let offers_clock = front.traits.contains("protocol") || !cfg!(target_os = "linux");
+    if head.uri.path().starts_with("/_lookback") && !offers_clock {
         return Response::builder().status(404).body(Body::empty()).unwrap();
     }
     let target = head
