@@ -66,7 +66,10 @@ jobs:
       - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
       - uses: Swatinem/rust-cache@v2
         with: { cache-on-failure: true }
-      - run: cargo run --locked -- check --filter 'data-*/story-short'
+      - run: |
+          cargo build --locked --bins
+          export PATH="$PWD/target/debug:$PATH"
+          lookback check --filter 'data-*/story-short'
       - run: cargo test --locked --no-fail-fast
   container:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'

@@ -1,6 +1,8 @@
 """Runs the README's commands in an empty folder, with the wheel that this Python has installed.
 
-A reference server stands in for the reader's service and bucket. Without --unabridged, long runs are shortened.
+A reference server stands in for the reader's service and bucket, except in the check that shows moto's defect. Each
+command that would move a service's clock also runs without doing so, as on macOS. Without --unabridged, long runs are
+shortened.
 """
 
 import argparse
@@ -10,7 +12,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from pathlib import Path
+from concurrent.futures import ThreadPoolExecutor
 
 from lookback_dynamodb import Server
 from manual import readers, tables
@@ -19,6 +21,7 @@ from manual.shell import environment
 
 SHORTER = {"--minutes": "0.01", "--seconds": "2", "--seeds": "1", "--steps": "20"}
 UNDECIDED = 3
+REAL_CLOCK = ["--lacks", "movable-clock"]
 
 
 def export(server: Server) -> str:
@@ -33,13 +36,16 @@ def abridged(words: list[str]) -> list[str]:
     return [*shorter, "--filter", "backup-create/copies-*"] if is_whole_catalogue else shorter
 
 
-def run(words: list[str], folder: str) -> bool:
-    """Run a command against a new server and return whether it succeeded."""
+def run(words: list[str], folder: str, moto: str) -> bool:
+    """Run a command against a new server and return whether it ended as the README says."""
     if "--aws" in words:
         sys.exit(f"a test must not reach AWS: {shlex.join(words)}")
     with Server(clock="real") as server:
         words = [server.endpoint_url if re.match("https?://", word) else word for word in words]
-        words = ["lookback serve --port {port}" if "{port}" in word else word for word in words]
+        if shows_defect := words[1:2] == ["check"] and any(word.startswith("moto_server ") for word in words):
+            words = [re.sub("^moto_server", lambda _: shlex.quote(moto), word) for word in words]
+        else:
+            words = ["lookback serve --port {port}" if "{port}" in word else word for word in words]
         words = [export(server) if word.startswith("s3://") else word for word in words]
         started_s = time.monotonic()
         ended = subprocess.run(words, cwd=folder, env=environment(server.endpoint_url), capture_output=True, text=True)
@@ -47,26 +53,34 @@ def run(words: list[str], folder: str) -> bool:
     # The search over a concurrent history is bounded.
     may_be_undecided = words[1:2] in (["soak"], ["history"]) and "--sql" not in words
     succeeded = ended.returncode == 0 or (ended.returncode == UNDECIDED and may_be_undecided)
+    if shows_defect:
+        succeeded = ended.returncode == 1 and shows(ended.stdout, readers.readme_first_result().text)
     if not succeeded:
         print(ended.stdout, ended.stderr)
     return succeeded
+
+
+def run_all(commands: list[list[str]], moto: str) -> bool:
+    """Run commands in turn in one folder, and return whether all ended as the README says."""
+    with tempfile.TemporaryDirectory() as folder:
+        results = [run(words, folder, moto) for words in commands]
+    return bool(results) and all(results)
 
 
 def main() -> int:
     """Return 0 if everything ran."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--unabridged", action="store_true")
-    parser.add_argument("--first-result", type=Path, help="only compare this output with that of the first command")
+    parser.add_argument("--moto", required=True, help="the path of moto_server")
     options = parser.parse_args()
-    if options.first_result:
-        return 0 if shows(options.first_result.read_text(encoding="utf-8"), readers.readme_first_result().text) else 1
-    lines = [it.text.replace(readers.FROM_SOURCE, "lookback ") for it in readers.readme_commands()]
-    commands = [shlex.split(it) for it in [*lines, *readers.readme_inline_commands()]]
-    with tempfile.TemporaryDirectory() as folder:
-        results = [run(words if options.unabridged else abridged(words), folder) for words in commands]
-        if not results:
-            sys.exit("the README has no commands")
-    return 0 if all(results) else 1
+    lines = [*(it.text for it in readers.readme_commands()), *readers.readme_inline_commands()]
+    commands = [words if options.unabridged else abridged(words) for words in map(shlex.split, lines)]
+    with_clock = [it for it in commands if it[1] in ("check", "explore") and "--start-cmd" in it]
+    # On a real clock, the commands mostly wait.
+    with ThreadPoolExecutor() as pool:
+        real = pool.submit(run_all, [it + REAL_CLOCK for it in with_clock], options.moto)
+        has_passed = run_all(commands, options.moto)
+        return 0 if real.result() and has_passed else 1
 
 
 if __name__ == "__main__":

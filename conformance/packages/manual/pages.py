@@ -11,6 +11,9 @@ NOT_FOR_USERS = {"CONTRIBUTING.md", "architecture.md", "commands.md", "upgrading
 PAGES = {
     path.stem: path for path in [ROOT / "README.md", *sorted(ROOT.glob("docs/*.md"))] if path.name not in NOT_FOR_USERS
 }
+# How the README puts its one build on the PATH, and into the Python package.
+USE_BUILD = 'export PATH="$PWD/target/debug:$PATH"'
+INSTALL_BUILD = 'LOOKBACK_PROGRAMS="$PWD/target/debug" '
 
 
 class Wrong(Exception):
@@ -35,7 +38,7 @@ class Part:
     @property
     def builds(self) -> bool:
         """Whether it compiles or installs, for which it needs a checkout and a registry."""
-        return self.text.startswith(("cargo ", "pip install ", "python3 -m venv "))
+        return self.text.startswith(("cargo ", "pip install ", "python3 -m venv ", USE_BUILD, INSTALL_BUILD))
 
     def __str__(self) -> str:
         """Return the place and the first line."""

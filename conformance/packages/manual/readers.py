@@ -9,15 +9,13 @@ from .pages import PAGES, Block, Part, block, blocks, require, source
 UNDO = "Take your line out again"
 # The example of docs/recovery.md that needs OpenTofu.
 PLAN_TEST = "# test_plan.py"
-# How the README starts `lookback` on a fresh machine.
-FROM_SOURCE = "cargo run --locked -- "
 
 
 def readme_commands() -> Iterator[Part]:
     """Yield the commands of `lookback`. Any other one needs a checkout, and its line or paragraph must say so."""
     for it in blocks("README"):
         for part in it.parts if it.language == "sh" else ():
-            if part.text.startswith(("lookback ", FROM_SOURCE)) and "checkout" not in part.comment:
+            if part.text.startswith("lookback ") and "checkout" not in part.comment:
                 yield part
             else:
                 said = it.introduction + part.comment
@@ -31,7 +29,7 @@ def readme_inline_commands() -> list[str]:
 
 def readme_first_result() -> Block:
     """Return the output that the README shows for its first check of moto."""
-    return block("README", "FAIL  data-pitr/")
+    return block("README", "FAIL  pitr-restore/")
 
 
 def recovery_guide() -> Iterator[Block]:
@@ -58,12 +56,10 @@ def claims() -> Iterator[tuple[Part, str]]:
     """Yield each part that another test runs, with that test."""
     followed = [it for it in blocks("ci") for step in ci_guide() if step.start() <= it.start < step.end()]
     tried = [it for it in blocks("drill") if "Try it" in it.section and it.language in ("sh", "text")]
-    first_check = [it for it in _parts(blocks("README")) if it.text.startswith("cargo run -- check")]
     applied = [it for it in _parts(blocks("server")) if re.match("HTTP_PROXY=.* tofu apply", it.text)]
     for test, reading, parts in [
         ("conformance/packages/readme.py", "readers.readme_commands()", list(readme_commands())),
         ("conformance/packages/readme.py", "readers.readme_first_result()", _parts([readme_first_result()])),
-        ("conformance/packages/test", """grep -m 1 '^cargo run -- check' "$ROOT/README.md\"""", first_check),
         ("conformance/packages/guide.py", "readers.recovery_guide()", _parts(recovery_guide())),
         ("conformance/tests/clients/gate_guide.py", "readers.ci_guide()", _parts(followed)),
         (

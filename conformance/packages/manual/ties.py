@@ -4,7 +4,7 @@ import re
 import shlex
 from collections.abc import Iterator
 
-from .pages import PAGES, ROOT, Part, block, blocks, require, source
+from .pages import INSTALL_BUILD, PAGES, ROOT, USE_BUILD, Part, block, blocks, require, source
 
 PACKAGES = "conformance/packages/test"
 WHEEL = "./conformance/packages/python"
@@ -12,6 +12,8 @@ RUST_TEST = "conformance/rehearsal/tests/rehearsal/disaster.rs"
 OWN_STORE = "sim/examples/own_store/store.rs"
 # For a command: a file, and the text by which that file does the same.
 SAME = {
+    "cargo build --locked --bins": (".ci/run", "cargo build --locked --profile ci --bins"),
+    USE_BUILD: (".github/workflows/ci.yml", USE_BUILD),
     "cargo run": (".ci/run", "cargo run --locked &&"),
     "cargo test": (".ci/run", "cargo test --locked --no-fail-fast"),
     "cargo run --release --example own_store": ("sim/Cargo.toml", '[[example]]\nname = "own_store"\ntest = true'),
@@ -30,7 +32,7 @@ def installation(requirements: list[str], part: Part) -> str:
     for name in requirements:
         if name in (WHEEL, f"{WHEEL}[boto3]"):
             _has(f"{WHEEL}/pyproject.toml", "\nboto3 = [", part)
-            tests.add(_has(PACKAGES, "s/^pip install ", part))
+            tests.add(_has(PACKAGES, "s/^LOOKBACK_PROGRAMS=[^ ]* pip install ", part))
         elif name == "pytest":
             tests.add(_has(PACKAGES, " pytest ", part))
         else:
@@ -45,7 +47,8 @@ def _command(part: Part) -> str | None:
         return _has(*SAME[part.text], part)
     if folder := re.fullmatch(r"cargo install --locked --path (\S+)", part.text):
         return _has(PACKAGES, f'cargo install --quiet --locked --path "$ROOT/{folder[1]}" ', part)
-    return installation(shlex.split(part.text)[2:], part) if part.text.startswith("pip install ") else None
+    text = part.text.removeprefix(INSTALL_BUILD)
+    return installation(shlex.split(text)[2:], part) if text.startswith("pip install ") else None
 
 
 def _manifest(part: Part, user: str) -> str:
