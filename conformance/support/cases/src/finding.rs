@@ -12,6 +12,7 @@ mod tier;
 
 use std::sync::Arc;
 
+pub use lookback_gate::baseline::table::Damage;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -83,15 +84,14 @@ pub enum Aspect {
     Aftermath,
 }
 
-/// The smallest thing about items that can be wrong by itself: an attribute, an image, an item, or an order.
+/// The smallest thing about items that can be wrong by itself: an element, an attribute, an image, an item, or an order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WrongPart {
     /// The canonical key of its item, if it has one.
     pub key: Option<String>,
     /// Where it is within that item, or else within the read. Empty for the whole.
     pub within: Vec<String>,
-    /// Whether its whole item has not come back.
-    pub is_missing: bool,
+    pub damage: Damage,
     pub wanted: Wanted,
     pub got: Got,
 }

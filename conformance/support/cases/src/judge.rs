@@ -6,10 +6,11 @@
 //! - [`agreement`]: an index against the Scan of its table;
 //! - [`export_files`]: an export's files against its manifests and its request, and [`export_content`]: their lines;
 //! - [`wrong`]: the result of comparing items, which keeps each wrong one so that it can be blamed;
-//! - [`insight`]: what those have in common, and [`parts`]: each thing that is wrong with them.
+//! - [`insight`]: what those have in common, and [`parts`]: each thing that is wrong with them, down to their [`elements`].
 
 pub mod agreement;
 pub mod allowed_versions;
+mod elements;
 pub mod export;
 pub mod export_content;
 pub mod export_files;

@@ -4,7 +4,7 @@
 
 use lookback_cases::baseline::is_selective;
 use lookback_cases::finding::Tier;
-use lookback_gate::baseline::table::Row;
+use lookback_gate::baseline::table::{Damage, Row};
 use lookback_traffic::program::{Program, ProgramStep};
 use serde_json::Value;
 
@@ -24,7 +24,7 @@ pub(crate) struct Part {
     pub cause: Cause,
     pub expected: String,
     pub found: String,
-    is_absent: bool,
+    damage: Damage,
 }
 
 impl Part {
@@ -42,7 +42,7 @@ impl Part {
         };
         Row::Item {
             depth,
-            is_missing: self.is_absent && self.address.len() == depth,
+            damage: self.damage,
         }
     }
 }
@@ -69,7 +69,7 @@ pub(crate) fn wrong_parts(
         cause: cause.clone(),
         expected: reference.unnamed(&expected.shown()),
         found: target.unnamed(&found.shown()),
-        is_absent: false,
+        damage: Damage::Other,
     };
     if first.kind != Kind::Body {
         return vec![as_whole(whole, first)];
@@ -178,7 +178,9 @@ impl Walk<'_> {
     fn identified(&self, list: &[Value]) -> Vec<(String, Value)> {
         let identities = Vec::from_iter(list.iter().map(|element| {
             let members = self.names.iter().filter_map(|name| element.get(name));
-            String::from_iter(members.map(Value::to_string))
+            // An element of a set is its own name.
+            let own = element.is_string().then_some(element);
+            String::from_iter(members.chain(own).map(Value::to_string))
         }));
         let elements = identities.iter().zip(list).enumerate();
         let elements = elements.map(|(position, (identity, element))| {
@@ -210,7 +212,11 @@ impl Walk<'_> {
             },
             expected: format!("/{}: {}", address.join("/"), shown(expected)),
             found: shown(found),
-            is_absent: found.is_none(),
+            damage: match (aspect, expected, found) {
+                (None, _, None) => Damage::Missing,
+                (None, Some(_), Some(_)) => Damage::Changed,
+                _ => Damage::Other,
+            },
             address,
         });
     }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use lookback_gate::baseline::table::{Address, Row};
+use lookback_gate::baseline::table::{Address, Damage, Row};
 use serde_json::Value;
 
 use super::{Checked, Defect};
@@ -14,12 +14,11 @@ pub(super) const FORMAT: &str = "format";
 const RESPONSE: &str = "response";
 /// Stands for any element of a list, whose order may be another on each build.
 const ELEMENT: &str = "*";
-/// The fields by which a read asks for something else than the items as its table holds them.
-const SELECTORS: [&str; 10] = [
+/// The fields by which a read asks for something else than the items as its table or index holds them.
+const SELECTORS: [&str; 9] = [
     "AttributesToGet",
     "ExclusiveStartKey",
     "FilterExpression",
-    "IndexName",
     "KeyConditionExpression",
     "KeyConditions",
     "Limit",
@@ -48,16 +47,16 @@ pub(super) fn add(
         part,
     };
     let is_result_set = is_of_result_set(finding, exchange);
-    let of_item = |depth, is_missing| match is_result_set {
+    let of_item = |depth, damage| match is_result_set {
         true => Row::ResultSet,
-        false => Row::Item { depth, is_missing },
+        false => Row::Item { depth, damage },
     };
     for (position, part) in finding.parts.iter().enumerate() {
         let below = Vec::from_iter(part.key.iter().chain(&part.within).cloned());
         let whole = (!below.is_empty()).then(|| ITEMS.to_owned());
         checked.add(
             whole.into_iter().chain(below).collect(),
-            of_item(2, part.is_missing),
+            of_item(2, part.damage),
             tier,
             defect(Some(position)),
         );
@@ -75,7 +74,9 @@ pub(super) fn add(
         Some("Count") if !exchange.is_none_or(counts_its_items) => Row::Field,
         Some("LastEvaluatedKey") => Row::Derived,
         _ if tier == Tier::Data && finding.got != Got::OtherFormat => {
-            of_item(element.unwrap_or(2) + 1, false)
+            // The number of a wrong element says nothing about which one it is.
+            let damage = element.map_or(Damage::Changed, |_| Damage::Other);
+            of_item(element.unwrap_or(2) + 1, damage)
         }
         _ => Row::Field,
     };
@@ -96,10 +97,7 @@ pub(super) fn add(
 fn is_of_result_set(finding: &Finding, exchange: Option<&Exchange>) -> bool {
     match (&finding.place, &finding.step.kind) {
         _ if finding.recovery_path().is_some() => false,
-        (Place::Read(read), _) => {
-            read.index.is_some() || matches!(read.by, ReadBy::Query | ReadBy::ParallelScan)
-        }
-        (_, StepKind::Items { reads_index }) => *reads_index,
+        (Place::Read(read), _) => matches!(read.by, ReadBy::Query | ReadBy::ParallelScan),
         (_, StepKind::Call(_) | StepKind::Pages(_)) => {
             exchange.is_some_and(|it| is_selective(&it.request))
         }

@@ -4,9 +4,10 @@ use std::sync::Arc;
 
 use serde_json::{Map, Value};
 
+use super::elements::wrong_places;
 use super::generated::format_brief;
 use super::wrong::{Compared, Found, Wrong};
-use crate::finding::{Got, Mismatch, Wanted, WrongPart};
+use crate::finding::{Damage, Got, Mismatch, Wanted, WrongPart};
 use crate::pattern::item::{canonical_item, differing_names};
 
 /// A text that is the same for equal keys.
@@ -31,7 +32,11 @@ impl Wrong {
         WrongPart {
             key: key.map(key_text),
             within: within.iter().map(|it| (*it).to_owned()).collect(),
-            is_missing: self.mismatch == Mismatch::Missing,
+            damage: match self.mismatch {
+                Mismatch::Missing => Damage::Missing,
+                Mismatch::Changed => Damage::Changed,
+                _ => Damage::Other,
+            },
             wanted: self.wanted.clone(),
             got: self.got.clone(),
         }
@@ -71,7 +76,7 @@ impl Wrong {
         Value::from_iter(names.filter_map(|name| Some((name, item.get(name)?.clone()))))
     }
 
-    /// A part for each attribute that differs, or one for the whole if only one side has the item or image.
+    /// A part for each attribute or element that differs, or one for the whole if only one side has the item or image.
     fn of_item(
         &self,
         noun: &str,
@@ -88,11 +93,18 @@ impl Wrong {
         let (expected, found) = match (expected, found) {
             (Some(expected), Some(found)) => (expected, found),
             (None, None) => return Vec::new(),
-            (Some(_), None) => return vec![worded(&[noun], label(), None, "nothing")],
-            (None, found) => return vec![worded(&[noun], format!("not {}", label()), found, "")],
+            (Some(_), None) => {
+                let (part, damage) = (worded(&[noun], label(), None, "nothing"), Damage::Missing);
+                return vec![WrongPart { damage, ..part }];
+            }
+            (None, found) => {
+                let part = worded(&[noun], format!("not {}", label()), found, "");
+                let damage = Damage::Other;
+                return vec![WrongPart { damage, ..part }];
+            }
         };
         let names = Vec::from_iter(differing_names(Some(expected), found));
-        let parts = names.iter().map(|name| {
+        let of_attribute = |name: &String| {
             // The words of a wrong item are about its first attribute, and lead into a long or nested value.
             if names.len() == 1 && noun == "item" {
                 return self.part(Some(&self.key), &[noun, name]);
@@ -108,6 +120,15 @@ impl Wrong {
                 label()
             );
             worded(&[noun, name], wanted, found.get(name), "no such attribute")
+        };
+        let parts = names.iter().flat_map(|name| {
+            let whole = of_attribute(name);
+            let places = wrong_places(expected.get(name), found.get(name)).into_iter();
+            places.map(move |(below, damage)| WrongPart {
+                within: [whole.within.clone(), below].concat(),
+                damage,
+                ..whole.clone()
+            })
         });
         parts.collect()
     }

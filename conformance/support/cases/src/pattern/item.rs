@@ -160,7 +160,7 @@ pub(crate) fn canonical_key(names: &[String], item: &Value) -> Option<Canonical>
     (!key.is_empty()).then_some(Canonical::Map(key))
 }
 
-fn canonical(value: &Value) -> Canonical {
+pub(crate) fn canonical(value: &Value) -> Canonical {
     let only_field = value
         .as_object()
         .filter(|fields| fields.len() == 1)

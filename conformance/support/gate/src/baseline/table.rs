@@ -2,11 +2,11 @@
 //!
 //! | what is compared | the change is worse if |
 //! | --- | --- |
-//! | the items that a table holds, or a recovery brings back | it lacks more of them, or has more wrong ones; among equally many, more wrong attributes |
+//! | the items that a table or an index holds, or a recovery brings back | it has lost what the baseline has right, or has more wrong items; among equally many, more wrong places |
 //! | the result set of any other read | the baseline's is right, and its own is not |
 //! | any other field, and whether a request is rejected | the baseline has it right, and the change has not |
 //!
-//! No row pays for another. What is wrong as a whole is wrong in every place below it: a build that lacks an item is not right
+//! A loss is never paid for by a repair, whether it is that of an item, an attribute or an element. No row pays for another. What is wrong as a whole is wrong in every place below it: a build that lacks an item is not right
 //! about its attributes, and one that accepts an invalid request is not right about the message.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,12 +22,22 @@ pub enum Row {
     /// The place belongs to the item that the first `depth` parts of its address name.
     Item {
         depth: usize,
-        is_missing: bool,
+        damage: Damage,
     },
     ResultSet,
     /// A field that follows from the returned items, such as a cursor. Beside other wrong items it is right only by luck.
     Derived,
     Field,
+}
+
+/// What is wrong with an item, an attribute or an element.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Damage {
+    Missing,
+    /// It has another value.
+    Changed,
+    /// Nothing is lost by it, as by an extra or a repeated one.
+    Other,
 }
 
 /// How many of a job's items have not come back right.
@@ -41,7 +51,7 @@ pub enum Loss {
 /// The ways to be worse, the gravest first.
 #[derive(Clone, Copy)]
 enum Respect {
-    MissingItems,
+    Losses,
     WrongItems,
     ResultSet,
     Fields,
@@ -166,7 +176,8 @@ impl<T: Copy + Ord, D> Checked<T, D> {
             return Badness::NONE;
         };
         scale.results.push(self);
-        let [own, first] = [self, baseline].map(|it| scale.badness(it, respect, &places));
+        let [own, first] =
+            [self, baseline].map(|it| scale.badness([it, baseline], respect, &places));
         own.beyond(first)
     }
 }
@@ -201,26 +212,44 @@ impl<'a, T: Copy + Ord, D> Scale<'a, T, D> {
             || wholes(address).any(|it| result.wrong.contains_key(it))
     }
 
-    /// A result that is wrong as a whole lacks every item.
-    fn lacks(&self, result: &Checked<T, D>, item: &[String]) -> bool {
-        self.is_wrong_at(result, &[])
-            || result.wrong.get(item).is_some_and(|it| it.row.is_missing())
+    /// Whether a place that is wrong in this way is a loss of something that `other` has.
+    fn is_lost_beside(&self, other: &Checked<T, D>, address: &[String], row: Row) -> bool {
+        let whole = address.split_last().map_or(address, |it| it.1);
+        match row {
+            // A wrong value is more than none.
+            _ if row.is_missing() => {
+                !self.is_wrong_at(other, whole)
+                    && !other
+                        .wrong
+                        .get(address)
+                        .is_some_and(|it| it.row.is_missing())
+            }
+            Row::Item {
+                damage: Damage::Changed,
+                ..
+            } => !self.is_wrong_at(other, address),
+            _ => false,
+        }
     }
 
-    /// `fields` are the places that [`Respect::Fields`] is about.
+    /// How bad `result` is, where `suspected` are the places in which a first run was worse than `other`.
     fn badness(
         &self,
-        result: &'a Checked<T, D>,
+        [result, other]: [&'a Checked<T, D>; 2],
         respect: Respect,
-        fields: &[Place<'a, T, D>],
+        suspected: &[Place<'a, T, D>],
     ) -> Badness {
         let of_items = self.results.iter().flat_map(|it| self.places_of_items(it));
         let is_wrong = |it: &Place<'a, T, D>| self.is_wrong_at(result, it.0);
         match respect {
-            Respect::MissingItems => {
-                let missing =
-                    of_items.filter(|it| it.1.row.is_missing() && self.lacks(result, it.0));
-                Badness([BTreeMap::from_iter(missing).len(), 0, 0])
+            Respect::Losses => {
+                let recurring = suspected.iter().filter(|(address, wrong)| {
+                    self.is_lost_beside(other, address, wrong.row)
+                        && !self.is_lost_beside(result, address, wrong.row)
+                });
+                let own = self.places(result);
+                let own = own.filter(|it| self.is_lost_beside(other, it.0, it.1.row));
+                Badness([recurring.count(), own.count(), 0])
             }
             Respect::WrongItems => {
                 let places = BTreeMap::from_iter(of_items.filter(is_wrong));
@@ -233,7 +262,7 @@ impl<'a, T: Copy + Ord, D> Scale<'a, T, D> {
             Respect::ResultSet => Badness::of(
                 self.is_wrong_at(result, &[]) || self.places_of_items(result).next().is_some(),
             ),
-            Respect::Fields => Badness([fields.iter().copied().filter(is_wrong).count(), 0, 0]),
+            Respect::Fields => Badness([suspected.iter().copied().filter(is_wrong).count(), 0, 0]),
         }
     }
 
@@ -248,7 +277,7 @@ impl<'a, T: Copy + Ord, D> Scale<'a, T, D> {
         let has_wrong_set = self.places(other).any(|it| it.1.row == Row::ResultSet);
         let is_regression = |respect, (address, wrong): &Place<'a, T, D>| match (respect, wrong.row)
         {
-            (Respect::MissingItems, row) => row.is_missing() && !self.lacks(other, address),
+            (Respect::Losses, row) => self.is_lost_beside(other, address, row),
             _ if self.is_wrong_at(other, address) => false,
             (Respect::WrongItems, Row::Item { .. }) | (Respect::ResultSet, Row::ResultSet) => true,
             (Respect::Fields, Row::Derived) => other_items.is_empty() || other_items == own_items,
@@ -257,14 +286,14 @@ impl<'a, T: Copy + Ord, D> Scale<'a, T, D> {
             _ => false,
         };
         let respects = [
-            Respect::MissingItems,
+            Respect::Losses,
             Respect::WrongItems,
             Respect::ResultSet,
             Respect::Fields,
         ];
         let regressions = respects.into_iter().filter_map(|respect| {
             let places = Vec::from_iter(self.places(own).filter(|it| is_regression(respect, it)));
-            let badness = |it| self.badness(it, respect, &places);
+            let badness = |it| self.badness([it, other], respect, &places);
             (!places.is_empty() && badness(own) > badness(other)).then_some((respect, places))
         });
         regressions.collect()
@@ -276,7 +305,7 @@ impl Row {
         matches!(
             self,
             Self::Item {
-                is_missing: true,
+                damage: Damage::Missing,
                 ..
             }
         )

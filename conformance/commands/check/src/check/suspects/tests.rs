@@ -24,7 +24,7 @@ fn result(id: &str, lost: Option<Vec<u64>>) -> CaseResult {
     let parts = lost.iter().flatten().map(|key| WrongPart {
         key: Some(key.to_string()),
         within: Vec::new(),
-        is_missing: true,
+        damage: crate::finding::Damage::Missing,
         wanted: Wanted::Items,
         got: Got::Nothing,
     });

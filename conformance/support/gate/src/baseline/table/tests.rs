@@ -1,4 +1,4 @@
-//! A wrong place is a sign and the letters of its address: `-a` is a missing item, `~av` a wrong attribute, `?a` a part of a result
+//! A wrong place is a sign and the letters of its address: `-a` is a missing item, `~av` a changed attribute, `+ax` a stray one, `?a` a part of a result
 //! set, `=c` a derived field and `.f` any other.
 
 use super::*;
@@ -12,7 +12,11 @@ fn result(places: &str) -> Checked<(), ()> {
             "." => Row::Field,
             _ => Row::Item {
                 depth: 1,
-                is_missing: sign == "-",
+                damage: match sign {
+                    "-" => Damage::Missing,
+                    "~" => Damage::Changed,
+                    _ => Damage::Other,
+                },
             },
         };
         result.add(address.chars().map(String::from).collect(), row, (), ());
@@ -25,9 +29,18 @@ fn each_row_decides_by_itself() {
     for (baseline, change, is_worse) in [
         ("~ax ~bx ~cx", "-c", true),
         ("~cx", "-c", true),
-        ("~ax ~bx -c", "-b", false),
+        ("~ax ~bx -c", "-b", true),
+        ("-a -b", "-c", true),
+        ("-a -b", "-b ~ax", false),
+        ("+ax +ay", "-av", true),
+        ("+ax +ay", "~av", true),
+        ("+avx -avy", "-avz", true),
+        ("~av", "-avz", false),
+        ("+ax +bx", "+cx", false),
+        ("+ax", "+bx +cx", true),
         ("~ax ~ay ~az", "~av ~bv", true),
-        ("~av ~bv", "~ax ~ay ~az", false),
+        ("~av ~bv", "+ax +ay +az", false),
+        ("~av ~bv", "~ax", true),
         ("~ax", "~ax ~ay", true),
         ("~", "-b -c", false),
         ("", "?a", true),

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use super::{dataset_of, invalid_case, resolve};
 use crate::case::CallStep;
 use crate::case::generated::WriteInput;
-use crate::finding::{Finding, Place, Wanted, WrongPart};
+use crate::finding::{Damage, Finding, Place, Wanted, WrongPart};
 use crate::journal::{Fact, Stop};
 use crate::json::Json;
 use crate::judge::generated::key_json;
@@ -257,7 +257,7 @@ impl Round {
         self.misanswered.push(WrongPart {
             key: key.map(|it| key_text(&key_json(&self.schema, it))),
             within: vec![write.operation.to_owned()],
-            is_missing: false,
+            damage: Damage::Other,
             wanted: wanted.clone(),
             got: (&answer).into(),
         });
