@@ -207,7 +207,7 @@ impl Launcher {
         self.is_persistent = true;
         first.expect_persistence();
         print_diagnostic(&format!(
-            "{} is killed and started again before each restore and export, and before backups and settings are read",
+            "{} is killed and started again before each restore and export, and before items, backups and settings are read",
             self.spec.name
         ));
     }

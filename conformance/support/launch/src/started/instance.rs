@@ -48,6 +48,10 @@ pub struct Instance {
     crash_count: Arc<AtomicUsize>,
     /// Whether a request may have changed a persistent service since it was started.
     has_changed: AtomicBool,
+    /// Whether it has accepted an import since it was started.
+    has_imported: AtomicBool,
+    /// Shared by the calls in flight, which a restart waits for.
+    calls: tokio::sync::RwLock<()>,
     /// The operation before which it was first restarted in the current case.
     first_restart: Mutex<Option<String>>,
     running: Mutex<Option<Running>>,
@@ -235,6 +239,8 @@ impl Instance {
             is_persistent: launcher.is_persistent.into(),
             crash_count: launcher.crash_count.clone(),
             has_changed: false.into(),
+            has_imported: false.into(),
+            calls: Default::default(),
             first_restart: Mutex::default(),
             running: Mutex::new(Some(running)),
             broken_requests: Mutex::default(),
@@ -385,7 +391,9 @@ impl lookback_client::wrapper::Wrapper for Instance {
                 self.restart_before(request).await?;
             }
             let output_bytes = self.output_bytes();
+            let in_flight = self.calls.read().await;
             let answer = self.endpoint.call(request).await;
+            drop(in_flight);
             if let (Ok(raw), true) = (&answer, self.has_moved_clock || self.is_persistent()) {
                 lock(&self.jumps).note_call(request, raw);
             }

@@ -1,14 +1,18 @@
 //! Kills a persistent service between a change and the request that relies on it, so that every case also tests what is stored.
 //!
-//! It does so before a restore or an export, and before a read of backups, tags, or the settings of recovery and time to live:
-//! only if something has changed since the last start, and never while the service reports work in progress.
+//! It does so before a restore or an export, before a read of backups, tags, or the settings of recovery and time to live, and before
+//! the first read of items in a case and after an import: only if something has changed since the last start, and never while the
+//! service reports work in progress.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use lookback_client::{Request, Target as _, Unreachable};
+use lookback_command::CommandError;
+use tokio::io::AsyncReadExt as _;
+use tokio::net::TcpStream;
 
-use super::{Instance, lock};
+use super::{Instance, PORT_CLOSING_TIMEOUT, lock};
 
 /// The operations that return backups, history or settings.
 const RECALLS: [&str; 8] = [
@@ -20,6 +24,13 @@ const RECALLS: [&str; 8] = [
     "ListTagsOfResource",
     "RestoreTableFromBackup",
     "RestoreTableToPointInTime",
+];
+const READS_OF_ITEMS: [&str; 5] = [
+    "BatchGetItem",
+    "GetItem",
+    "Query",
+    "Scan",
+    "TransactGetItems",
 ];
 const READS: [&str; 5] = ["Describe", "Get", "List", "Query", "Scan"];
 
@@ -38,18 +49,57 @@ impl Instance {
         lock(&self.first_restart).take()
     }
 
+    /// Whether it was restarted since the last call of [`Self::take_first_restart`].
+    #[doc(hidden)]
+    pub fn was_restarted(&self) -> bool {
+        lock(&self.first_restart).is_some()
+    }
+
+    /// [`Self::restart`], with the proof that the process which served the requests has ended: it has closed a connection.
+    ///
+    /// # Errors
+    /// The service has outlived its command, as a container outlives its client, or it does not start.
+    #[doc(hidden)]
+    pub async fn crash_and_restart(&self) -> Result<(), CommandError> {
+        let witness = TcpStream::connect(("127.0.0.1", self.recipe.port)).await;
+        let restarted = self.restart().await;
+        let is_closed = async {
+            if let Ok(mut connection) = witness {
+                drop(connection.read_to_end(&mut Vec::new()).await);
+            }
+        };
+        match tokio::time::timeout(PORT_CLOSING_TIMEOUT, is_closed).await {
+            Ok(()) => restarted,
+            Err(_) => Err(CommandError(format!(
+                "--persistent: {} has kept serving after its command was killed, so no restart took place. Let --start-cmd run the \
+                 service itself, or begin it with what kills a container, such as `docker rm -f db-{{port}};`",
+                self.description.name
+            ))),
+        }
+    }
+
+    fn is_restart_due(&self, operation: &str) -> bool {
+        let reads_unproved_items = READS_OF_ITEMS.contains(&operation)
+            && (self.has_imported.load(Ordering::Relaxed) || !self.was_restarted());
+        self.has_changed.load(Ordering::Relaxed)
+            && (RECALLS.contains(&operation) || reads_unproved_items)
+    }
+
     /// Restarts the service if this request relies on something that it may so far hold only in memory.
     pub(super) async fn restart_before(&self, request: &Request) -> Result<(), Unreachable> {
         let operation = request.operation.as_str();
-        if RECALLS.contains(&operation)
-            && self.has_changed.load(Ordering::Relaxed)
-            && self.is_idle().await?
-        {
+        let _alone = match self.is_restart_due(operation) {
+            true => Some(self.calls.write().await),
+            false => None,
+        };
+        // Another segment of a parallel Scan may have had the restart meanwhile.
+        if self.is_restart_due(operation) && self.is_idle().await? {
             let before_s = self.now().await?;
-            self.restart()
+            self.crash_and_restart()
                 .await
                 .map_err(|error| Unreachable::Broken(error.0))?;
             self.has_changed.store(false, Ordering::Relaxed);
+            self.has_imported.store(false, Ordering::Relaxed);
             lock(&self.first_restart).get_or_insert_with(|| operation.to_owned());
             // A clock of the service's own may begin again.
             if let Ok(lost) = Duration::try_from_secs_f64(before_s - self.now().await?) {
@@ -58,6 +108,7 @@ impl Instance {
         }
         let is_change = !READS.iter().any(|it| operation.contains(it));
         self.has_changed.fetch_or(is_change, Ordering::Relaxed);
+        (self.has_imported).fetch_or(operation == "ImportTable", Ordering::Relaxed);
         Ok(())
     }
 
