@@ -104,6 +104,12 @@ async fn load_ca_bundle_for(urls: impl IntoIterator<Item = &String>) -> Result<(
     connection::trust_ca_bundle(None, uses_tls, &Environment::read().await)
 }
 
+/// Runs a parsed command line.
+#[doc(hidden)]
+pub async fn run(cli: Cli) -> ExitCode {
+    dispatch(cli, serve::MoreArgs::default()).await
+}
+
 async fn dispatch(mut cli: Cli, serve_args: serve::MoreArgs) -> ExitCode {
     // Only `serve` logs at INFO, which shows why an import failed. Elsewhere that is noise: test cases send broken imports
     // on purpose.

@@ -182,6 +182,7 @@ async fn compare_accepting(
     let (baseline, change) = (build("the baseline", baseline), build("the change", change));
     let control = CampaignControl::default();
     let builds = Builds::new(&change, &baseline, Tier::Wording, &plan, &control);
+    let (mut summary, mut item_program_count) = (Summary::default(), 0);
     let search = async {
         let cases = accepted_cases.iter().map(|id| {
             let corpus = lookback_conformance::corpus::shared().unwrap();
@@ -189,8 +190,11 @@ async fn compare_accepting(
         });
         builds.accept(&[], cases.collect()).await?;
         match focus {
-            Focus::Recovery => builds.explore_recovery(&mut Summary::default()).await,
-            Focus::Items => builds.explore_items(Default::default()).await.map(drop),
+            Focus::Recovery => builds.explore_recovery(&mut summary).await,
+            Focus::Items => builds
+                .explore_items(Default::default())
+                .await
+                .map(|it| item_program_count = it.programs),
         }
     };
     builds.decide(search).await.unwrap();
@@ -207,7 +211,8 @@ async fn compare_accepting(
             .entries(focus == Focus::Recovery, focus == Focus::Items)
             .await,
         ..Comparison::default()
-    };
+    }
+    .resting_on(Builds::evidence(&summary, item_program_count));
     let saved = load_regressions(folder.path()).unwrap();
     (comparison, saved.iter().map(|it| it.steps.len()).collect())
 }

@@ -22,6 +22,12 @@ pub struct Conclusion {
 impl Conclusion {
     /// Summarises the checker's verdict.
     pub fn of(verdict: &Verdict) -> Self {
+        Self::of_store(verdict, true)
+    }
+
+    /// Like [`Self::of`]. A store that does not offer recovery is judged by its live tables alone.
+    #[doc(hidden)]
+    pub fn of_store(verdict: &Verdict, offers_recovery: bool) -> Self {
         let mut conclusion = Self::default();
         let (violation_count, unknown_count) = (verdict.violations.len(), verdict.unknowns.len());
         if violation_count > 0 {
@@ -44,7 +50,7 @@ impl Conclusion {
                 .unjudged
                 .push("the history holds nothing to judge".to_owned());
         }
-        if verdict.decided.is_nothing() {
+        if offers_recovery && verdict.decided.is_nothing() {
             conclusion.unjudged.push(
                 "no item of a backup, restore or export had to be present or absent; write some items earlier, or run longer"
                     .to_owned(),

@@ -22,6 +22,7 @@ mod rounds;
 mod text;
 mod trial;
 
+use lookback_gate::evidence::Evidence;
 use serde::{Deserialize, Serialize};
 
 use crate::report::{Report, VERSION};
@@ -139,12 +140,22 @@ impl Gate {
         worst.unwrap_or(Verdict::NotJudged)
     }
 
-    pub fn exit_status(&self) -> u8 {
-        match self.verdict() {
-            Verdict::Within => 0,
-            Verdict::Slower => 1,
-            Verdict::NotJudged | Verdict::LeftOut => 3,
+    /// What was compared. An operation that the baseline lacks is an entry of the report.
+    fn evidence(&self) -> Evidence {
+        let mut evidence = Evidence::default();
+        for (verdict, it) in self.ranked() {
+            match verdict {
+                Verdict::Within => evidence.add_judged(&it.operation, true),
+                Verdict::Slower => evidence.add_found([it.operation.clone()]),
+                Verdict::NotJudged => evidence.add_inconclusive([it.operation.clone()]),
+                Verdict::LeftOut => {}
+            }
         }
+        evidence
+    }
+
+    pub fn exit_status(&self) -> u8 {
+        self.evidence().decide().status()
     }
 
     /// The operations with their verdicts, the worst first.

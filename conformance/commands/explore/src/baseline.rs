@@ -24,6 +24,7 @@ use lookback_cases::run::CaseResult;
 use lookback_cases::tier::Tier;
 use lookback_command::{CommandError, Shard};
 use lookback_gate::baseline::{Entry, Standing, Trial};
+use lookback_gate::evidence::Evidence;
 use lookback_traffic::program::program;
 use lookback_traffic::program::tree::ValueTree as _;
 use tokio::sync::{Notify, watch};
@@ -33,7 +34,7 @@ use crate::recovery::{Execution, Summary, model_failure};
 pub use build::Build;
 use build::{Run, Sample};
 pub use shrink::Saved;
-use suspect::{Sent, Suspect};
+use suspect::{Recipe, Sent, Suspect};
 
 /// How often a program runs again in which a time-out or a throttle has left the baseline without a verdict.
 const RETRIES: usize = 2;
@@ -62,7 +63,7 @@ pub struct Builds<'a> {
 #[derive(Default)]
 struct State {
     /// The samples of the present search, in the order of their results.
-    sent: Vec<Arc<Sent>>,
+    sent: Vec<Recipe>,
     trial: Trial<usize>,
     /// The suspects that the trial does not know yet.
     waiting: Vec<Suspect>,
@@ -160,8 +161,11 @@ impl<'a> Builds<'a> {
         let samples = Vec::from_iter(cases.iter().map(|it| Sample::saved(it.clone())));
         let runs = self.change.run(&samples).await?;
         summary.replayed += runs.len() as u64;
-        self.compare(samples.into_iter().zip(runs).collect(), None)
-            .await
+        let runs = samples.into_iter().zip(runs).map(|(sample, run)| {
+            let saved = sample.clone();
+            (sample, run, Recipe::new(None, move || Some(saved.clone())))
+        });
+        self.compare(runs.collect()).await
     }
 
     /// Compares the builds in recovery programs.
@@ -179,13 +183,26 @@ impl<'a> Builds<'a> {
     /// Takes over programs that have run on the change with this limit of their waits.
     pub(crate) async fn follow(
         &self,
-        executions: &[Execution],
+        executions: &[&Execution],
         wait_s_max: u64,
     ) -> Result<(), CommandError> {
-        let runs = executions
-            .iter()
-            .map(|it| (Sample::of(it), Run::of_case(it.run.clone())));
-        self.compare(runs.collect(), Some(wait_s_max)).await
+        let runs = executions.iter().map(|it| {
+            // The baseline gets no more of a program than the change had time for.
+            let findings = it.run.failure.iter().flat_map(|it| it.counted());
+            let steps = findings
+                .filter(|it| it.tier().is_some())
+                .map(|it| it.step.index);
+            let last_step = steps.max().flatten().filter(|_| it.is_cut_off);
+            let cut = move |sample: Sample| match last_step {
+                Some(_) => sample.up_to(last_step),
+                None => sample,
+            };
+            let (program, redraw) = (it.program.clone(), it.redraw.clone());
+            let draw = move || Sample::drawn(program.clone(), &redraw).map(cut);
+            let recipe = Recipe::new(Some(wait_s_max), draw);
+            (cut(Sample::of(it)), Run::of_case(it.run.clone()), recipe)
+        });
+        self.compare(runs.collect()).await
     }
 
     /// Compares the builds in item programs, and returns what the change alone has shown.
@@ -200,10 +217,13 @@ impl<'a> Builds<'a> {
         let mut programs = futures::stream::iter(shard.numbers())
             .take_while(|_| std::future::ready(goes_on()))
             .map(|number| async move {
-                let program = program(plan.programs, plan.seed, number).current();
+                let (programs, seed) = (plan.programs, plan.seed);
+                let draw = move || program(programs, seed, number).current();
+                let program = draw();
+                let recipe = Recipe::new(None, move || Some(Sample::Items { program: draw() }));
                 let on_change = self.change.run_items(&program).await?;
                 let run = Run::Items(Box::new(on_change.clone()));
-                self.compare(vec![(Sample::Items { program }, run)], None)
+                self.compare(vec![(Sample::Items { program }, run, recipe)])
                     .await?;
                 Ok::<_, CommandError>((number, on_change))
             })
@@ -224,33 +244,28 @@ impl<'a> Builds<'a> {
     }
 
     /// Sends the baseline what has run on the change, and notes the differences.
-    async fn compare(
-        &self,
-        runs: Vec<(Sample, Run)>,
-        wait_s_max: Option<u64>,
-    ) -> Result<(), CommandError> {
-        let samples = Vec::from_iter(runs.iter().map(|(sample, _)| (sample, wait_s_max)));
+    async fn compare(&self, runs: Vec<(Sample, Run, Recipe)>) -> Result<(), CommandError> {
+        let samples = Vec::from_iter(runs.iter().map(|(sample, _, it)| (sample, it.wait_s_max)));
         let on_baseline = self.baseline.run_all(&samples).await?;
-        for ((sample, change), mut baseline) in runs.into_iter().zip(on_baseline) {
+        for ((sample, change, recipe), mut baseline) in runs.into_iter().zip(on_baseline) {
             for _ in 0..RETRIES {
                 if is_unanswered(&baseline, &change) {
-                    let again = self.baseline.run_all(&[(&sample, wait_s_max)]).await?.pop();
+                    let again = self
+                        .baseline
+                        .run_all(&[(&sample, recipe.wait_s_max)])
+                        .await?
+                        .pop();
                     baseline = again.unwrap_or(baseline);
                 }
             }
             self.count(&sample, &change, &baseline);
             let runs = [baseline, change];
-            self.note(Arc::new(Sent {
-                sample,
-                wait_s_max,
-                runs,
-            }))
-            .await;
+            self.note(Arc::new(Sent { sample, runs }), recipe).await;
         }
         Ok(())
     }
 
-    async fn note(&self, sent: Arc<Sent>) {
+    async fn note(&self, sent: Arc<Sent>, recipe: Recipe) {
         let (sample, [baseline, change]) = (&sent.sample, &sent.runs);
         let losses = self.state().losses(change, baseline, self.tier).into_iter();
         let (worse, others): (Vec<_>, Vec<_>) =
@@ -287,7 +302,7 @@ impl<'a> Builds<'a> {
             );
         }
         let number = state.sent.len();
-        state.sent.push(sent.clone());
+        state.sent.push(recipe);
         if !worse.is_empty() {
             let suspects = worse
                 .into_iter()
@@ -324,6 +339,11 @@ impl<'a> Builds<'a> {
 
     fn is_late(&self) -> bool {
         self.change.explorer.is_late()
+    }
+
+    /// What was asked for and judged. `summary` and `item_program_count` are those of the change.
+    pub fn evidence(summary: &Summary, item_program_count: u64) -> Evidence {
+        crate::exploration::coverage(summary, item_program_count)
     }
 
     /// The entries of the comparison. It needed to compare recoveries if `has_recovery`, and calls on items if `has_items`.

@@ -79,7 +79,7 @@ pub async fn run(args: &ExploreArgs, table_of_paths: TableOfPaths) -> Result<u8,
         expectations,
         gate,
         table_of_paths,
-        started: Instant::now(),
+        started: tokio::time::Instant::now().into_std(),
     };
     let ended = match &args.report {
         Some(path) => Exploration::read(path).and_then(|mut run| {
@@ -167,6 +167,7 @@ impl Session<'_> {
             args.recovery_settings(seed, target.has_movable_clock(), Some(&target.prefix))?;
         settings.gate = self.expectations.gate(args.tier);
         settings.gate.judges_whole_programs |= args.update_expectations;
+        settings.gate.omits_probes &= !args.update_expectations;
         settings.programs.has_situations =
             args.update_expectations || !self.expectations.predates_situations();
         settings.programs.has_every_state =
@@ -252,6 +253,7 @@ impl Session<'_> {
         let mut monitor = Monitor::new(signals, &control, shared, settings.ends_at);
 
         let mut summary = Summary::default();
+        summary.leave_out_paths("--focus");
         let should_continue = |summary: &Summary| {
             summary.lost.is_none() && (plan.keeps_going || !summary.has_new_findings())
         };
@@ -376,6 +378,9 @@ impl Session<'_> {
         }
         self.gate.set_unseen(self.expectations.unseen(run));
         run.add_to(&mut self.gate);
+        if run.against_baseline.is_none() && run.exit_status() != EXIT_ERROR {
+            (self.gate).set_last_lines(run.evidence().last_lines(lookback_command::columns()));
+        }
         let mut notes = Vec::new();
         if self.expectations.predates_whole_programs()
             && !args.update_expectations
@@ -392,6 +397,13 @@ impl Session<'_> {
         }
         if args.expectations.is_some() && args.report.is_none() && run.recovery.programs > 0 {
             notes.push("note: --expectations runs simpler recovery programs, which find fewer defects; to run the full ones in CI, compare with your main branch by --baseline-cmd\n".to_owned());
+        }
+        if self.expectations.gate(args.tier).omits_probes
+            && !args.update_expectations
+            && notes.is_empty()
+            && run.recovery.programs > 0
+        {
+            notes.push("what the tests of features find was left out, because the expectations were written without it: run once with --update-expectations\n".to_owned());
         }
         notes.extend(location.map(|it| format!("ran in {it}\n")));
         print(&((self.table_of_paths)(&run.recovery) + &run.text(&self.known) + &notes.concat()));

@@ -36,6 +36,9 @@ pub struct Expectations {
     /// Whether they were also judged after their first wrong data.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     whole_programs: bool,
+    /// Whether the findings of the probes of features counted too.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    probes: bool,
 }
 
 impl Expectations {
@@ -87,6 +90,7 @@ impl Expectations {
             has_recorded_features: self.left_out.is_some(),
             judges_whole_programs: self.whole_programs,
             ends_at_live_read: self.predates_whole_programs(),
+            omits_probes: !self.probes && !self.recovery.is_empty(),
         }
     }
 
@@ -113,6 +117,7 @@ impl Expectations {
             updated.left_out = Some(run.recovery.left_out.keys().cloned().collect());
             updated.situations = run.recovery.programs == 0 || !run.recovery.situations.is_empty();
             updated.every_state = updated.situations;
+            updated.probes = run.recovery.has_probes;
         }
         for name in run.recovery.left_out.keys() {
             updated.recovery.remove(&not_offered(name));
@@ -159,6 +164,8 @@ pub struct Gate {
     pub judges_whole_programs: bool,
     /// Whether a wrong read of a live table counts as such data too, as it did when older files were written.
     pub(crate) ends_at_live_read: bool,
+    /// Whether the file lists defects without those that probes find, which would otherwise look new.
+    pub(crate) omits_probes: bool,
 }
 
 impl Gate {
@@ -166,6 +173,10 @@ impl Gate {
     pub(crate) fn withdrawn_feature_cause(&self, feature: &str) -> Option<String> {
         Some(not_offered(feature))
             .filter(|cause| self.has_recorded_features && !self.expected.contains(cause))
+    }
+
+    pub(crate) fn expects(&self, cause: &str) -> bool {
+        self.expected.contains(cause)
     }
 
     /// Whether a class of differences fails the run: it is severe enough, and not expected. A smaller [`Tier`] is more

@@ -3,6 +3,7 @@
 //! The outcome is unknown if:
 //!
 //! - a program or a saved case was throttled, timed out or unsupported, or a table was not ACTIVE within `--max-wait`;
+//! - a path that the service offers was not judged, and no option has left it out;
 //! - no restore, export or import returned the right items;
 //! - CreateTable, PutItem, GetItem or Scan is missing, or fails most valid calls;
 //! - item programs made 10,000 calls or more, and less than a quarter were accepted, or some parameter was in no accepted call.
@@ -11,10 +12,12 @@
 
 use std::path::Path;
 
-use lookback_command::CommandError;
+use lookback_command::{CommandError, EXIT_ERROR};
 use lookback_gate::baseline::Comparison;
 use lookback_gate::causes::{Gate, not_offered};
+use lookback_gate::evidence::{Coverage, Evidence};
 use lookback_gate::junit::Status;
+use lookback_gate::outcome::FAILED;
 use serde::{Deserialize, Serialize};
 
 use crate::known::{KnownCauses, Matchers};
@@ -73,6 +76,7 @@ impl Exploration {
     /// Decides again which differences are known and which are new.
     pub fn classify(&mut self, matchers: &Matchers) {
         self.items.judge(matchers);
+        self.recovery.accept_known_gaps(&matchers.0.gate);
         for finding in &mut self.recovery.findings {
             // The gate decides by severity (`tier`) and by `--expectations` whether a finding fails the run.
             finding.is_new = matchers.0.gate.fails(finding.tier, &finding.cause);
@@ -86,29 +90,31 @@ impl Exploration {
 
     /// The exit status and the name of the verdict.
     fn outcome(&self) -> (u8, &'static str) {
-        let (items, recovery) = (&self.items, &self.recovery);
-        let has_ended_early = items.lost.is_some() || recovery.lost.is_some();
-        let has_new_item_differences = items.unjudged().next().is_some();
-        let has_coverage_gaps = !items.gaps.is_empty();
-        if let Some(comparison) = &self.against_baseline {
-            match comparison.exit_status() {
-                0 => (0, "pass"),
-                1 => (1, "difference"),
-                status => (status, "unknown"),
-            }
-        } else if has_ended_early {
-            (2, "error")
-        } else if has_new_item_differences || recovery.has_new_findings() {
-            (1, "difference")
-        } else if items.interrupted
-            || has_coverage_gaps
-            || !recovery.not_compared.is_empty()
-            || !self.not_compared().is_empty()
-        {
-            (3, "unknown")
-        } else {
-            (0, "pass")
+        let has_ended_early = self.items.lost.is_some() || self.recovery.lost.is_some();
+        let status = match &self.against_baseline {
+            Some(comparison) => comparison.exit_status(),
+            None if has_ended_early => return (EXIT_ERROR, "error"),
+            None => self.evidence().decide().status(),
+        };
+        match status {
+            0 => (status, "pass"),
+            FAILED => (status, "difference"),
+            _ => (status, "unknown"),
         }
+    }
+
+    /// What the run was asked for, has judged and has found.
+    pub(crate) fn evidence(&self) -> Evidence {
+        let (items, recovery) = (&self.items, &self.recovery);
+        let mut evidence = coverage(recovery, items.programs);
+        evidence.add_judged("recoveries", !recovery.verified.is_empty());
+        let new = recovery.findings.iter().filter(|it| it.is_new);
+        evidence.add_found(new.map(|it| it.cause.clone()));
+        evidence.add_found(items.unjudged().map(|it| it.cause.to_string()));
+        evidence.add_inconclusive(items.interrupted.then(|| "interrupted".to_owned()));
+        evidence.add_inconclusive(items.gaps.iter().chain(&recovery.not_compared).cloned());
+        evidence.add_inconclusive(self.not_compared());
+        evidence
     }
 
     /// The essential comparisons that the run could not make. They prevent a pass even if the failure that caused them is
@@ -168,6 +174,14 @@ impl Exploration {
         {
             gate.add("run", &truncate(reason), Status::NotJudged, &items.command);
         }
+        for [subject, why, remedy] in self.evidence().missing() {
+            gate.add(
+                "run",
+                subject,
+                Status::NotJudged,
+                &format!("{why}; {remedy}"),
+            );
+        }
         for reason in items.lost.iter().chain(&recovery.lost) {
             gate.set_incomplete(reason);
         }
@@ -223,10 +237,30 @@ impl Exploration {
         let report = WithOutcome {
             run: self,
             outcome: self.outcome().1,
-            not_compared: self.not_compared(),
+            not_compared: (self.not_compared().into_iter())
+                .chain(
+                    self.evidence()
+                        .missing()
+                        .map(|[subject, why, _]| format!("{subject}: {why}")),
+                )
+                .collect(),
         };
         serde_json::to_string_pretty(&report).unwrap_or_default() + "\n"
     }
+}
+
+/// What a run has made of each path, and of the item programs.
+pub(crate) fn coverage(recovery: &Summary, item_program_count: u64) -> Evidence {
+    let mut evidence = Evidence::default();
+    for (path, coverage) in &recovery.coverage {
+        evidence.add(path.subject().name, coverage.clone());
+    }
+    let of_items = match item_program_count {
+        0 => Coverage::left_out("--focus"),
+        _ => Coverage::Judged,
+    };
+    evidence.add("item programs", of_items);
+    evidence
 }
 
 impl Report {

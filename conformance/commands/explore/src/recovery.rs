@@ -7,6 +7,7 @@
 //! only if a path is blamed for it. With expectations all are, so that a known loss does not hide a new one.
 
 mod campaign;
+mod coverage;
 mod differences;
 mod execute;
 mod machine;
@@ -17,7 +18,7 @@ mod shrink;
 mod summary;
 
 use std::collections::BTreeSet;
-use std::sync::atomic::AtomicU64;
+use std::sync::atomic::{AtomicU64, AtomicUsize};
 use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
@@ -30,7 +31,7 @@ use lookback_traffic::recovery::situation::Path;
 use crate::campaign::TargetFactory;
 use crate::expectations::Gate;
 use crate::instances::Instances;
-pub(crate) use execute::{Execution, case_of, model_failure};
+pub(crate) use execute::{Execution, Redraw, case_of, model_failure};
 #[doc(hidden)]
 pub use machine::script_of;
 #[doc(hidden)]
@@ -106,6 +107,8 @@ pub struct Explorer {
     pub progress: AtomicU64,
     /// The paths on which a recovery has been judged, for the same.
     judged_paths: Mutex<BTreeSet<Path>>,
+    /// How many features still wait for their probes, for the same.
+    pub(crate) untested_count: AtomicUsize,
 }
 
 impl Explorer {
@@ -127,6 +130,7 @@ impl Explorer {
             batch_count: AtomicU64::new(0),
             progress: AtomicU64::new(0),
             judged_paths: Mutex::default(),
+            untested_count: AtomicUsize::new(0),
         }
     }
 
@@ -153,6 +157,7 @@ impl Explorer {
             batch_count: AtomicU64::new(0),
             progress: AtomicU64::new(0),
             judged_paths: Mutex::default(),
+            untested_count: AtomicUsize::new(0),
         })
     }
 

@@ -22,8 +22,9 @@ pub use crate::compat::{About, Line};
 pub const VERSION: u32 = 2;
 /// The text report truncates each request and response to this many characters.
 const SHOWN_CHARS_MAX: usize = 600;
-/// The text report lists at most this many unclassified causes.
-const CAUSES_SHOWN_MAX: usize = 40;
+/// The text report shows so many unclassified causes with an example, and names so many more.
+const CAUSES_SHOWN_MAX: usize = 5;
+const CAUSES_NAMED_MAX: usize = 15;
 
 /// The results of running random item operations on two services.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -182,10 +183,17 @@ impl Report {
         for cause_report in self.unjudged().take(CAUSES_SHOWN_MAX) {
             cause_report.write(&mut text);
         }
-        let unclassified = self.unjudged().count();
-        if unclassified > CAUSES_SHOWN_MAX {
-            let more = counted(unclassified - CAUSES_SHOWN_MAX, "more cause");
-            let _ = writeln!(text, "\nand {more} (--json has them all)");
+        let others = Vec::from_iter(self.unjudged().skip(CAUSES_SHOWN_MAX));
+        if !others.is_empty() {
+            let more = counted(others.len(), "more cause");
+            let _ = writeln!(
+                text,
+                "\nand {more} (--json has them all), the most severe first:"
+            );
+        }
+        for it in others.iter().take(CAUSES_NAMED_MAX) {
+            let (tier, heading) = (it.cause.tier().word(), it.cause.heading());
+            let _ = writeln!(text, "  {:6}  {tier}: {heading}", it.count());
         }
         if !counts.is_empty() {
             let _ = writeln!(text, "\nclassified:");
@@ -198,7 +206,10 @@ impl Report {
                 let _ = writeln!(text, "  {count:6}  expected, or below --tier");
             }
         }
-        let _ = writeln!(text, "\n{}", self.coverage_text());
+        // It says what a pass is worth. Beside many causes, it would push those off the screen.
+        if others.is_empty() {
+            let _ = writeln!(text, "\n{}", self.coverage_text());
+        }
         for gap in &self.gaps {
             let _ = writeln!(text, "  not reached: {gap}");
         }

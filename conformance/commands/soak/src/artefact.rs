@@ -27,6 +27,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicI64, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use lookback_gate::evidence::Coverage;
 use lookback_protocol::time::MINUTE_US;
 use lookback_traffic::artefact::back_up;
 use lookback_traffic::{AdminOperation, AdminOperationKind, Pause, Step, Traffic};
@@ -100,6 +101,9 @@ pub struct Notes {
     /// For each cause of a source's defect, the causes of the copies that repeat it. Older expectations list those.
     #[doc(hidden)]
     pub former_causes: BTreeMap<String, BTreeSet<String>>,
+    /// What the run has made of each path, and of its restart.
+    #[doc(hidden)]
+    pub coverage: BTreeMap<&'static str, Coverage>,
 }
 
 impl Notes {
@@ -293,12 +297,7 @@ impl Driver {
         let Err(error) = result else { return };
         // A corrupt export or a missing SYSTEM backup is a violation only if the contract guarantees that feature.
         // Unlike the checker, the run knows that no other client has disabled recovery: it owns its tables.
-        let is_guaranteed = |kind| {
-            self.options
-                .contract
-                .as_ref()
-                .is_none_or(|contract| contract.promise(kind).is_some())
-        };
+        let is_guaranteed = |kind| self.is_guaranteed(kind);
         let mut notes = self.lock_notes();
         let counts = match &error {
             AdminError::Unsupported(name) => {
@@ -352,6 +351,15 @@ impl Driver {
             }
             notes.causes.entry(message).or_default().insert(cause);
         }
+    }
+
+    fn is_guaranteed(&self, kind: &str) -> bool {
+        let contract = self.options.contract.as_ref();
+        contract.is_none_or(|it| it.promise(kind).is_some())
+    }
+
+    pub(crate) fn record_coverage(&self, subject: &'static str, coverage: Coverage) {
+        self.lock_notes().coverage.insert(subject, coverage);
     }
 
     /// Prevents the run from deleting a table while the guard is held.

@@ -5,6 +5,7 @@
 //! deletes the table.
 
 pub(crate) mod causes;
+pub(crate) mod evidence;
 mod harm;
 mod page;
 pub(crate) mod shown;
@@ -109,13 +110,20 @@ impl Report {
 
     /// The outcome: the verdict on the history combined with the findings outside it.
     pub fn conclusion(&self) -> Conclusion {
+        self.conclusion_in(self.compared.has_expectations)
+    }
+
+    /// A gate asks only whether the service has got worse, so there one that offers no recovery is judged by its live tables.
+    fn conclusion_in(&self, is_gate: bool) -> Conclusion {
+        let needs_recovery =
+            !is_gate || !evidence::offers_no_recovery(&self.recorded.notes.coverage);
         let Recorded {
             notes,
             lost: lost_tables,
             interrupted,
             ..
         } = &self.recorded;
-        let mut conclusion = Conclusion::of(&self.verdict);
+        let mut conclusion = Conclusion::of_store(&self.verdict, needs_recovery);
         let Conclusion {
             violated, unjudged, ..
         } = &mut conclusion;
@@ -143,9 +151,15 @@ impl Report {
             let checks = counted(incomplete_checks, "check");
             unjudged.push(format!("{checks} could not be completed"));
         }
-        if self.stats.artefacts.is_empty() {
+        let missing = notes.coverage.iter().filter(|it| it.1.is_missing());
+        // An incomplete check is the usual reason.
+        unjudged.extend(
+            (missing.filter(|_| incomplete_checks == 0))
+                .map(|it| format!("no {} was judged", it.0)),
+        );
+        if needs_recovery && self.stats.artefacts.is_empty() {
             unjudged.push("no backup, restore or export was read".to_owned());
-        } else if self.stats.artefact_items == 0 {
+        } else if needs_recovery && self.stats.artefact_items == 0 {
             unjudged.push("no backup, restore or export held an item".to_owned());
         }
         if self.has_crashed {

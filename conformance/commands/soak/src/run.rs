@@ -26,6 +26,7 @@ use super::pacer::{Pacer, stands_still};
 use super::recorder::Recorder;
 use super::time::Time;
 use lookback_client::Target;
+use lookback_gate::evidence::{Coverage, RESTARTS};
 use lookback_launch::started::Instance;
 
 /// How far a movable target clock that only moves on request may lag behind the recorder's.
@@ -322,9 +323,15 @@ impl Run<'_> {
                 time.sleep_until(begun_us + load_us / 2).await;
                 if !time.is_stopped() {
                     let restart = restart.with_timeout_s(self.plan.wait_s_max);
-                    if let Err(outcome) = restart_and_wait(self.caller, &restart).await {
-                        driver.record_inconclusive(format!("{option} failed: {outcome}"));
-                    }
+                    let coverage = match restart_and_wait(self.caller, &restart).await {
+                        Ok(()) => Coverage::Judged,
+                        Err(outcome) => {
+                            let why = format!("{option} failed: {outcome}");
+                            driver.record_inconclusive(why.clone());
+                            Coverage::missing(why, "correct the command")
+                        }
+                    };
+                    driver.record_coverage(RESTARTS, coverage);
                 }
             }
         };

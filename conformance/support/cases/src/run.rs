@@ -25,6 +25,8 @@ pub use crate::verdict::{Observed, TargetReport, Verdict};
 pub use answer::Answer;
 pub use observe::lacks::UnsupportedCapabilities;
 #[doc(hidden)]
+pub use observe::refusals::PartialRefusal;
+#[doc(hidden)]
 pub use observe::transient::relies_on_transient_status;
 #[cfg(feature = "embedded")]
 pub(crate) use schedule::attempt::run_alone;
@@ -96,6 +98,9 @@ pub struct Options {
     /// Whether a case does without a further attempt that could only say whose fault its wrong items are.
     #[doc(hidden)]
     pub spares_blame: bool,
+    /// From this time on, cases stop at their next step with what they have found, as after an interruption.
+    #[doc(hidden)]
+    pub stops_at: Option<tokio::time::Instant>,
 }
 
 /// State that all cases of a run share.
@@ -226,6 +231,7 @@ impl Options {
             expecting: None,
             policy: None,
             spares_blame: false,
+            stops_at: None,
         }
     }
 
@@ -249,6 +255,10 @@ impl Options {
 
     fn is_interrupted(&self) -> bool {
         self.shared.interrupted.load(Ordering::Relaxed)
+    }
+
+    fn has_to_stop(&self) -> bool {
+        self.is_interrupted() || (self.stops_at).is_some_and(|it| tokio::time::Instant::now() >= it)
     }
 
     fn poll_s_max(&self) -> f64 {

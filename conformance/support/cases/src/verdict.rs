@@ -1,5 +1,6 @@
 //! The result of a case.
 
+pub mod coverage;
 pub mod reason;
 pub mod trail;
 

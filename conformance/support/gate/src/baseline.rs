@@ -15,6 +15,7 @@ use lookback_command::{CommandError, print_verbatim};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::evidence::Evidence;
 use crate::junit::{self, Status, Test};
 use crate::outcome::{FAILED, NOT_JUDGED};
 use crate::{actions, files};
@@ -122,7 +123,7 @@ pub struct ChangedRow {
     pub change: String,
 }
 
-/// How a change compares with its baseline. A command that has compared nothing adds an entry that is undecided.
+/// How a change compares with its baseline.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "BaselineComparison")]
 pub struct Comparison {
@@ -138,6 +139,16 @@ pub struct Comparison {
     /// Whether the command does not look for what got better.
     #[serde(skip)]
     pub is_one_sided: bool,
+    /// See [`Self::resting_on`].
+    #[serde(skip, default = "evidence_of_stored")]
+    pub evidence: Evidence,
+}
+
+/// A stored comparison has an undecided entry for whatever kept it from passing.
+fn evidence_of_stored() -> Evidence {
+    let mut evidence = Evidence::default();
+    evidence.add_judged("the stored comparison", true);
+    evidence
 }
 
 /// The files that a user has asked for.
@@ -148,6 +159,28 @@ pub struct Files<'a> {
 }
 
 impl Comparison {
+    /// Adds what was asked for and judged, without which a comparison does not pass. What is missing becomes an entry, unless a
+    /// regression may be its reason.
+    #[must_use]
+    pub fn resting_on(mut self, evidence: Evidence) -> Self {
+        let is_red = !self.with(Standing::Worse).is_empty();
+        let missing = evidence.missing().filter(|_| !is_red);
+        self.entries.extend(missing.map(|[subject, why, remedy]| {
+            let entry = Entry::new(Standing::Undecided, subject);
+            entry.with("why", why).with("to do", remedy)
+        }));
+        Self { evidence, ..self }
+    }
+
+    /// The evidence, with the entries that keep the gate from passing.
+    pub fn whole_evidence(&self) -> Evidence {
+        let titles = |standing| self.with(standing).into_iter().map(|it| it.title.clone());
+        let mut evidence = self.evidence.clone();
+        evidence.add_found(titles(Standing::Worse));
+        evidence.add_inconclusive(titles(Standing::Undecided));
+        evidence
+    }
+
     fn with(&self, standing: Standing) -> Vec<&Entry> {
         let entries = self.entries.iter();
         entries.filter(|it| it.standing == standing).collect()
@@ -190,11 +223,7 @@ impl Comparison {
     }
 
     pub fn exit_status(&self) -> u8 {
-        match self.entries.iter().map(|it| it.standing).min() {
-            Some(Standing::Worse) => FAILED,
-            Some(Standing::Undecided) => NOT_JUDGED,
-            _ => 0,
-        }
+        self.whole_evidence().decide().status()
     }
 
     /// The verdict and the balance in one line.
@@ -275,8 +304,16 @@ impl Comparison {
         columns: Option<usize>,
         took_s: f64,
     ) -> Result<u8, CommandError> {
-        let status = self.exit_status();
         print_verbatim(&self.text(columns));
+        self.write(command, wanted, took_s)
+    }
+
+    /// [`Self::publish`] for a comparison that is already printed.
+    ///
+    /// # Errors
+    /// A file cannot be written.
+    pub fn write(&self, command: &str, wanted: Files<'_>, took_s: f64) -> Result<u8, CommandError> {
+        let status = self.exit_status();
         if let Some(path) = wanted.junit {
             let xml = junit::render(command, took_s, self.tests(command), (status, ""));
             files::write_junit(path, xml)?;

@@ -32,6 +32,7 @@ pub struct Gate<'a> {
     /// The text of the updated expectations, and the number of their causes.
     update: Option<(String, usize)>,
     is_incomplete: bool,
+    of_evidence: String,
 }
 
 /// The cause under which expectations list a feature that the service does not offer.
@@ -61,6 +62,7 @@ impl<'a> Gate<'a> {
             unseen: BTreeSet::new(),
             update: None,
             is_incomplete: false,
+            of_evidence: String::new(),
         })
     }
 
@@ -118,12 +120,22 @@ impl<'a> Gate<'a> {
         self.add("run", reason, Status::NotJudged, "");
     }
 
+    /// Sets what the [evidence](crate::evidence::Evidence::last_lines) says below everything else.
+    pub fn set_last_lines(&mut self, lines: String) {
+        self.of_evidence = lines;
+    }
+
     /// Prints the last lines, writes the files, and returns the exit status. `ended` is the command's own result, after its
     /// clean-up.
     ///
     /// # Errors
     /// The command has failed, or a file cannot be written.
     pub fn close(mut self, ended: Result<u8, CommandError>) -> Result<u8, CommandError> {
+        let of_evidence = std::mem::take(&mut self.of_evidence);
+        self.conclude(ended).inspect(|_| print(&of_evidence))
+    }
+
+    fn conclude(mut self, ended: Result<u8, CommandError>) -> Result<u8, CommandError> {
         if self.options.expectations.is_none() && self.options.junit.is_none() {
             return ended;
         }

@@ -1,5 +1,7 @@
 //! What makes `check`, `explore`, `soak` and `bench` gates in CI.
 //!
+//! `evidence` decides every exit status from what was asked for, judged and found.
+//!
 //! `baseline` decides and reports whether a change is worse than the build that it started from.
 //!
 //! Without a second build, a command compares its findings with a file of expectations, in a format of its own. `causes` does
@@ -14,6 +16,8 @@ pub mod actions;
 pub mod baseline;
 #[doc(hidden)]
 pub mod causes;
+#[doc(hidden)]
+pub mod evidence;
 #[doc(hidden)]
 pub mod files;
 #[doc(hidden)]

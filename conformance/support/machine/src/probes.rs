@@ -15,7 +15,7 @@ use crate::state::{BAND_S, EXPIRY_WAIT_S, INSTANT_S, PERIOD_S_MIN, State};
 use crate::step::{BUCKET, Checks, body, call, full_name, merged, variable};
 use crate::stories::{CHECK, KEYS, TABLE, import, item, kept_by, key, put};
 use crate::write::{Action, Edit, Route, Write};
-use crate::{EXPIRES, Feature, Machine, Origin, Path, Program};
+use crate::{EXPIRES, Feature, Known as _, Machine, Origin, Path, Program};
 
 /// The longest that a probe waits on a real clock.
 pub const QUICK_PROBE_S: u64 = 3 * INSTANT_S as u64;
@@ -24,7 +24,10 @@ impl Feature {
     /// If the service `has_backups`, a change of a table has to spare one that was taken before.
     pub fn probe(self, has_backups: bool) -> Program {
         let program = self.machine(None).run(self.operations(has_backups));
-        with_question(program, self.last_question())
+        match self {
+            Self::TimeToLive => with_expiry_check(program),
+            _ => with_question(program, self.last_question()),
+        }
     }
 
     /// The probe for a real clock. It leaves out the long waits, so it may show only that the service offers the feature.
@@ -46,6 +49,19 @@ impl Feature {
         with_question(machine.program, self.quick_question())
     }
 
+    /// The probe of a path on a real clock, with as many of its waits as fit. It may use the `others` to wait less.
+    pub fn probe_within(self, wait_s_max: u64, others: impl IntoIterator<Item = Self>) -> Program {
+        let mut machine = self.machine(Some(wait_s_max.cast_signed()));
+        machine.state = State {
+            wait_s_left: machine.state.wait_s_left,
+            ..State::new(others.into_iter().chain([self]))
+        };
+        for operation in self.operations(false) {
+            machine.advance(&operation);
+        }
+        machine.program
+    }
+
     fn machine(self, wait_s_left: Option<i64>) -> Machine {
         let path = (self == Self::SystemIndexes).then_some(Self::SystemBackups);
         let state = State {
@@ -61,17 +77,6 @@ impl Feature {
     /// The step that shows a feature to be missing, if no request for it is rejected.
     fn last_question(self) -> Option<CallStep> {
         let (step, expectation, reason) = match self {
-            Self::TimeToLive => (
-                call(
-                    "GetItem",
-                    json!({ "TableName": full_name(TABLE), "Key": key("b"), "ConsistentRead": true }),
-                ),
-                Expectation {
-                    absent: vec!["/Item/pk".to_owned()],
-                    ..Expectation::default()
-                },
-                "expired items are not deleted",
-            ),
             Self::SystemIndexes => (
                 call("DescribeTable", json!({ "TableName": full_name(TABLE) })),
                 body(
@@ -264,6 +269,19 @@ impl Feature {
             ],
         }
     }
+}
+
+/// A service that has accepted a time to live offers it, so an item that stays is a defect.
+fn with_expiry_check(program: Program) -> Program {
+    let input = json!({ "TableName": full_name(TABLE), "Key": key("b"), "ConsistentRead": true });
+    let is_gone = Expectation {
+        absent: vec!["/Item/pk".to_owned()],
+        ..Expectation::default()
+    };
+    let mut program = with_question(program, Some(call("GetItem", input).expect(is_gone)));
+    let (_, origin) = program.steps.last_mut().known("the question");
+    (origin.subject, origin.clause) = ("time to live".to_owned(), "TTL-006");
+    program
 }
 
 fn with_question(mut program: Program, question: Option<CallStep>) -> Program {

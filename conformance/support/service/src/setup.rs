@@ -1,6 +1,7 @@
 //! Opens the service that the options name: AWS, a started process, an endpoint, the embedded server or the in-process model.
 
-use std::sync::Arc;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use lookback_cases::aws::shared_bucket::SharedBucket;
 use lookback_cases::case::Need;
@@ -21,6 +22,21 @@ use crate::aws::args::AwsArgs;
 use crate::aws::{Location, sweep_command_with_connection};
 use crate::connection::At;
 use crate::owned::OwnedRun;
+
+/// The services in this process, by the URLs that stand for them.
+static IN_PROCESS: Mutex<BTreeMap<String, Arc<dyn Target>>> = Mutex::new(BTreeMap::new());
+
+/// Makes `--endpoint URL` mean a service in this process. Whole commands can then run in virtual time, which sockets would not follow.
+#[doc(hidden)]
+pub fn serve_in_process(url: &str, service: Arc<dyn Target>) {
+    let mut services = IN_PROCESS.lock().unwrap_or_else(PoisonError::into_inner);
+    services.insert(url.to_owned(), service);
+}
+
+fn in_process_at(url: &str) -> Option<Arc<dyn Target>> {
+    let services = IN_PROCESS.lock().unwrap_or_else(PoisonError::into_inner);
+    services.get(url).cloned()
+}
 
 /// What the options of a command say about its service. The first of `aws`, `start_cmd` and the endpoint that is given counts.
 pub struct Named<'a> {
@@ -73,6 +89,9 @@ impl TargetSetup {
         if let Some(command) = named.start_cmd {
             let started = Launcher::start_first(command, at.connect_options(), lacks).await?;
             return Ok(Self::on_started(started));
+        }
+        if let Some(service) = at.endpoint.as_deref().and_then(in_process_at) {
+            return Ok(Self::on_target(service));
         }
         if let Some(url) = &at.endpoint {
             let endpoint = at.connect(url, named.name).await?.without(lacks);

@@ -157,9 +157,10 @@ impl GateReport {
                 self.gate.slowdown_pct_max
             ),
             entries,
-            changed_rows: Vec::new(),
             is_one_sided: true,
+            ..baseline::Comparison::default()
         }
+        .resting_on(self.gate.evidence())
     }
 
     fn name(&self, index: usize) -> &str {

@@ -3,6 +3,7 @@
 mod against;
 mod case_files;
 mod clock;
+mod evidence;
 mod execute;
 mod failed;
 mod options;
@@ -20,7 +21,7 @@ use std::time::Instant;
 
 use crate::cli::progress::Progress;
 use lookback_command::{
-    CommandError, EXIT_ERROR, INTERRUPTED, Signals, listen, print, print_diagnostic,
+    CommandError, EXIT_ERROR, INTERRUPTED, Signals, columns, listen, print, print_diagnostic,
 };
 use lookback_gate::baseline::publish_error;
 use lookback_service::owned::Completion;
@@ -179,12 +180,14 @@ impl<'a> Check<'a> {
         };
         print(&notice);
         let runs = invocation::with_earlier_results(store, Vec::new());
-        let update_message = self.update_expectations(&runs, &Options::new())?;
+        let update_message = self.update_expectations(&runs, &Options::new());
         let report = self.report_of(&runs, None, 0.0);
-        let outcome = self.output.outcome(&report);
+        let evidence = self.args.evidence(self.corpus, &report, &runs);
+        let outcome = self.output.outcome(&report, evidence);
         self.output.print(&report, &outcome, self.corpus);
-        print(&update_message);
+        print(&update_message?);
         self.output.write(&report, &outcome, self.corpus)?;
+        print(&outcome.last_lines(columns()));
         Ok(Some(outcome.status))
     }
 
@@ -326,8 +329,8 @@ impl<'a> Check<'a> {
         soak: impl Future<Output = Result<u8, CommandError>>,
     ) -> Result<u8, CommandError> {
         let update_message = match results.completion.is_complete() {
-            true => self.update_expectations(&results.runs, &results.options)?,
-            false => String::new(),
+            true => self.update_expectations(&results.runs, &results.options),
+            false => Ok(String::new()),
         };
         let flaky = self.recount(setup, &mut results).await?;
         own_cases::note_doubts(self.corpus, &mut results.runs).await;
@@ -354,9 +357,12 @@ impl<'a> Check<'a> {
         let replay_status = history_verdicts.as_ref().map_or(EXIT_ERROR, |it| {
             u8::from(!traces::all_as_before(it.as_deref().unwrap_or_default()))
         });
+        let mut evidence = self.args.evidence(self.corpus, &report, &results.runs);
+        let refusals = results.options.shared.lacks().partial_refusals();
+        evidence.add_found(evidence::partial_refusals(refusals, &report));
         let outcome = self
             .output
-            .outcome(&report)
+            .outcome(&report, evidence)
             .and_soak_status(*soak_status.as_ref().unwrap_or(&EXIT_ERROR))
             .and(
                 replay_status,
@@ -391,8 +397,8 @@ impl<'a> Check<'a> {
             ));
         }
         self.print_hints(&report, &results);
-        print(&update_message);
         self.output.write(&report, &outcome, self.corpus)?;
+        print(&update_message?);
         if let Some(store) = &self.resume_store {
             print(&invocation::finish(store)?);
         }
@@ -416,6 +422,7 @@ impl<'a> Check<'a> {
                 self.replaced_count(&results.runs),
             ));
         }
+        print(&outcome.last_lines(columns()));
         match self
             .args
             .pytest

@@ -11,6 +11,8 @@ use std::collections::BTreeMap;
 use lookback_command::counted;
 use lookback_gate::baseline::{ChangedRow, Comparison, Entry, Standing};
 
+use lookback_gate::evidence::Evidence;
+
 use super::paths::Row;
 use super::{Judged, Outcome};
 use crate::check::Suspects;
@@ -62,7 +64,7 @@ impl Sources<'_> {
     }
 }
 
-/// Adds the entries and the changed rows to `comparison`. `reports` are those of the baseline and of the change, and `command`
+/// Adds the entries, the changed rows and the `evidence` about the change to `comparison`. `reports` are those of the baseline and of the change, and `command`
 /// repeats the whole run. In the report that is returned, only the cases of failing entries are unexpected or unsettled.
 pub fn conclude(
     suspects: &Suspects<'_>,
@@ -70,6 +72,7 @@ pub fn conclude(
     [of_baseline, report]: [Judged; 2],
     command: &str,
     comparison: &mut Comparison,
+    evidence: impl FnOnce(&Judged) -> Evidence,
 ) -> (Judged, Outcome) {
     let sources = Sources {
         suspects,
@@ -94,14 +97,16 @@ pub fn conclude(
     comparison.changed_rows = changed_rows(corpus, [&of_baseline, &report]);
     let report = report.edited(|view| {
         for case in &mut view.cases {
+            if suspects.is_accepted(&case.id) {
+                case.expected = Some("--accept".to_owned());
+            }
             case.standing = *standings.get(&case.id).unwrap_or(&CaseStanding::Expected);
         }
     });
-    let text = comparison.conclusion();
-    (
-        report,
-        Outcome::success(&text).and(comparison.exit_status(), &text),
-    )
+    *comparison = std::mem::take(comparison).resting_on(evidence(&report));
+    let mut outcome = Outcome::decided(comparison.whole_evidence(), "");
+    outcome.text = comparison.conclusion();
+    (report, outcome)
 }
 
 fn changed_rows(corpus: &Corpus, reports: [&Judged; 2]) -> Vec<ChangedRow> {

@@ -154,32 +154,35 @@ pub fn outcome_between(before: &Judged, now: &Judged) -> Outcome {
     } else {
         "no common case passed or failed in the later run"
     };
-    Outcome::success(&format!(
+    let mut evidence = lookback_gate::evidence::Evidence::default();
+    evidence.add_judged("the two reports", true);
+    let success = format!(
         "nothing is worse in {}",
         counted(common.cases, "common case")
-    ))
-    .and_if(
-        regressions > 0,
-        FAILED,
-        &format!("{} got worse", counted(regressions, "case")),
-    )
-    .and_if(
-        newly_wrong > 0,
-        FAILED,
-        &format!(
-            "wrong data in {} without a verdict before",
-            counted(newly_wrong, "case")
-        ),
-    )
-    .and_if(
-        now_unjudged > 0,
-        NOT_JUDGED,
-        &format!(
-            "no verdict for {} that passed before",
-            counted(now_unjudged, "case")
-        ),
-    )
-    .and_if(common.attempted == 0, NOT_JUDGED, none_attempted)
+    );
+    Outcome::decided(evidence, &success)
+        .and_if(
+            regressions > 0,
+            FAILED,
+            &format!("{} got worse", counted(regressions, "case")),
+        )
+        .and_if(
+            newly_wrong > 0,
+            FAILED,
+            &format!(
+                "wrong data in {} without a verdict before",
+                counted(newly_wrong, "case")
+            ),
+        )
+        .and_if(
+            now_unjudged > 0,
+            NOT_JUDGED,
+            &format!(
+                "no verdict for {} that passed before",
+                counted(now_unjudged, "case")
+            ),
+        )
+        .and_if(common.attempted == 0, NOT_JUDGED, none_attempted)
 }
 
 /// The changes as text: regressions, new passes, other changes, and totals.

@@ -4,6 +4,7 @@
 //! unsupported and the target's expectation file lists none of them.
 
 use lookback_command::{EXIT_ERROR, INTERRUPTED, counted};
+use lookback_gate::evidence::Evidence;
 use lookback_gate::outcome::{self, nothing_unexpected, worse};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -33,11 +34,19 @@ pub struct Outcome {
     /// Whether cases wait for a later invocation with `--resume`.
     #[serde(skip)]
     is_pending: bool,
+    /// What the status rests on.
+    #[serde(skip)]
+    evidence: Evidence,
 }
 
 impl Outcome {
     /// The outcome of the cases of a report.
     pub fn of(report: &Report) -> Self {
+        Self::of_cases(report, Evidence::default())
+    }
+
+    /// The outcome of the cases of a report, and of what else the run has `evidence` about.
+    pub(crate) fn of_cases(report: &Report, mut evidence: Evidence) -> Self {
         let cases_with = |standing| {
             report
                 .cases
@@ -49,7 +58,7 @@ impl Outcome {
         });
         // An unfinished `--resume` run exits with 0, so that scripts continue it.
         let pending = report.figures.pending;
-        let mut outcome = Self::success(&match known_deviations.count() {
+        let mut success = match known_deviations.count() {
             _ if pending > 0 => format!(
                 "{PENDING}: {} to be judged by a later start; nothing unexpected so far",
                 counted(pending, "case")
@@ -57,13 +66,12 @@ impl Outcome {
             known => {
                 nothing_unexpected(known, "verdict other than pass", "verdicts other than pass")
             }
-        });
-        outcome.is_pending = pending > 0;
+        };
         if let new @ 1.. = report.cases.iter().filter(|case| case.is_new()).count() {
-            outcome.text += &format!("; not counted: {}", counted(new, "new case"));
+            success += &format!("; not counted: {}", counted(new, "new case"));
         }
         if let Some(unsupported) = mostly_unsupported(report) {
-            outcome.text += &format!(
+            success += &format!(
                 "; warning: {unsupported} of {} were not judged, because they are unsupported",
                 counted(report.cases.len(), "case")
             );
@@ -83,59 +91,61 @@ impl Outcome {
         let all_data_cases_unsupported = data_cases.peek().is_some()
             && data_cases
                 .all(|case| case.verdict == Verdict::Unsupported && case.expected.is_none());
-        outcome
-            .and_if(
-                unexpected > 0,
-                FAILED,
-                &counted(unexpected, "unexpected verdict"),
-            )
-            .and_if(
-                unsettled > 0,
-                NOT_JUDGED,
-                &format!(
-                    "{} without the verdict that was expected",
-                    counted(unsettled, "case")
-                ),
-            )
-            .and_if(
-                none_passed_or_failed,
-                NOT_JUDGED,
-                "nothing was judged: no case passed or failed",
-            )
-            .and_if(
-                all_data_cases_unsupported && !none_passed_or_failed,
-                NOT_JUDGED,
-                "no data was judged: every backup, export and import is unsupported",
-            )
+        evidence.set_pending(pending > 0);
+        evidence.add_judged("cases", report.cases.iter().any(passed_or_failed));
+        evidence.add_found((unexpected > 0).then(|| counted(unexpected, "unexpected verdict")));
+        evidence.add_inconclusive((unsettled > 0).then(|| {
+            let cases = counted(unsettled, "case");
+            format!("{cases} without the verdict that was expected")
+        }));
+        let unjudged = match (none_passed_or_failed, all_data_cases_unsupported) {
+            (true, _) => Some("nothing was judged: no case passed or failed"),
+            (_, true) => Some("no data was judged: every backup, export and import is unsupported"),
+            _ => None,
+        };
+        evidence.add_inconclusive(unjudged.map(str::to_owned));
+        Self {
+            is_pending: pending > 0,
+            ..Self::decided(evidence, &success)
+        }
     }
 
     /// The outcome of a run that only has to reach `level`. The status of a soak that the level requires is added by the caller.
     #[doc(hidden)]
-    pub fn of_level(report: &Report, level: Level) -> Self {
+    pub fn of_level(report: &Report, level: Level, mut evidence: Evidence) -> Self {
         let name = level.name;
         let required = report
             .levels
             .iter()
             .filter(|it| it.name == name || level.builds_on(&it.name));
-        let missed = required.filter(|it| !it.is_reached_but_for_soak());
-        missed.fold(
-            Self::success(&format!("the level {name} is reached")),
-            |outcome, it| {
-                let status = if it.failed > 0 { FAILED } else { NOT_JUDGED };
-                outcome.and(
-                    status,
-                    &format!("the level {} is not reached: {}", it.name, it.distance()),
-                )
-            },
-        )
+        for it in required {
+            let missed = format!("the level {} is not reached: {}", it.name, it.distance());
+            match (it.is_reached_but_for_soak(), it.failed) {
+                (true, _) => evidence.add_judged(&it.name, true),
+                (false, 0) => evidence.add_inconclusive([missed]),
+                (false, _) => evidence.add_found([missed]),
+            }
+        }
+        Self::decided(evidence, &format!("the level {name} is reached"))
     }
 
-    pub(super) fn success(text: &str) -> Self {
+    /// `success` is the text of status 0.
+    pub(super) fn decided(evidence: Evidence, success: &str) -> Self {
+        let decision = evidence.decide();
         Self {
-            status: 0,
+            status: decision.status(),
+            text: match decision.status() {
+                0 => success.to_owned(),
+                _ => decision.reasons().join("; "),
+            },
             is_pending: false,
-            text: text.to_owned(),
+            evidence,
         }
+    }
+
+    /// See [`Evidence::last_lines`].
+    pub(crate) fn last_lines(&self, columns: Option<usize>) -> String {
+        self.evidence.last_lines(columns)
     }
 
     /// Merges in the exit status and message of another phase of the run, such as its soak test. Status 0 changes nothing; of

@@ -7,7 +7,7 @@
 //! in the row of the path that is blamed.
 
 mod counts;
-
+pub(crate) mod coverage;
 mod proof;
 mod seen;
 mod shows;

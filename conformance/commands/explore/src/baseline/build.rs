@@ -14,7 +14,7 @@ use lookback_traffic::{program, recovery};
 
 use crate::campaign::{Pair, Plan};
 use crate::execute::ProgramResult;
-use crate::recovery::{Execution, Explorer, case_of};
+use crate::recovery::{Execution, Explorer, Redraw, case_of};
 
 /// One build of a service.
 pub struct Build {
@@ -52,6 +52,15 @@ impl Sample {
             case: Box::new(execution.case.clone()),
             program: Some(Box::new(program)),
         }
+    }
+
+    /// The sample of a recovery program that has run before, and so has a valid case.
+    pub fn drawn(program: Option<recovery::Program>, redraw: &Redraw) -> Option<Self> {
+        let script = redraw();
+        Some(Self::Case {
+            case: Box::new(case_of(&script, 0).ok()?),
+            program: Some(Box::new((program, script.into()))),
+        })
     }
 
     /// The case of a recovery program, up to this step.
@@ -125,6 +134,12 @@ impl Build {
         })
     }
 
+    /// How many samples run at once.
+    pub(super) fn jobs(&self) -> usize {
+        let processes = self.explorer.instances.count_max;
+        processes.unwrap_or(self.explorer.settings().jobs).max(1)
+    }
+
     pub(super) fn item_jobs(&self, plan: &Plan) -> usize {
         self.explorer
             .instances
@@ -158,9 +173,8 @@ impl Build {
                 }
             }
         });
-        let jobs = (self.explorer.instances.count_max).unwrap_or(self.explorer.settings().jobs);
         futures::stream::iter(runs)
-            .buffered(jobs.max(1))
+            .buffered(self.jobs())
             .try_collect()
             .await
     }

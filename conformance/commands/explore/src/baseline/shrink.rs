@@ -13,7 +13,6 @@ use lookback_reproduce::{Failure, NotReproduced, Reproduction, reproduce};
 
 use super::Builds;
 use super::build::{Run, Sample};
-use super::findings::Loss;
 use super::suspect::Suspect;
 use crate::assertion::failing_case;
 use crate::campaign::Pair;
@@ -44,7 +43,7 @@ impl Builds<'_> {
         let mut worse = std::mem::take(&mut self.state().worse);
         worse.sort_by_key(|(it, _)| it.loss.tier);
         // No single program shows what needs the whole run.
-        let shrinks = (worse.iter_mut())
+        let shrinks = (worse.iter())
             .filter_map(|(suspect, needs_whole_run)| (!*needs_whole_run).then_some(suspect))
             .take(options.findings_max)
             .map(|suspect| self.save_one(suspect, source, options, command, progress));
@@ -53,10 +52,9 @@ impl Builds<'_> {
         saved.into_iter().filter_map(Result::transpose).collect()
     }
 
-    /// A recovery program gets the loss of its shrunk case. That of an item program already names one call.
     async fn save_one(
         &self,
-        suspect: &mut Suspect,
+        suspect: &Suspect,
         source: &Source,
         options: &Options,
         command: &str,
@@ -65,11 +63,7 @@ impl Builds<'_> {
         let Some(mut entry) = self.entry_of(suspect, options, command).await else {
             return Ok(None);
         };
-        let (title, tier, folder) = (
-            suspect.loss.title.clone(),
-            suspect.loss.tier,
-            options.folder_in(source),
-        );
+        let (title, folder) = (suspect.loss.title.clone(), options.folder_in(source));
         let (stops, note) = (
             || self.is_late() || self.control.ended.load(Ordering::Relaxed),
             |tries, steps| progress.note(tries, steps),
@@ -79,7 +73,7 @@ impl Builds<'_> {
             .explorer
             .limits(options.tries_max, &stops, &note);
         let is_of_items = matches!(suspect.sample(), Sample::Items { .. });
-        let service = |case| async move { Some(self.run_on_both(case, is_of_items).await?.0) };
+        let service = |case| async move { self.run_on_both(case, is_of_items).await };
         let shrunk = Box::pin(reproduce(&entry.case, &entry.failure, limits, service)).await;
         if let Err(NotReproduced::Internal(why)) = &shrunk {
             return Err(crate::saver::internal_error(why, self.plan.seed));
@@ -92,19 +86,6 @@ impl Builds<'_> {
             }));
         };
         let (path, test) = entry.write(&shrunk, &folder, &clauses(source)?, command)?;
-        let clause = entry.case.clauses.first().cloned();
-        if !is_of_items && let Some((_, Some(loss))) = self.run_on_both(entry.case, false).await {
-            suspect.loss = Loss {
-                title: title.clone(),
-                tier,
-                clause,
-                ..loss
-            };
-            self.state().entries.insert(
-                (Standing::Worse, tier, title.clone()),
-                suspect.entry(Standing::Worse),
-            );
-        }
         Ok(Some(Saved {
             title,
             path,
@@ -112,15 +93,11 @@ impl Builds<'_> {
         }))
     }
 
-    /// The result of a case on the change, whose last step fails only if it is worse than on the baseline, and that loss.
+    /// The result of a case on the change, whose last step fails only if it is worse than on the baseline.
     /// An item program tells more places of a response apart than its case, so there it is enough to be wrong in another way.
-    async fn run_on_both(
-        &self,
-        case: Case,
-        is_of_items: bool,
-    ) -> Option<(CaseResult, Option<Loss>)> {
+    async fn run_on_both(&self, case: Case, is_of_items: bool) -> Option<CaseResult> {
         let (last, samples) = (case.steps.len().checked_sub(1), [Sample::saved(case)]);
-        let (change, mut loss) = (self.change.run(&samples).await.ok()?.pop()?, None);
+        let change = self.change.run(&samples).await.ok()?.pop()?;
         // An item program and its case may put one difference into different tiers.
         let any_tier = lookback_cases::tier::Tier::Wording;
         let wrong_values = |run: &Run| match run {
@@ -138,7 +115,7 @@ impl Builds<'_> {
         if change.has_defect(any_tier) {
             let baseline = self.baseline.run(&samples).await.ok()?.pop()?;
             let losses = change.losses(&baseline, any_tier);
-            loss = losses
+            let loss = losses
                 .into_iter()
                 .find(|it| it.standing == Standing::Worse && it.step == last);
             is_worse =
@@ -152,7 +129,7 @@ impl Builds<'_> {
             .failure
             .iter_mut()
             .for_each(|it| it.0.retain(|it| is_worse || it.step.index != last));
-        Some((change.run, loss))
+        Some(change.run)
     }
 
     async fn entry_of(&self, suspect: &Suspect, options: &Options, command: &str) -> Option<Entry> {

@@ -3,6 +3,7 @@
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 
+use futures::StreamExt as _;
 use lookback_cases::tier::Tier;
 use lookback_command::{CommandError, counted, print_diagnostic};
 use lookback_gate::baseline::{Badness, Charge, Entry, Scope, Standing, Turn};
@@ -17,9 +18,25 @@ const RARE_RUNS: usize = 3;
 /// A sample of the search, with its runs on the baseline and on the change.
 pub(super) struct Sent {
     pub sample: Sample,
+    pub runs: [Run; 2],
+}
+
+/// All that the search keeps of a sample without a suspect, so that its memory does not grow with its steps.
+#[derive(Clone)]
+pub(super) struct Recipe {
     /// The limit of its waits, if that is not `--max-wait`.
     pub wait_s_max: Option<u64>,
-    pub runs: [Run; 2],
+    draw: Arc<dyn Fn() -> Option<Sample> + Send + Sync>,
+}
+
+impl Recipe {
+    pub fn new(
+        wait_s_max: Option<u64>,
+        draw: impl Fn() -> Option<Sample> + Send + Sync + 'static,
+    ) -> Self {
+        let draw = Arc::new(draw);
+        Self { wait_s_max, draw }
+    }
 }
 
 #[derive(Clone)]
@@ -237,11 +254,10 @@ impl Builds<'_> {
     /// Runs samples on new processes of both builds. `None` if a clock has stood.
     async fn on_both(
         &self,
-        scope: Scope,
         samples: &[(&Sample, Option<u64>)],
     ) -> Result<Option<[Vec<Run>; 2]>, CommandError> {
         let run = async |build: &Build| {
-            let build = build.renewed(scope).await?;
+            let build = build.renewed(Scope::Alone).await?;
             let runs = build.run_all(samples).await?;
             let has_followed = build.explorer.clock_error().await.is_none();
             Ok::<_, CommandError>(has_followed.then_some(runs))
@@ -257,7 +273,7 @@ impl Builds<'_> {
         let samples = suspects
             .iter()
             .flat_map(|(_, it, count)| vec![(it.sample(), None); *count]);
-        let Some(runs) = self.on_both(Scope::Alone, &Vec::from_iter(samples)).await? else {
+        let Some(runs) = self.on_both(&Vec::from_iter(samples)).await? else {
             return Ok(Vec::new());
         };
         let mut runs = runs.map(Vec::into_iter);
@@ -271,8 +287,8 @@ impl Builds<'_> {
         Ok(pairs.collect())
     }
 
-    /// Repeats the search up to the last of these suspects. What wears out strikes other programs in each run, so any loss counts
-    /// that is as severe as the suspect's, and has not been acquitted.
+    /// Repeats the search up to the last of these suspects. What wears out strikes other programs in each run, so any loss beside
+    /// the other build counts that is as severe as the suspect's, and has not been acquitted.
     async fn repeat_all(
         &self,
         suspects: &[(usize, Suspect, usize)],
@@ -283,29 +299,41 @@ impl Builds<'_> {
         ));
         let count = suspects.iter().map(|it| it.1.number + 1).max().unwrap_or(0);
         let sent = Vec::from_iter(self.state().sent.iter().take(count).cloned());
-        let samples = Vec::from_iter(sent.iter().map(|it| (&it.sample, it.wait_s_max)));
-        let Some(runs) = self.on_both(Scope::WholeRun, &samples).await? else {
-            return Ok(Vec::new());
-        };
-        let state = self.state();
-        let losses = runs.map(|runs| {
-            let losses = runs
-                .iter()
-                .zip(&sent)
-                .enumerate()
-                .flat_map(|(number, (run, first))| {
-                    let mut losses = state.losses(run, &first.runs[0], self.tier);
-                    losses.retain(|it| {
+        let (baseline, change) = &futures::try_join!(
+            self.baseline.renewed(Scope::WholeRun),
+            self.change.renewed(Scope::WholeRun)
+        )?;
+        let repetitions = sent.iter().enumerate().map(|(number, recipe)| async move {
+            let sample = (recipe.draw)();
+            let samples = Vec::from_iter(sample.iter().map(|it| (it, recipe.wait_s_max)));
+            let runs = futures::try_join!(baseline.run_all(&samples), change.run_all(&samples))?;
+            Ok::<_, CommandError>((number, runs))
+        });
+        let mut repetitions = futures::stream::iter(repetitions).buffered(change.jobs());
+        // For each build, whether each loss is that of a check, and its tier.
+        let mut losses = [Vec::new(), Vec::new()];
+        while let Some(repetition) = repetitions.next().await {
+            let ((number, (on_baseline, on_change)), state) = (repetition?, self.state());
+            let pairs = on_baseline.iter().zip(&on_change);
+            let pairs = pairs.flat_map(|(one, other)| [(one, other), (other, one)]);
+            for ((run, other), kept) in pairs.zip(&mut losses) {
+                let own = state
+                    .losses(run, other, self.tier)
+                    .into_iter()
+                    .filter(|it| {
                         it.standing == Standing::Worse
                             && !state.acquitted.contains(&(number, it.check.clone()))
                     });
-                    losses
-                });
-            Vec::from_iter(losses)
-        });
+                kept.extend(own.map(|it| (it.check.is_some(), it.tier)));
+            }
+        }
+        for build in [baseline, change] {
+            if build.explorer.clock_error().await.is_some() {
+                return Ok(Vec::new());
+            }
+        }
         let pairs = suspects.iter().map(|(_, Suspect { loss, .. }, _)| {
-            let is_alike =
-                |it: &&Loss| it.check.is_some() == loss.check.is_some() && it.tier <= loss.tier;
+            let is_alike = |it: &&(bool, Tier)| it.0 == loss.check.is_some() && it.1 <= loss.tier;
             Some(
                 losses
                     .each_ref()

@@ -7,9 +7,11 @@ use std::time::Instant;
 use lookback_cases::case::Case;
 use lookback_cases::corpus::Corpus;
 use lookback_command::{
-    CommandError, INTERRUPTED, Signals, columns, counted, listen, print_diagnostic,
+    CommandError, INTERRUPTED, Signals, columns, counted, listen, print, print_diagnostic,
+    print_verbatim,
 };
 use lookback_gate::baseline::{Comparison, Entry, Files, Standing};
+use lookback_gate::lines::Lines;
 use lookback_service::baseline::{creates_no_table, of_baseline};
 use lookback_service::owned::supervise;
 
@@ -103,6 +105,7 @@ impl Session<'_> {
         let builds = Builds::new(&changed, &unchanged, args.tier, &plan, &control);
 
         let (mut summary, mut items) = (Summary::default(), CampaignResult::default());
+        summary.leave_out_paths("--focus");
         let recovery = builds.decide(async {
             builds.accept(&args.accept, self.accepted_cases()?).await?;
             builds.replay(regression_cases, &mut summary).await?;
@@ -129,14 +132,6 @@ impl Session<'_> {
             return Err(creates_no_table(probe));
         }
         let (command, took_s) = (args.repeat_command(seed), started.elapsed().as_secs_f64());
-        let options = args.save_options();
-        let progress = crate::save::Progress::default();
-        let origin = crate::save::origin(seed);
-        let saving = builds.save(&self.corpus_source, &options, &origin, &progress);
-        let saved = monitor
-            .watch(|| format!("shrinking, {}", progress.text()), saving)
-            .await?;
-
         // As without a baseline, item programs alone judge a service that has no recovery.
         let mut entries = builds
             .entries(summary.programs > 0, focus != Focus::Recovery)
@@ -160,7 +155,7 @@ impl Session<'_> {
             );
         }
         let total_s = self.started.elapsed().as_secs_f64();
-        let comparison = Comparison {
+        let mut comparison = Comparison {
             baseline: args.baseline.name().unwrap_or_default().to_owned(),
             change: (args
                 .start_cmd
@@ -172,16 +167,28 @@ impl Session<'_> {
                 "{} of seed {seed} in {total_s:.0} s",
                 extent(&summary, &items)
             ),
-            entries: (entries.into_iter())
-                .map(|it| self.with_command(it, &saved, &command))
-                .collect(),
+            entries,
             ..Comparison::default()
-        };
+        }
+        .resting_on(Builds::evidence(&summary, items.programs));
+        let failing = comparison.entries.iter_mut();
+        for entry in failing.filter(|it| it.standing <= Standing::Undecided) {
+            entry.repeat = Some(command.clone());
+        }
+        print_verbatim(&comparison.text(columns()));
+
+        let (options, progress) = (args.save_options(), crate::save::Progress::default());
+        let origin = crate::save::origin(seed);
+        let saving = builds.save(&self.corpus_source, &options, &origin, &progress);
+        let saved = monitor
+            .watch(|| format!("shrinking, {}", progress.text()), saving)
+            .await;
+        self.add_saved(&mut comparison, saved.as_deref().unwrap_or_default());
         let files = Files {
             junit: args.junit.as_ref(),
             html: args.html.as_ref(),
         };
-        let status = comparison.publish("explore", files, columns(), total_s)?;
+        let status = comparison.write("explore", files, self.started.elapsed().as_secs_f64())?;
         if let Some(path) = &args.json {
             let info = RunInfo {
                 target: &change.name,
@@ -194,6 +201,7 @@ impl Session<'_> {
             run.against_baseline = Some(comparison);
             lookback_command::write(path, &run.json())?;
         }
+        saved?;
         Ok(match control.ended.load(Ordering::Relaxed) {
             true => INTERRUPTED,
             false => status,
@@ -212,11 +220,10 @@ impl Session<'_> {
         ))
     }
 
-    /// Adds the saved case of an entry, and the command that runs it; without one, the `command` that repeats the run.
-    fn with_command(&self, mut entry: Entry, saved: &[Saved], command: &str) -> Entry {
-        let saved = saved.iter().find(|it| it.title == entry.title);
-        if let Some(Saved { path, test, .. }) = saved.filter(|_| entry.standing == Standing::Worse)
-        {
+    /// Prints each saved case with the commands that run it, and adds those to its entry for the other reports.
+    fn add_saved(&self, comparison: &mut Comparison, saved: &[Saved]) {
+        for Saved { title, path, test } in saved {
+            let mut facts = Vec::new();
             if let Some((shrunk, test)) = test {
                 let outline = shrunk.outline().replace("\n    ", "\n");
                 let text = format!(
@@ -225,15 +232,25 @@ impl Session<'_> {
                     path.display(),
                     outline.trim()
                 );
-                entry = entry
-                    .with("shrunk to", text)
-                    .with("test", self.args.pytest_command(test));
+                facts.push(("shrunk to".to_owned(), text));
+                facts.push(("test".to_owned(), self.args.pytest_command(test)));
             }
-            entry.repeat = Some(self.args.check_command(path));
-        } else if entry.standing <= Standing::Undecided {
-            entry.repeat = Some(command.to_owned());
+            let (repeat, mut lines) = (self.args.check_command(path), Lines::new(2, 9, None));
+            facts.iter().for_each(|(label, it)| lines.line(label, it));
+            lines.command("repeat", &repeat);
+            print(&format!("\nsaved: {title}\n{}", lines.text()));
+            let mut entries = comparison.entries.iter_mut();
+            if let Some(entry) =
+                entries.find(|it| it.standing == Standing::Worse && it.title == *title)
+            {
+                entry.facts.extend(facts);
+                entry.repeat = Some(repeat);
+            }
         }
-        entry
+        // The end of a log is what a CI system shows.
+        if !saved.is_empty() {
+            print(&format!("\nresult         {}\n", comparison.conclusion()));
+        }
     }
 }
 

@@ -99,7 +99,12 @@ impl Monitor {
 /// Steps count when their program ends, which may take a minute. Until then, the requests show that the run is not stuck.
 pub fn recovery_progress(explorer: &Explorer, total: u64) -> String {
     let (judged, all) = explorer.judged_paths();
-    let steps = counts("recovery steps", &explorer.progress, total);
+    let steps = match explorer.untested_count.load(Ordering::Relaxed) {
+        count @ 1.. if explorer.progress.load(Ordering::Relaxed) == 0 => {
+            format!("testing features, {count} to go")
+        }
+        _ => counts("recovery steps", &explorer.progress, total),
+    };
     let requests = counted(explorer.instances.request_count(), "request");
     format!("{steps}, {requests}, {judged} of {all} paths judged")
 }

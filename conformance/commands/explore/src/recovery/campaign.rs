@@ -2,15 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering;
-use std::time::Instant;
 
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
+use lookback_cases::finding::RecoveryPath;
 use lookback_cases::run::Verdict;
 use lookback_cases::tier::Tier;
 use lookback_traffic::recovery::Feature;
 use lookback_traffic::recovery::situation::Pair;
 
+use tokio::time::Instant;
+
+use super::coverage::Endings;
 use super::execute::{Abort, Execution, Planned, model_failure, step_count};
 use super::schedule::{FIRST_PROGRAMS, Schedule, Support};
 use super::{Explorer, Finding, Summary};
@@ -30,12 +33,24 @@ impl Explorer {
 
     /// Like [`Self::explore`]. With `builds`, those get every result, and say when to stop.
     pub(crate) async fn explore_beside(&self, summary: &mut Summary, builds: Option<&Builds<'_>>) {
-        let started = Instant::now();
+        let (started, mut endings) = (std::time::Instant::now(), Endings::default());
         summary.lost = self
-            .run_batches(summary, builds)
+            .run_batches(summary, &mut endings, builds)
             .await
             .err()
             .map(|error| error.to_string());
+        // The state machine begins with a probe of each path, as far as that has time to wait.
+        let narrowed_by = match (self.settings.is_guided, self.has_movable_clock) {
+            (true, true) => None,
+            (true, false) => Some("--max-wait"),
+            (false, _) => Some("--steps"),
+        };
+        summary.cover(&endings, narrowed_by);
+        summary.accept_known_gaps(&self.settings.gate);
+        // Beside a baseline, only a difference between the builds counts.
+        if builds.is_none() {
+            self.record_partial_refusals(summary);
+        }
         summary.took_s = started.elapsed().as_secs_f64();
         summary.interrupted = self.is_interrupted();
     }
@@ -44,16 +59,20 @@ impl Explorer {
     async fn schedule(
         &self,
         summary: &mut Summary,
+        endings: &mut Endings,
         builds: Option<&Builds<'_>>,
     ) -> Result<Option<Schedule<'_>>, Abort> {
         let settings = &self.settings;
         if settings.is_guided {
             return Ok(Some(match self.has_movable_clock {
                 true => Schedule::of_machine(settings),
-                false => self.schedule_on_real_clock(summary, builds).await?,
+                false => {
+                    self.schedule_on_real_clock(summary, endings, builds)
+                        .await?
+                }
             }));
         }
-        let missing = self.probe(summary, builds).await?;
+        let missing = self.probe(summary, endings, builds).await?;
         if missing.is_superset(
             &[
                 Feature::Backups,
@@ -77,10 +96,11 @@ impl Explorer {
     async fn run_batches(
         &self,
         summary: &mut Summary,
+        endings: &mut Endings,
         builds: Option<&Builds<'_>>,
     ) -> Result<(), Abort> {
         let settings = &self.settings;
-        let Some(mut schedule) = self.schedule(summary, builds).await? else {
+        let Some(mut schedule) = self.schedule(summary, endings, builds).await? else {
             return Ok(());
         };
         let batches_max = self.instances.count_max.unwrap_or(1);
@@ -97,50 +117,61 @@ impl Explorer {
             while running.len() < batches_max && !self.is_interrupted() && !has_enough(summary) {
                 let batch =
                     Vec::from_iter(std::iter::from_fn(|| schedule.next()).take(self.batch_size()));
-                let Some(&(number, Planned { probed, .. })) = batch.first() else {
+                let Some(&(number, ref first)) = batch.first() else {
                     break;
                 };
                 // However short its time, a run judges every path.
-                let until = settings
-                    .searches_until
-                    .filter(|_| !probed.is_some_and(|it| it.is_path()));
-                if until.is_some_and(|it| Instant::now() >= it) {
-                    break;
+                let is_of_path = |it: &Planned| it.probed.is_some_and(|it| it.is_path());
+                let until = settings.searches_until.map(Instant::from_std);
+                let is_late = until.is_some_and(|it| Instant::now() >= it);
+                if is_late && !is_of_path(first) {
+                    schedule.drop_all_but_paths();
+                    continue;
                 }
                 started.insert(number, None);
                 running.push(async move {
                     if let Some(builds) = builds
                         && !builds.may_search().await
                     {
-                        return Ok((number, probed, Vec::new()));
+                        return Ok((number, Vec::new()));
                     }
-                    let batch = batch.into_iter().map(|it| it.1).collect();
+                    let (numbers, batch): (Vec<_>, _) = batch.into_iter().unzip();
                     let executions =
                         self.run_batch(batch, settings.wait_s_max, until, builds, count_progress);
-                    Ok::<_, Abort>((number, probed, self.confirm(executions.await?).await))
+                    let mut executions = executions.await?;
+                    // Every shard runs all probes.
+                    for (execution, number) in executions.iter_mut().zip(numbers) {
+                        execution.is_aside |= !settings.shard.contains(number);
+                    }
+                    Ok::<_, Abort>((number, self.confirm(executions).await))
                 });
             }
+            (self.untested_count).store(schedule.untested_count(), Ordering::Relaxed);
             let ended = running.next().await.transpose()?;
             let is_last = ended.is_none();
-            if let Some((number, probed, mut executions)) = ended {
+            if let Some((number, mut executions)) = ended {
                 schedule.note_end(number);
-                for (execution, model_failure) in &executions {
+                for (execution, model_failure) in &mut executions {
                     self.note_end(summary, execution);
-                    if model_failure.is_none() && probed.is_none() && settings.keeps_going {
-                        self.save_drafts(execution);
+                    match execution.probed {
+                        Some(feature) if !execution.is_cut_off => {
+                            let support = execution.support(feature);
+                            schedule.note(feature, support);
+                            endings.note(feature, execution);
+                            schedule.set_open_paths(endings.open_paths());
+                            if let (Support::Missing, Some((_, why))) =
+                                (support, execution.inconclusive_verdict())
+                            {
+                                (summary.left_out)
+                                    .insert(feature.name().to_owned(), why.to_owned());
+                                execution.is_aside = true;
+                            }
+                        }
+                        None if model_failure.is_none() && settings.keeps_going => {
+                            self.save_drafts(execution);
+                        }
+                        _ => {}
                     }
-                }
-                if let Some((feature, (probe, _))) = probed.zip(executions.first()) {
-                    let support = probe.support(feature);
-                    schedule.note(feature, support);
-                    let absence = probe
-                        .inconclusive_verdict()
-                        .filter(|_| support == Support::Missing);
-                    summary.left_out.extend(
-                        absence.map(|(_, why)| (feature.name().to_owned(), why.to_owned())),
-                    );
-                    executions
-                        .retain(|_| support != Support::Missing && settings.shard.contains(number));
                 }
                 started.insert(number, Some(executions));
             }
@@ -212,20 +243,29 @@ impl Explorer {
         let Some(builds) = builds else {
             return Ok(executions);
         };
-        let following = builds.follow(&executions, wait_s_max);
-        // A program that the baseline has no time for counts as not run. On a real clock, that would be a whole batch.
-        let followed = match until.filter(|_| self.has_movable_clock) {
-            Some(until) => tokio::time::timeout_at(until.into(), following).await.ok(),
-            None => Some(following.await),
+        // Where the change has found nothing, a baseline that has no time left could show no regression.
+        let (owed, optional): (Vec<_>, Vec<_>) = executions.iter().partition(|it| {
+            it.run.failure.is_some()
+                || it.probed.is_some_and(|it| it.is_path())
+                || (!it.is_cut_off && it.inconclusive_verdict().is_some())
+        });
+        let optional = Vec::from_iter(optional.into_iter().filter(|it| !it.is_cut_off));
+        let in_time = async {
+            let following = builds.follow(&optional, wait_s_max);
+            match until {
+                Some(until) => (tokio::time::timeout_at(until, following).await).unwrap_or(Ok(())),
+                None => following.await,
+            }
         };
-        let followed = followed.transpose().map_err(Abort::Baseline)?;
-        Ok(followed.map(|()| executions).unwrap_or_default())
+        futures::try_join!(builds.follow(&owed, wait_s_max), in_time).map_err(Abort::Baseline)?;
+        Ok(executions)
     }
 
     /// Runs a small probe program for each feature. Returns the features that the service does not offer.
     async fn probe(
         &self,
         summary: &mut Summary,
+        endings: &mut Endings,
         builds: Option<&Builds<'_>>,
     ) -> Result<BTreeSet<Feature>, Abort> {
         let features = Feature::ALL.iter().filter(|(feature, _)| {
@@ -243,14 +283,23 @@ impl Explorer {
             .await?
             .into_iter()
             .flatten();
-        let mut missing = BTreeSet::new();
-        for (&(feature, name), probe) in features.zip(probes) {
+        let (mut missing, probes) = (BTreeSet::new(), Vec::from_iter(probes));
+        for (&(feature, name), probe) in features.zip(&probes) {
             summary.leftovers.extend_from_slice(&probe.run.leftovers);
             // A probe may wait only briefly. If it needs longer but `--max-wait` allows that for the real programs, its
             // "unsupported" verdict does not show that the feature is missing.
             let waits_s = probe.case.waits_s() as u64;
             let probe_lacked_time =
                 !self.has_movable_clock && waits_s > 0 && waits_s <= self.settings.wait_s_max;
+            let mut of_machine = RecoveryPath::ALL
+                .map(lookback_machine::Feature::of_path)
+                .into_iter();
+            if let Some(feature) = of_machine.find(|it| it.name() == name)
+                && !probe_lacked_time
+                && let Some((Verdict::Unsupported, _)) = probe.inconclusive_verdict()
+            {
+                endings.note(feature, probe);
+            }
             // A feature whose probe needs a missing feature counts as missing too.
             if feature.probe().without(|it| missing.contains(&it)) != feature.probe() {
                 missing.insert(feature);
@@ -268,6 +317,10 @@ impl Explorer {
                 }
             }
         }
+        if !self.settings.gate.omits_probes {
+            summary.has_probes = true;
+            self.record_aside(summary, probes).await;
+        }
         Ok(missing)
     }
 
@@ -284,6 +337,23 @@ impl Explorer {
         confirmed
     }
 
+    /// Adds what probes have seen, which are no programs of the run.
+    pub(super) async fn record_aside(&self, summary: &mut Summary, probes: Vec<Execution>) {
+        for (mut execution, model_failure) in self.confirm(probes).await {
+            execution.is_aside = true;
+            self.record(summary, &execution, model_failure);
+        }
+    }
+
+    fn record_partial_refusals(&self, summary: &mut Summary) {
+        for refusal in self.settings.shared.lacks().partial_refusals() {
+            let cause = format!("{}: not implemented for some tables", refusal.operation);
+            let detail = "a request that differs from it only in names has succeeded";
+            let finding = Finding::new(Tier::Data, cause, detail.to_owned());
+            summary.add(finding, &self.settings.gate);
+        }
+    }
+
     /// Adds one program's results to `summary`. Its findings count only if the reference model passes the same case.
     pub(super) fn record(
         &self,
@@ -291,11 +361,13 @@ impl Explorer {
         execution: &Execution,
         model_failure: Option<String>,
     ) {
-        summary.programs += 1;
+        if !execution.is_aside {
+            summary.programs += 1;
+            summary.steps += step_count(execution.program.as_ref(), &execution.script);
+        }
         summary
             .broken_features
             .extend(execution.broken_feature().map(str::to_owned));
-        summary.steps += step_count(execution.program.as_ref(), &execution.script);
         for judged in execution.judged(&self.settings.gate) {
             summary.count(&judged);
         }
@@ -310,7 +382,8 @@ impl Explorer {
         summary.whole_programs = self.settings.gate.judges_whole_programs;
         // An inconclusive ending is reported as "not compared", unless the program had already returned wrong data and the
         // steps after that are ignored anyway.
-        if summary.whole_programs || findings.iter().all(|finding| finding.tier != Tier::Data) {
+        let has_no_loss = findings.iter().all(|finding| finding.tier != Tier::Data);
+        if !execution.is_aside && (summary.whole_programs || has_no_loss) {
             summary.not_compared.extend(
                 execution
                     .inconclusive_verdict()

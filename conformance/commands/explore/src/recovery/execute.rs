@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::Instant;
 
 use lookback_cases::blame::strength::clause_of_files;
 use lookback_cases::case::{Case, load};
@@ -13,6 +12,7 @@ use lookback_cases::run::{
 };
 use lookback_cases::target::model::Model;
 use lookback_cases::tier::Tier;
+use lookback_cases::verdict::trail::Ending;
 use lookback_cases::words;
 use lookback_command::CommandError;
 use lookback_machine::Feature;
@@ -20,6 +20,7 @@ use lookback_reproduce::Failure;
 use lookback_traffic::recovery::situation::Path;
 use lookback_traffic::recovery::{Program, Script};
 use tokio::task::JoinSet;
+use tokio::time::Instant;
 
 use super::schedule::Support;
 use super::{Explorer, Finding};
@@ -36,6 +37,9 @@ pub(crate) enum Abort {
     Baseline(CommandError),
 }
 
+/// Draws a program again, which takes less memory than to keep it.
+pub(crate) type Redraw = Arc<dyn Fn() -> Script + Send + Sync>;
+
 /// A program before it runs.
 #[derive(Clone)]
 pub(crate) struct Planned {
@@ -43,6 +47,7 @@ pub(crate) struct Planned {
     pub program: Option<Program>,
     typed: Option<Arc<lookback_machine::Program>>,
     pub script: Arc<Script>,
+    redraw: Redraw,
     /// The feature of which it is the probe.
     pub probed: Option<Feature>,
     /// How much it takes of `--steps`.
@@ -54,7 +59,8 @@ impl From<Program> for Planned {
         Self {
             steps: program.steps().len() as u64,
             script: program.script().into(),
-            program: Some(program),
+            program: Some(program.clone()),
+            redraw: Arc::new(move || program.script()),
             typed: None,
             probed: None,
         }
@@ -63,12 +69,14 @@ impl From<Program> for Planned {
 
 impl Planned {
     pub fn of_machine(
-        program: lookback_machine::Program,
+        draw: impl Fn() -> lookback_machine::Program + Send + Sync + 'static,
         probed: Option<Feature>,
         steps: u64,
     ) -> Self {
+        let program = draw();
         Self {
             program: None,
+            redraw: Arc::new(move || super::script_of(&draw())),
             script: super::script_of(&program).into(),
             typed: Some(program.into()),
             probed,
@@ -90,6 +98,11 @@ pub(crate) struct Execution {
     pub probed: Option<Feature>,
     pub case: Case,
     pub run: CaseResult,
+    pub redraw: Redraw,
+    /// Whether the time of the search was up before its end.
+    pub is_cut_off: bool,
+    /// Whether only its findings and recoveries count, and neither its steps nor a lack of a verdict.
+    pub is_aside: bool,
 }
 
 impl Explorer {
@@ -102,6 +115,17 @@ impl Explorer {
         &self,
         cases: &[Case],
         wait_s_max: u64,
+        on_finished: impl FnMut(&CaseResult),
+    ) -> Result<Vec<CaseResult>, TargetLost> {
+        self.run_cases_until(cases, wait_s_max, None, on_finished)
+            .await
+    }
+
+    async fn run_cases_until(
+        &self,
+        cases: &[Case],
+        wait_s_max: u64,
+        until: Option<Instant>,
         mut on_finished: impl FnMut(&CaseResult),
     ) -> Result<Vec<CaseResult>, TargetLost> {
         let defaults = Options::new();
@@ -112,6 +136,7 @@ impl Explorer {
                 self.batch_count.fetch_add(1, Ordering::Relaxed)
             ),
             wait_s_max: wait_s_max as f64,
+            stops_at: until,
             shared: Arc::clone(&self.settings.shared),
             // Never rerun a failed case to confirm it: shrinking repeats it anyway. This policy accepts every result, and
             // allows no confirmations (`proofs`).
@@ -140,7 +165,7 @@ impl Explorer {
         task.join_all().await.pop().unwrap_or(Ok(Vec::new()))
     }
 
-    /// Runs programs concurrently. Those that have not ended by `until` are abandoned, and have no result.
+    /// Runs programs concurrently. They stop at `until` with what they have found, but a run judges every path however short its time.
     pub(super) async fn execute(
         &self,
         programs: Vec<Planned>,
@@ -154,42 +179,35 @@ impl Explorer {
             None => case_of(&it.script, position),
         });
         let cases = cases.collect::<Result<Vec<_>, _>>()?;
-        let mut ended = Vec::new();
-        let on_finished = |run: &CaseResult| {
-            ended.extend(until.map(|_| run.clone()));
-            cases
-                .iter()
-                .zip(&programs)
-                .filter(|(case, _)| case.id == run.id)
-                .for_each(|(_, program)| on_finished(program))
+        let (of_paths, others): (Vec<_>, Vec<_>) = (programs.iter().zip(&cases))
+            .partition(|(it, _)| it.probed.is_some_and(Feature::is_path));
+        let run = async |part: Vec<(&Planned, &Case)>, until| {
+            let cases = Vec::from_iter(part.iter().map(|it| it.1.clone()));
+            let on_finished = |run: &CaseResult| {
+                let own = part.iter().filter(|(_, case)| case.id == run.id);
+                own.for_each(|(program, _)| on_finished(program));
+            };
+            let runs = self.run_cases_until(&cases, wait_s_max, until, on_finished);
+            let runs = runs.await?.into_iter();
+            let is_late = until.is_some_and(|it| Instant::now() >= it);
+            Ok::<_, TargetLost>(Vec::from_iter(runs.map(|it| (it, is_late))))
         };
-        let running = self.run_cases(&cases, wait_s_max, on_finished);
-        let runs = match until {
-            Some(until) => tokio::time::timeout_at(until.into(), running).await.ok(),
-            None => Some(running.await),
-        };
-        let mut runs = runs.transpose()?.unwrap_or(ended);
-        let combined = programs.into_iter().zip(cases);
-        let executions = combined.filter_map(
-            |(
-                Planned {
-                    program,
-                    script,
-                    probed,
-                    ..
-                },
+        let (mut runs, others) = futures::try_join!(run(of_paths, None), run(others, until))?;
+        runs.extend(others);
+        let executions = programs.into_iter().zip(cases).filter_map(|(it, case)| {
+            let (run, is_late) = runs.remove(runs.iter().position(|it| it.0.id == case.id)?);
+            let is_cut_off = is_late && run.trail.ending == Some(Ending::Indeterminate);
+            Some(Execution {
+                program: it.program,
+                script: it.script,
+                probed: it.probed,
+                redraw: it.redraw,
                 case,
-            )| {
-                let run = runs.remove(runs.iter().position(|it| it.id == case.id)?);
-                Some(Execution {
-                    program,
-                    script,
-                    probed,
-                    case,
-                    run,
-                })
-            },
-        );
+                run,
+                is_cut_off,
+                is_aside: is_cut_off,
+            })
+        });
         Ok(executions.collect())
     }
 }

@@ -6,6 +6,7 @@ use lookback_cases::run::Verdict;
 use lookback_machine::{Feature, Program, QUICK_PROBE_S};
 use lookback_traffic::recovery::{Origin, Script};
 
+use super::coverage::Endings;
 use super::execute::{Abort, Execution, Planned, path_of};
 use super::schedule::{Schedule, Support};
 use super::{Explorer, Summary};
@@ -39,11 +40,12 @@ impl Explorer {
     pub(super) async fn schedule_on_real_clock(
         &self,
         summary: &mut Summary,
+        endings: &mut Endings,
         builds: Option<&Builds<'_>>,
     ) -> Result<Schedule<'_>, Abort> {
         let wait_s_max = self.settings.wait_s_max;
-        let probes =
-            Feature::on_real_clock().map(|it| Planned::of_machine(it.quick_probe(), Some(it), 0));
+        let probes = Feature::on_real_clock()
+            .map(|it| Planned::of_machine(move || it.quick_probe(), Some(it), 0));
         let probes = self.run_batch(
             probes.collect(),
             QUICK_PROBE_S.min(wait_s_max),
@@ -53,6 +55,7 @@ impl Explorer {
         );
         let mut support = BTreeMap::new();
         let mut reasons = BTreeMap::new();
+        let mut unsupported = Vec::new();
         for (probe, number) in probes.await?.into_iter().zip(0..) {
             self.note_end(summary, &probe);
             if probe.run.verdict == Verdict::Pass && self.settings.shard.contains(number) {
@@ -78,7 +81,12 @@ impl Explorer {
             {
                 reasons.insert(feature, why.to_owned());
             }
+            if let Some((Verdict::Unsupported, _)) = probe.inconclusive_verdict() {
+                endings.note(feature, &probe);
+                unsupported.push(probe);
+            }
         }
+        self.record_aside(summary, unsupported).await;
         // Without this feature, the programs wait for the time to become restorable.
         reasons.remove(&Feature::RecentRestores);
         let no_lag = Some(Feature::NoLag).filter(|it| support.get(it) == Some(&Support::Works));
@@ -103,7 +111,10 @@ impl Explorer {
                 reasons.insert(feature, advice(wait_s));
             }
         }
-        let schedule = Schedule::on_real_clock(&self.settings, support);
+        let open_paths = endings.open_paths();
+        let open_paths =
+            open_paths.filter(|it| *it != Feature::IncrementalExports || needs_more(*it).is_none());
+        let schedule = Schedule::on_real_clock(&self.settings, support, open_paths.collect());
         // A service without recovery lacks much else, which does not matter.
         reasons.retain(|it, _| schedule.has_recovery() || it.is_path());
         summary.left_out.extend(

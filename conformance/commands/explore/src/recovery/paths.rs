@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use lookback_cases::case::Step as CaseStep;
 use lookback_cases::finding::RecoveryPath;
 use lookback_cases::tier::Tier;
+use lookback_gate::evidence::Coverage;
 use lookback_traffic::recovery::situation::{Pair, Path};
 use lookback_traffic::recovery::{Feature, Origin, Step};
 use serde::{Deserialize, Serialize};
@@ -169,10 +170,15 @@ impl Summary {
                 Some(Path::Import) => &[Imports],
             };
             let counts = self.paths.get(name(path)).copied().unwrap_or_default();
-            (
-                name(path),
-                (!needed.iter().copied().any(lacks)).then_some(counts),
-            )
+            let of_path = RecoveryPath::ALL
+                .into_iter()
+                .find(|it| Some(path_of(*it)) == path);
+            let is_offered = match of_path.and_then(|it| self.coverage.get(&it)) {
+                Some(Coverage::Judged | Coverage::Missing { .. }) => true,
+                Some(Coverage::NotOffered) => false,
+                _ => !needed.iter().copied().any(lacks),
+            };
+            (name(path), is_offered.then_some(counts))
         });
         rows.collect()
     }

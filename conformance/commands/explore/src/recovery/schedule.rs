@@ -59,6 +59,8 @@ struct Queue {
     support: BTreeMap<Feature, Support>,
     /// The running programs with a time to live.
     expiring: BTreeSet<u64>,
+    /// The paths that get their probes even if a feature that they need is missing.
+    open_paths: BTreeSet<Feature>,
     /// On a real clock, how long a program may wait.
     wait_s_max: Option<u64>,
 }
@@ -77,14 +79,20 @@ impl<'a> Schedule<'a> {
         }
     }
 
-    /// The schedule after the quick probes. Those that have failed run again, with the time that any program has.
-    pub fn on_real_clock(settings: &'a Settings, support: BTreeMap<Feature, Support>) -> Self {
+    /// The schedule after the quick probes. Those of the `open_paths` and those that have failed run again, with the time that any
+    /// program has.
+    pub fn on_real_clock(
+        settings: &'a Settings,
+        support: BTreeMap<Feature, Support>,
+        open_paths: BTreeSet<Feature>,
+    ) -> Self {
         let broken = support
             .iter()
-            .filter(|it| *it.1 == Support::Broken)
+            .filter(|it| *it.1 == Support::Broken && !it.0.is_path())
             .map(|it| *it.0);
+        let probes = open_paths.into_iter().chain(broken);
         let queue = Queue {
-            probes: (0..).zip(broken.take(Feature::all().count())).collect(),
+            probes: (0..).zip(probes.take(Feature::all().count())).collect(),
             support,
             wait_s_max: Some(settings.wait_s_max),
             ..Queue::default()
@@ -116,8 +124,37 @@ impl<'a> Schedule<'a> {
     }
 
     pub fn note(&mut self, feature: Feature, support: Support) {
-        if let Source::Machine(queue) = &mut self.source {
+        // On a real clock, the quick probes have settled what the programs use.
+        if let Source::Machine(queue) = &mut self.source
+            && queue.wait_s_max.is_none()
+        {
             queue.support.insert(feature, support);
+        }
+    }
+
+    /// Sets the paths that nothing excuses so far from being judged.
+    pub fn set_open_paths(&mut self, features: impl Iterator<Item = Feature>) {
+        if let Source::Machine(queue) = &mut self.source {
+            queue.open_paths = features.collect();
+        }
+    }
+
+    /// Ends the search, except for the probes of the paths.
+    pub fn drop_all_but_paths(&mut self) {
+        self.steps = u64::MAX;
+        if let Source::Machine(queue) = &mut self.source {
+            queue.plans.clear();
+            queue.probes.retain(|_, it| it.is_path());
+        }
+    }
+
+    /// How many features wait for the result of their probes.
+    pub fn untested_count(&self) -> usize {
+        match &self.source {
+            Source::Machine(it) if it.wait_s_max.is_none() => {
+                Feature::all().count().saturating_sub(it.support.len())
+            }
+            _ => 0,
         }
     }
 
@@ -200,26 +237,36 @@ impl Queue {
     }
 
     fn next_probe(&mut self) -> Option<(u64, Planned)> {
-        if self.wait_s_max.is_some() {
-            let (number, feature) = self.probes.pop_first().filter(|_| self.has_recovery())?;
-            return Some((number, Planned::of_machine(feature.quick_probe(), None, 0)));
+        if let Some(wait_s_max) = self.wait_s_max {
+            let (number, feature) = self.probes.pop_first()?;
+            if !feature.is_path() {
+                let probe = Planned::of_machine(move || feature.quick_probe(), None, 0);
+                return self.has_recovery().then_some((number, probe));
+            }
+            let mut shortcuts = vec![Feature::NoLag, Feature::RecentRestores];
+            shortcuts.retain(|it| self.support.get(it) == Some(&Support::Works));
+            let draw = move || feature.probe_within(wait_s_max, shortcuts.clone());
+            return Some((number, Planned::of_machine(draw, Some(feature), 0)));
         }
         let backups = self.support.get(&Feature::Backups).copied();
         loop {
             let (&number, &feature) = self.probes.iter().find(|(_, it)| {
-                (BASIC.contains(it) || (self.has_recovery() && backups.is_some()))
+                (BASIC.contains(it)
+                    || self.open_paths.contains(it)
+                    || (self.has_recovery() && backups.is_some()))
                     && it.needs().iter().all(|it| self.support.contains_key(it))
             })?;
             self.probes.remove(&number);
-            if feature
-                .needs()
-                .iter()
-                .all(|it| self.support.get(it) != Some(&Support::Missing))
+            if self.open_paths.contains(&feature)
+                || feature
+                    .needs()
+                    .iter()
+                    .all(|it| self.support.get(it) != Some(&Support::Missing))
             {
                 return Some((
                     number,
                     Planned::of_machine(
-                        feature.probe(backups == Some(Support::Works)),
+                        move || feature.probe(backups == Some(Support::Works)),
                         Some(feature),
                         0,
                     ),
@@ -245,9 +292,10 @@ impl Queue {
         let waits_for_expiry =
             plan.features.contains(&Feature::TimeToLive) && self.wait_s_max.is_none();
         self.expiring.extend(waits_for_expiry.then_some(number));
+        let steps = plan.length as u64;
         Some((
             number,
-            Planned::of_machine(plan.draw(), None, plan.length as u64),
+            Planned::of_machine(move || plan.draw(), None, steps),
         ))
     }
 }

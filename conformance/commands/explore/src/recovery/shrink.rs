@@ -83,11 +83,15 @@ impl Explorer {
                 .execute(
                     vec![candidate.into()],
                     self.settings.wait_s_max,
-                    self.settings.ends_at,
+                    self.settings.ends_at.map(Into::into),
                     |_| {},
                 )
                 .await;
-            let Some(execution) = executions.ok().and_then(|mut it| it.pop()) else {
+            let Some(execution) = executions
+                .ok()
+                .and_then(|mut it| it.pop())
+                .filter(|it| !it.is_cut_off)
+            else {
                 break;
             };
             let same = execution

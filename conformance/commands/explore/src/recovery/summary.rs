@@ -4,8 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
+use lookback_cases::finding::RecoveryPath;
 use lookback_cases::tier::Tier;
 use lookback_command::counted;
+use lookback_gate::evidence::Coverage;
 use lookback_reproduce::replay::{Listing, Replayed};
 use lookback_traffic::recovery::situation::Path;
 use lookback_traffic::recovery::{Program, Script};
@@ -142,6 +144,12 @@ pub struct Summary {
     /// What was judged on each path, and of live tables.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) paths: BTreeMap<String, PathCounts>,
+    /// What the run has made of each path.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) coverage: BTreeMap<RecoveryPath, Coverage>,
+    /// Whether the findings include those of the probes, in a run with expectations.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_probes: bool,
     /// The features that were not tested because the service does not offer them, each with the reason.
     pub left_out: BTreeMap<String, String>,
     /// The names for `--lacks` of the features that fail even with plain items.

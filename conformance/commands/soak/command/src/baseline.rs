@@ -16,7 +16,7 @@ use serde_json::json;
 use crate::args::SoakArgs;
 use crate::progress::with_progress;
 use crate::record::{Started, Unrecorded};
-use crate::{LoadSettings, chosen_contract, command, report};
+use crate::{FAULTS, LoadSettings, chosen_contract, command, report};
 
 /// The load of the first turn on a movable clock, in seconds. The paths that follow any load are judged exactly there, so
 /// only a race needs more.
@@ -147,6 +147,10 @@ pub async fn run(args: &SoakArgs, seed: u64) -> Result<u8, CommandError> {
             Entry::new(Standing::Undecided, "the run was interrupted"),
         );
     }
+    let mut evidence = suspects.evidence();
+    if let Some(report) = first.of_change.as_ref().filter(|_| load.faults) {
+        evidence.add(FAULTS, report.coverage_of_faults());
+    }
     let took_s = begun.elapsed().as_secs_f64();
     let change = args.start_cmd.as_ref().or(args.at.endpoint.as_ref());
     let comparison = Comparison {
@@ -155,7 +159,8 @@ pub async fn run(args: &SoakArgs, seed: u64) -> Result<u8, CommandError> {
         extent: format!("{}; seed {seed}, {took_s:.0} s", suspects.extent()),
         entries,
         ..Comparison::default()
-    };
+    }
+    .resting_on(evidence);
     let status = publish(args, &comparison, (first.of_change, &load), took_s)?;
     Ok(if is_interrupted { INTERRUPTED } else { status })
 }

@@ -69,6 +69,11 @@ impl<'a> SoakGate<'a> {
         self.gate.set_incomplete(reason);
     }
 
+    /// See [`Gate::set_last_lines`].
+    pub fn set_last_lines(&mut self, lines: String) {
+        self.gate.set_last_lines(lines);
+    }
+
     /// See [`Gate::close`].
     pub fn close(self, ended: Result<u8, CommandError>) -> Result<u8, CommandError> {
         self.gate.close(ended)

@@ -19,7 +19,7 @@ use lookback_cases::aws::plan;
 use lookback_checker::Contract;
 use lookback_checker::conclusion::VIOLATION;
 use lookback_checker::history::Header;
-use lookback_command::{CommandError, INTERRUPTED, Signals, print, print_diagnostic};
+use lookback_command::{CommandError, INTERRUPTED, Signals, columns, print, print_diagnostic};
 use lookback_gate::files::write_report;
 use lookback_reference_server::ChoiceMode;
 use lookback_service::aws::{Location, confirm_cost};
@@ -35,6 +35,9 @@ use progress::with_progress;
 use record::{Started, Unrecorded};
 use saved::SavedRun;
 use target::SoakTarget;
+
+/// The subject of `--faults`.
+const FAULTS: &str = "faults";
 
 /// Runs the command and returns its exit status.
 ///
@@ -263,7 +266,8 @@ impl LoadSettings {
             .as_ref()
             .and_then(|it| it.location.as_ref());
         gate.compare(&mut report);
-        let status = write_reports(args, &mut report, &json!(self.profile), location)?;
+        let profile = json!(self.profile);
+        let status = write_reports(args, &mut report, &profile, location, self.faults, gate)?;
         if let Some(worst) = report.worst()
             && let (Some(folder), None) = (&args.regressions, regression_file)
         {
@@ -311,6 +315,8 @@ fn write_reports(
     report: &mut Report,
     profile: &Value,
     location: Option<&Location>,
+    has_faults: bool,
+    gate: &mut SoakGate<'_>,
 ) -> Result<u8, CommandError> {
     // Programs get the names of the history.
     let json = args.json.as_ref();
@@ -318,7 +324,12 @@ fn write_reports(
     if args.sql.is_some() {
         sql::name_statements(report);
     }
+    let mut evidence = report.evidence();
+    if has_faults {
+        evidence.add(FAULTS, report.coverage_of_faults());
+    }
     print(&report::text(report));
+    gate.set_last_lines(evidence.last_lines(columns()));
     if let Some((path, json)) = json {
         write_report(path, &Location::add_to_json(location, json))?;
     }
@@ -327,7 +338,7 @@ fn write_reports(
         let text = report.html(history_file.as_deref());
         write_report(path, &text)?;
     }
-    Ok(report.conclusion().status())
+    Ok(evidence.decide().status())
 }
 
 /// Completes at the first signal.

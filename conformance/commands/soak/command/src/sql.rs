@@ -108,7 +108,7 @@ async fn run_plan(
     report.command = repeat_command(args, profile_name, plan.seed);
     report.took_s = took_s;
     gate.compare(&mut report);
-    write_reports(args, &mut report, &json!(profile_name), None)
+    write_reports(args, &mut report, &json!(profile_name), None, false, gate)
 }
 
 /// Replaces DynamoDB's operations by SQL in the texts of a report. The load's own keys and values have no such words.

@@ -103,7 +103,7 @@ impl SoakTarget {
             .connect(url, &name)
             .await?),
         };
-        if server.is_none() && !args.aws.aws {
+        if server.is_none() && !args.aws.aws && endpoint.describe().http {
             let lacks = lacks.needs().chain([Need::TwoAccounts, Need::TwoRegions]);
             let probed = Arc::new(
                 connect(url, options.clock_url.clone())

@@ -6,12 +6,13 @@
 //!
 //! The run can pass without a path in these cases:
 //!
-//! - The service does not offer it: `--lacks pitr`, or UnknownOperationException.
+//! - The service does not offer it: `--lacks pitr`, or UnknownOperationException for one of the path's own operations.
 //! - The contract promises nothing about it: a contract file without `export`.
 //! - The clock is real. There are no incremental exports. An empty backup, restore or export, or a recovery window on AWS that
 //!   has not opened yet, is listed as `skipped`.
 //! - The file of `--profile` has no operation that leads to it. The path is listed as `skipped`.
 
+use lookback_gate::evidence::{Coverage, LACKS, paths};
 use lookback_traffic::artefact::back_up;
 use lookback_traffic::{AdminOperation, AdminOperationKind as Kind, Profile};
 
@@ -24,6 +25,17 @@ enum Path {
     PointInTime,
     Backup,
     SystemBackup,
+}
+
+impl Path {
+    fn subject(self) -> paths::Path {
+        match self {
+            Self::Export => paths::EXPORT,
+            Self::PointInTime => paths::POINT_IN_TIME,
+            Self::Backup => paths::BACKUP,
+            Self::SystemBackup => paths::SYSTEM_BACKUP,
+        }
+    }
 }
 
 const RESTORES: &[Kind] = &[
@@ -68,14 +80,21 @@ impl Driver {
             let recorder = &self.caller.recorder;
             let has_items = || kinds.iter().filter_map(|it| recorder.has_items(it)).max();
             let note = |why: &str| format!("no {name} was judged{why}");
+            let cover = |coverage| self.record_coverage(path.subject().name, coverage);
+            let skip = |why, option| {
+                self.record_failure(Err(AdminError::Skipped(note(why))));
+                cover(Coverage::left_out(option));
+            };
             let is_wanted = |it: &(Kind, u32)| it.1 > 0 && operations.contains(&it.0);
             if listed.is_some_and(|profile| !profile.deeds.iter().any(is_wanted)) {
-                let why = note(", because the profile asks for none");
-                self.record_failure(Err(AdminError::Skipped(why)));
+                skip(", because the profile asks for none", "--profile");
                 continue;
             }
             // Where waiting is free, every path gets an artefact that is far from any write, and so is judged exactly.
             let is_repeated = time.is_movable() && listed.is_none();
+            if has_items() == Some(true) {
+                cover(Coverage::Judged);
+            }
             if time.is_stopped() || (has_items() == Some(true) && !is_repeated) {
                 continue;
             }
@@ -83,30 +102,66 @@ impl Driver {
             if matches!(path, Path::Export | Path::PointInTime)
                 && admin.is_window_opening(table).await
             {
-                let why = note(", because the recovery window has not opened yet; run longer");
-                self.record_failure(Err(AdminError::Skipped(why)));
+                skip(
+                    ", because the recovery window has not opened yet; run longer",
+                    "--seconds",
+                );
                 continue;
             }
             let result = admin.take(path, table).await;
-            // A lack, a finding and a promise that the contract does not make are reported as such.
-            let is_explained = matches!(
-                result,
-                Err(AdminError::Unsupported(_)
-                    | AdminError::Violation(..)
-                    | AdminError::CorruptExport(..)
-                    | AdminError::NoSystemBackup)
-            );
+            let explained = result
+                .as_ref()
+                .err()
+                .and_then(|it| self.coverage_by(path, kinds, it));
             self.record_failure(result);
-            match has_items() {
-                Some(true) => {}
-                _ if is_explained || time.is_stopped() => {}
-                Some(false) if !time.is_movable() => {
-                    let why = note(", because the run is too short for one to hold an item");
-                    self.record_failure(Err(AdminError::Skipped(why)));
+            match (has_items(), explained) {
+                (Some(true), _) => cover(Coverage::Judged),
+                (_, Some(coverage)) => cover(coverage),
+                _ if time.is_stopped() => {}
+                (Some(false), _) if !time.is_movable() => {
+                    skip(
+                        ", because the run is too short for one to hold an item",
+                        "--seconds",
+                    );
                 }
-                _ => self.record_inconclusive(note("")),
+                _ => {
+                    self.record_inconclusive(note(""));
+                    let advice = "see the lines `left out`, raise --max-wait";
+                    cover(
+                        path.subject()
+                            .missing("none has brought back an item", advice),
+                    );
+                }
             }
         }
+    }
+
+    /// What an error says about a path, if it is a lack, a finding, or about a promise that the contract does not make.
+    fn coverage_by(&self, path: Path, kinds: &[&str], error: &AdminError) -> Option<Coverage> {
+        let (subject, declared) = (path.subject(), Vec::from_iter(self.options.lacks.names()));
+        Some(match error {
+            AdminError::Violation(..) => Coverage::Judged,
+            AdminError::CorruptExport(..) | AdminError::NoSystemBackup => {
+                match kinds.iter().any(|it| self.is_guaranteed(it)) {
+                    true => Coverage::Judged,
+                    false => Coverage::left_out("--contract"),
+                }
+            }
+            AdminError::Unsupported(name) => {
+                let lacks = self.lock_notes().lacks.clone();
+                // The error of an export may be about its second format.
+                let refused = lacks.iter().filter(|it| !declared.contains(&it.as_str()));
+                let is_refused = refused
+                    .map(|it| subject.without(it))
+                    .any(|it| !it.is_missing());
+                match declared.contains(&name.as_str()) || declared.contains(&subject.feature) {
+                    _ if is_refused => Coverage::NotOffered,
+                    true => Coverage::left_out(LACKS),
+                    false => subject.without(name),
+                }
+            }
+            _ => return None,
+        })
     }
 }
 

@@ -4,8 +4,11 @@ use std::cmp::Reverse;
 
 use lookback_command::counted;
 use lookback_gate::baseline::{Entry, Sides, Standing};
+use lookback_gate::evidence::{Coverage, Evidence};
 
 use super::{Defect, Shown, Subject, Suspect, Suspects};
+use crate::report::LIVE_TABLE;
+use crate::report::evidence::offers_no_recovery;
 use crate::report::shown::{NAMED_TIME, PATHS};
 
 impl Subject {
@@ -59,9 +62,24 @@ impl Suspects {
         let paths = self.common_paths();
         let runs = counted(1 + self.turn_count, "run");
         match paths.is_empty() {
+            true if offers_no_recovery(&self.first[0].coverage) => {
+                format!("the live tables, in {runs} of each build")
+            }
             true => format!("no path, in {runs} of each build"),
             false => format!("{}, in {runs} of each build", paths.join(", ")),
         }
+    }
+
+    /// What the first run of the change was asked for and has judged. What only the baseline has judged is a suspect instead.
+    pub fn evidence(&self) -> Evidence {
+        let ([baseline, change], mut evidence) = (&self.first, Evidence::default());
+        evidence.add_judged(LIVE_TABLE, !change.features.is_empty());
+        for (subject, coverage) in &change.coverage {
+            if !coverage.is_missing() || baseline.coverage.get(subject) != Some(&Coverage::Judged) {
+                evidence.add(subject, coverage.clone());
+            }
+        }
+        evidence
     }
 
     fn common_paths(&self) -> Vec<String> {
@@ -105,18 +123,19 @@ impl Suspects {
             ))
         }));
         entries.extend(self.repairs());
-        if self.common_paths().is_empty() && !self.trial.is_red() {
+        let has_recovery = !offers_no_recovery(&baseline.coverage);
+        if has_recovery && self.common_paths().is_empty() && !self.trial.is_red() {
             let title = "no path brought back an item on both builds";
             entries.push(self.with_reasons(Entry::new(Standing::Undecided, title)));
         }
         let routes = baseline.routes();
-        for path in PATHS {
+        for path in PATHS.into_iter().filter(|_| has_recovery) {
             if !routes.iter().any(|it| it.contains(path)) {
                 let title = format!("{path}: the baseline brings back no item");
                 entries.push(Entry::new(Standing::LeftOut, title));
             }
         }
-        if !baseline.features.contains(NAMED_TIME) {
+        if has_recovery && !baseline.features.contains(NAMED_TIME) {
             let title = "restores and exports of a named time: the baseline made none";
             entries.push(Entry::new(Standing::LeftOut, title));
         }

@@ -31,7 +31,8 @@ fn gate(pair: impl Fn(usize) -> [Shown; 2]) -> (u8, usize, Vec<Standing>) {
     let comparison = Comparison {
         entries: trial.entries(),
         ..Comparison::default()
-    };
+    }
+    .resting_on(trial.evidence());
     let standings = comparison.entries.iter().map(|it| it.standing);
     let standings = standings.filter(|it| *it != Standing::LeftOut).collect();
     (comparison.exit_status(), trial.turn_count, standings)

@@ -58,7 +58,7 @@ impl Restart {
     async fn run(&self) -> Result<(), String> {
         if let Some(instance) = &self.instance {
             return instance
-                .restart()
+                .crash_and_restart()
                 .await
                 .map_err(|error| format!("failed: {}", error.0));
         }

@@ -35,6 +35,7 @@ use lookback_checker::relations::SOURCE_CLAUSE;
 use lookback_checker::verdict::{Rule, Source, Violation};
 use lookback_formats::Format;
 use lookback_gate::causes::{Gate, not_offered};
+use lookback_gate::evidence::{Coverage, EXPECTATIONS};
 use lookback_gate::junit::Status;
 
 use super::{Harm, Report, checker_options};
@@ -56,6 +57,7 @@ pub(super) struct Compared {
     pub withdrawn: Vec<String>,
     /// What an expected violation keeps from being judged.
     pub unjudged: Vec<String>,
+    pub has_expectations: bool,
 }
 
 /// The path of an export, such as `export-at as ION`.
@@ -296,6 +298,8 @@ impl Report {
         }
         if let Some(expected) = expected {
             self.set_aside(&paths, expected);
+            self.compared.has_expectations = true;
+            self.accept_known_gaps();
         }
         let conclusion = self.conclusion();
         let details = Vec::from_iter(self.recorded.notes.oddities.keys().cloned()).join("\n");
@@ -304,6 +308,15 @@ impl Report {
         }
         if self.recorded.interrupted || !self.recorded.lost.is_empty() {
             gate.set_incomplete("the run did not take every path");
+        }
+    }
+
+    /// A path that is missing for want of an operation is no news if the expectations list every such operation.
+    fn accept_known_gaps(&mut self) {
+        let notes = &mut self.recorded.notes;
+        if self.compared.withdrawn.is_empty() && notes.oddities.is_empty() {
+            let missing = notes.coverage.values_mut().filter(|it| it.is_missing());
+            missing.for_each(|it| *it = Coverage::left_out(EXPECTATIONS));
         }
     }
 

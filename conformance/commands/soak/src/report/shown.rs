@@ -6,6 +6,7 @@ use lookback_checker::history::{Call, Entry};
 use lookback_checker::verdict::{Source, Violation};
 use lookback_client::{Request, capability};
 use lookback_gate::causes::not_offered;
+use lookback_gate::evidence::Coverage;
 use serde_json::Value;
 
 use super::causes::{Paths, RECOVERY_WINDOW, WRONG_ITEMS, is_hidden_by_wrong_items};
@@ -34,6 +35,8 @@ pub struct Shown {
     pub(crate) unjudged: Vec<String>,
     /// Whether the build has shown that it does not offer a feature.
     pub(crate) lacks_a_feature: bool,
+    /// What the run has made of each path, and of its restart.
+    pub(crate) coverage: BTreeMap<&'static str, Coverage>,
 }
 
 /// A cause, as one run has shown it.
@@ -251,7 +254,8 @@ impl Report {
         }
         shown.lacks_a_feature = !notes.lacks.is_empty();
         shown.unjudged.extend(Notes::lines(&notes.oddities));
-        shown.unjudged.extend(self.conclusion().unjudged);
+        shown.unjudged.extend(self.conclusion_in(true).unjudged);
+        shown.coverage.clone_from(&notes.coverage);
         let reasons = self.verdict.unknowns.iter().map(|it| it.reason.clone());
         shown.unjudged.extend(BTreeSet::from_iter(reasons));
         shown

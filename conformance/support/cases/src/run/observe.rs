@@ -21,6 +21,7 @@ pub(super) mod printed;
 pub(super) mod propagation;
 pub(super) mod reads;
 pub(super) mod real_time;
+pub(super) mod refusals;
 pub(super) mod relations;
 mod scratch_model;
 pub(super) mod send;

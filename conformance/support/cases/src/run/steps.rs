@@ -10,6 +10,7 @@ pub(super) mod catch_up;
 pub(super) mod continuation;
 pub(super) mod each;
 mod early_skip;
+mod expiry_control;
 pub(super) mod export;
 mod export_files;
 mod failed_import;

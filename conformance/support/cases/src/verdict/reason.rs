@@ -4,6 +4,7 @@
 //! holds those prefixes and their only parser.
 
 use lookback_client::Unreachable;
+use lookback_protocol::wire::is_known_operation_name;
 
 /// The start of a [reason](super::CaseResult::reason) when the run's time limit ended a poll before the case's own limit.
 pub const CUT_SHORT: &str = "not settled in time";
@@ -26,6 +27,39 @@ pub(crate) const REJECTS_VALID_TOO: &str =
 
 /// The start of a reason when a case can have no verdict on any service. No expectation accepts that.
 pub(crate) const FAULTY_CASE: &str = "the case has to be corrected: ";
+
+/// The start of a reason when the user has declared a capability missing.
+pub(crate) const DECLARED: &str = "declared as not offered: --lacks ";
+
+/// The starts of a reason when the service has no S3, or that creates no bucket.
+pub(crate) const NO_S3: &str = "no S3 at ";
+pub(crate) const NO_BUCKET: &str = "cannot create a bucket: ";
+
+/// Why a case is unsupported, if that is neither a [`Prerequisite`] nor a state that was not reached.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Absence<'a> {
+    Declared,
+    /// The service has called this operation not implemented.
+    Refused(&'a str),
+    Buckets,
+}
+
+impl<'a> Absence<'a> {
+    /// The reason of a case in which the service has refused an operation.
+    pub(crate) fn refusal(operation: &str, response: &str) -> String {
+        format!("{operation}: {response}")
+    }
+
+    pub fn parse(reason: &'a str) -> Option<Self> {
+        let operation = reason.split_once(": ").map(|it| it.0);
+        match operation.filter(|it| is_known_operation_name(it)) {
+            Some(operation) => Some(Self::Refused(operation)),
+            None if reason.starts_with(DECLARED) => Some(Self::Declared),
+            None => (reason.starts_with(NO_S3) || reason.starts_with(NO_BUCKET))
+                .then_some(Self::Buckets),
+        }
+    }
+}
 
 /// Something that a case needs from the test setup. Its absence says nothing about what the service offers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -180,6 +180,8 @@ pub struct Trail {
     pub omitted_indexes: Vec<&'static str>,
     pub calls: Calls,
     pub ending: Option<Ending>,
+    /// Whether a persistent service was killed and started again during the steps.
+    pub was_restarted: bool,
 }
 
 impl Trail {

@@ -15,11 +15,13 @@ fn comparison(standings: &[Standing]) -> Comparison {
         entries: standings.iter().map(entry).collect(),
         ..Comparison::default()
     }
+    .resting_on(evidence_of_stored())
 }
 
 #[test]
 fn only_what_is_worse_or_undecided_keeps_the_gate_from_passing() {
     use Standing::*;
+    assert_eq!(Comparison::default().exit_status(), 3);
     for (standings, status) in [
         (&[][..], 0),
         (

@@ -85,6 +85,6 @@ impl Comparison {
         if self.exit_status() != 0 {
             lines.line("result", &self.conclusion());
         }
-        text + &lines.text()
+        text + &lines.text() + &self.whole_evidence().exclusions()
     }
 }

@@ -20,9 +20,10 @@ use crate::check::Sighting;
 use crate::check::{BuildRun, Suspects, table_probe};
 use crate::cli::args::CheckArgs;
 use crate::finding::Tier;
+use crate::report::Judged;
 use crate::report::against::conclude;
 use crate::report::against::name_of_cause;
-use crate::run::CaseResult;
+use crate::run::{CaseResult, Verdict};
 use build::Build;
 
 /// How often a case runs again in which a time-out or a throttle has left the baseline without a verdict.
@@ -284,10 +285,26 @@ impl Check<'_> {
             extent: format!("{} in {took_s:.0} s", counted(builds.cases.len(), "case")),
             ..Comparison::default()
         };
-        let reports = results.map(|it| self.report_of(&it, Some(&builds.change.setup), took_s));
+        let setup = Some(&builds.change.setup);
+        let reports = (results.each_ref()).map(|it| self.report_of(it, setup, took_s));
+        let evidence = |report: &Judged| {
+            let mut evidence = args.evidence(self.corpus, report, &results[1]);
+            let mut verdicts = report.cases.iter().map(|it| it.verdict);
+            evidence.add_judged(
+                "cases",
+                verdicts.any(|it| matches!(it, Verdict::Pass | Verdict::Fail)),
+            );
+            evidence
+        };
         let command = super::rerun::whole_command(args);
-        let (report, outcome) =
-            conclude(&suspects, self.corpus, reports, &command, &mut comparison);
+        let (report, outcome) = conclude(
+            &suspects,
+            self.corpus,
+            reports,
+            &command,
+            &mut comparison,
+            evidence,
+        );
         self.warn_of_needless_accepts(&suspects);
         self.output
             .publish(&comparison, &report, &outcome, self.corpus)?;

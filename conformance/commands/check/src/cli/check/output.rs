@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use lookback_command::{CommandError, columns, counted, print, print_verbatim};
 use lookback_gate::actions::{append_job_summary, is_in_github_actions};
 use lookback_gate::baseline::{Comparison, Files};
+use lookback_gate::evidence::Evidence;
 use lookback_gate::files::{check_report_paths, write_junit, write_report};
 use lookback_service::aws::Location;
 
@@ -66,11 +67,11 @@ impl Output {
         report.edited(|it| super::rerun::add_case_file_options(&command, &self.case_files, it))
     }
 
-    /// The outcome of the cases.
-    pub fn outcome(&self, report: &Judged) -> Outcome {
+    /// The outcome of the cases, and of what else the run has `evidence` about.
+    pub fn outcome(&self, report: &Judged, evidence: Evidence) -> Outcome {
         match self.level.filter(|_| self.gates_on_level) {
-            Some(level) => Outcome::of_level(report, level),
-            None => Outcome::of(report),
+            Some(level) => Outcome::of_level(report, level, evidence),
+            None => Outcome::of_cases(report, evidence),
         }
     }
 
@@ -109,8 +110,9 @@ impl Output {
             self.has_expectations && !self.gates_on_level,
             corpus,
         ));
-        if let Some(level) = self.level
-            && (Outcome::of_level(report, level).status == 0) != (self.outcome(report).status == 0)
+        if let Some(level) = self.level.filter(|_| !self.gates_on_level)
+            && (Outcome::of_level(report, level, Evidence::default()).status == 0)
+                != (report.exit_status() == 0)
         {
             print(
                 "hint: the exit status is that of the cases; with --gate-on-level, only the level decides it\n",

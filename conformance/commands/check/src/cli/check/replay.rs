@@ -5,8 +5,7 @@ use std::path::Path;
 use std::time::Instant;
 
 use crate::cli::progress::Progress;
-use lookback_command::{CommandError, counted, print};
-use lookback_gate::outcome::NOT_JUDGED;
+use lookback_command::{CommandError, columns, counted, print};
 
 use crate::check::Selection;
 use crate::cli::args::CheckArgs;
@@ -59,14 +58,16 @@ pub async fn run(
         )),
         _ => print(&replay.text),
     }
+    let mut update_error = None;
     if replay.unrecorded == 0 {
-        print(&expectation_file.record(
+        let updated = expectation_file.record(
             &args.target_version,
             &replay.results,
             &corpus.cases,
             &ids,
             &replay.prefix,
-        )?);
+        );
+        update_error = updated.map(|message| print(&message)).err();
     }
 
     let info = args.run_info(
@@ -94,13 +95,12 @@ pub async fn run(
             .filter(|level| level.soak)
             .map(|_| "the level needs a soak, which is not recorded".to_owned()),
     ];
-    let outcome = inconclusive_reasons
-        .iter()
-        .flatten()
-        .fold(output.outcome(&report), |outcome, reason| {
-            outcome.and(NOT_JUDGED, reason)
-        });
+    let mut evidence = args.evidence(corpus, &report, &replay.results);
+    evidence.add_inconclusive(inconclusive_reasons.into_iter().flatten());
+    let outcome = output.outcome(&report, evidence);
     output.print(&report, &outcome, corpus);
     output.write(&report, &outcome, corpus)?;
+    print(&outcome.last_lines(columns()));
+    update_error.map_or(Ok(()), Err)?;
     Ok(outcome.status)
 }

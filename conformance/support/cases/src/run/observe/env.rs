@@ -81,9 +81,9 @@ impl<'a> Env<'a> {
             .note_rejected(self.case, request, answer);
     }
 
-    /// Ends the case if the run was interrupted.
+    /// Ends the case if the run was interrupted, or its time is up.
     pub fn check_interrupted(&self) -> Result<(), Stop> {
-        if self.options.is_interrupted() {
+        if self.options.has_to_stop() {
             return Err(Stop::Indeterminate("interrupted".to_owned()));
         }
         Ok(())

@@ -7,10 +7,12 @@ use std::sync::Mutex;
 
 use lookback_client::capability::{self, NEEDS, capabilities_used};
 
+use super::refusals::{PartialRefusal, Refusals};
 use crate::case::{Case, Need};
 use crate::run::Answer;
 use crate::sync::lock;
 use crate::target::Request;
+use crate::verdict::reason::DECLARED;
 
 /// No case runs without these, so declaring one missing would only hide every result.
 const NEEDED_BY_ALL: [&str; 3] = ["CreateTable", "DescribeTable", "DeleteTable"];
@@ -26,6 +28,7 @@ pub struct UnsupportedCapabilities {
 #[derive(Debug, Default)]
 struct ObservedUsage {
     accepted: BTreeSet<String>,
+    refusals: Refusals,
     /// The response that has called a request not implemented, by the capabilities that it used.
     unimplemented: BTreeMap<Vec<String>, Answer>,
     /// For each case with an unexpectedly rejected request: the capabilities that it uses, and the response.
@@ -117,10 +120,23 @@ impl UnsupportedCapabilities {
     }
 
     /// Records that the target supports the capabilities that this request uses.
-    pub(crate) fn note_accepted(&self, request: &Request) {
-        lock(&self.usage)
+    pub(crate) fn note_accepted(&self, case: &Case, request: &Request) {
+        let mut usage = lock(&self.usage);
+        usage
             .accepted
             .extend(capabilities_used(request).map(str::to_owned));
+        usage.refusals.note_served(&case.id, request);
+    }
+
+    /// Records that a request which had to succeed was called not implemented.
+    pub(crate) fn note_refused(&self, case: &Case, request: &Request) {
+        lock(&self.usage).refusals.note_refused(&case.id, request);
+    }
+
+    /// The refusals so far of requests that the target has served for another table.
+    #[doc(hidden)]
+    pub fn partial_refusals(&self) -> Vec<PartialRefusal> {
+        lock(&self.usage).refusals.partial()
     }
 
     pub(crate) fn note_unimplemented(&self, request: &Request, answer: &Answer) {
@@ -164,6 +180,6 @@ impl UnsupportedCapabilities {
     /// The reason for an unsupported verdict, if one of these capabilities is declared missing.
     fn reason<'n>(&self, mut names: impl Iterator<Item = &'n str>) -> Option<String> {
         let name = names.find(|name| self.declared.contains(*name))?;
-        Some(format!("declared as not offered: --lacks {name}"))
+        Some(format!("{DECLARED}{name}"))
     }
 }

@@ -19,7 +19,7 @@ use crate::run::schedule::attempt::AmbiguousWrite;
 use crate::run::steps::suspend::save_before_sending;
 use crate::target::{RawAnswer, Request, Unreachable};
 use crate::transcript::requests::is_read;
-use crate::verdict::reason::{FAULTY_CASE, Prerequisite};
+use crate::verdict::reason::{Absence, FAULTY_CASE, Prerequisite};
 
 /// The pause between two tries of a request that exceeds a concurrency quota, in seconds.
 const QUOTA_PAUSE_S: f64 = 10.0;
@@ -213,7 +213,10 @@ impl Session<'_> {
             }
         }
         if answer.is_ok() {
-            self.env.shared().lacks.note_accepted(request);
+            self.env
+                .shared()
+                .lacks
+                .note_accepted(self.env.case, request);
 
             if propagation::starts_delay(&request.operation) {
                 let now_s = self.env.clock_s().await?;
@@ -282,7 +285,10 @@ impl Session<'_> {
         match answer.not_implemented().filter(|_| is_well_formed) {
             Some(why) => {
                 self.env.shared().lacks.note_unimplemented(request, answer);
-                Err(Stop::Unsupported(format!("{}: {why}", request.operation)))
+                Err(Stop::Unsupported(Absence::refusal(
+                    &request.operation,
+                    &why,
+                )))
             }
             None => Ok(()),
         }

@@ -98,7 +98,8 @@ pub async fn run_attempt(
         timed(env.journal.current().result(case)),
         &mut session.attempt,
     );
-    let run = attempt.conclude(env, session.controls.can_read, run);
+    let mut run = attempt.conclude(env, session.controls.can_read, run);
+    run.trail.was_restarted = env.instance.is_some_and(|it| it.was_restarted());
     let (run, next_plan) = (
         attempt.with_unrepeated(env.journal, run),
         attempt.next_plan.take(),

@@ -32,16 +32,16 @@ pub(super) async fn run_in_slot(
     slot: &Slot,
     health: &Health,
 ) -> Result<CaseResult, TargetLost> {
-    let run = async |number| {
+    let run = async |number, options: &Options| {
         let mut run = run_once(target, case, number, options, slot, health).await?;
         health.review_output(&mut run);
         Ok::<_, TargetLost>(run)
     };
     let Some(instance) = health.instance.as_ref().filter(|it| it.has_moved_clock()) else {
-        return run(number).await;
+        return run(number, options).await;
     };
     instance.begin_with(Care::default());
-    let first = run(number).await?;
+    let first = run(number, options).await?;
     let Doubts {
         has_jumped_over_work,
         has_jumped_over_interval,
@@ -68,7 +68,12 @@ pub(super) async fn run_in_slot(
         work_limit: Duration::from_secs_f64(options.wait_s_max.clamp(0.0, WORK_S_MAX)),
         moves_monotonic,
     });
-    let second = run(number + SECOND_NUMBER).await;
+    // Without its second run, what the first has found would be lost.
+    let without_deadline = Options {
+        stops_at: None,
+        ..options.clone()
+    };
+    let second = run(number + SECOND_NUMBER, &without_deadline).await;
     instance.begin_with(Care::default());
     let mut second = second?;
     second.leftovers.extend(first.leftovers.iter().cloned());

@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use super::continuation::requested_backups;
+use super::expiry_control::judge_unmet_precondition;
 use super::generated::write::run_write;
 use super::shared_prefix::separate_export;
 use crate::case::step::OtherCaller;
@@ -53,6 +54,11 @@ pub async fn run_call(session: &mut Session<'_>, step: &CallStep) -> Result<(), 
     };
     // Track a short-lived status, such as CREATING, even after a mismatch, because the case may continue.
     let last_answer = session.last_answer();
+    let has_to_succeed = !step.observe && !step.expects_error() && step.raw.is_none();
+    if has_to_succeed && last_answer.is_some_and(|it| it.not_implemented().is_some()) {
+        let env = session.env;
+        env.shared().lacks.note_refused(env.case, &request);
+    }
     let triggered =
         last_answer.and_then(|answer| TransientStatus::triggered_by(&request, answer, sent_at_s));
     session.attempt.transient_status = triggered
@@ -152,6 +158,9 @@ async fn call_once(
             session.env.note_rejected(request, &answer);
         }
         if !should_retry? {
+            if step.else_unspecified.is_some() {
+                judge_unmet_precondition(session, request, &answer, &differences).await;
+            }
             return Err(unmet_expectation(session, step, &answer, differences));
         }
     }

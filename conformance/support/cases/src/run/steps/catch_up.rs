@@ -19,6 +19,7 @@ use crate::case::{EXPIRY_WAIT_S_MIN, NO_LAG_WAIT_S};
 use crate::journal::Stop;
 use crate::json::{Json, body_of};
 use crate::recording::earlier_releases::Added;
+use crate::run::Answer;
 use crate::run::observe::control::end_states;
 use crate::run::observe::env::Env;
 use crate::run::observe::session::Session;
@@ -116,6 +117,22 @@ impl Timed {
     /// Whether a real timer may still delete items of this case, and `--max-wait` is too short to tell.
     pub fn lacks_time_for_expiry(&self, env: Env<'_>) -> bool {
         self.may_see_expiry(env) && env.options.wait_s_max < EXPIRY_PERIOD_S
+    }
+
+    /// Whether a lookup has returned an item that should have been deleted days ago.
+    pub async fn returns_overdue_item(
+        &self,
+        env: Env<'_>,
+        request: &Request,
+        answer: &Answer,
+    ) -> bool {
+        let body = body_of(request);
+        let attribute = body.text("/TableName").and_then(|it| self.expiring.get(it));
+        let Some((attribute, item)) = attribute.zip(answer.at("/Item")) else {
+            return false;
+        };
+        let now_s = env.service.now().await;
+        now_s.is_ok_and(|it| is_overdue(item, attribute, it))
     }
 
     /// A wait in real time alone, with pauses short enough to notice a timer.
@@ -217,20 +234,21 @@ pub async fn pass_expiry(session: &mut Session<'_>, seconds: f64) -> Result<f64,
     Ok(AFTER_EXPIRY_S)
 }
 
+fn is_overdue(item: &Value, attribute: &str, now_s: f64) -> bool {
+    let expiry_s = item
+        .get(attribute)
+        .and_then(|it| it.text("N")?.parse::<f64>().ok());
+    expiry_s.is_some_and(|expiry_s| OVERDUE_DAYS.contains(&((now_s - expiry_s) / 86_400.0)))
+}
+
 async fn has_overdue_item(session: &mut Session<'_>) -> Result<bool, Stop> {
     let now_s = session.env.clock_s().await?;
     for (table, attribute) in session.timed.expiring.clone() {
-        let is_overdue = |item: &Value| {
-            let expiry_s = item
-                .get(&attribute)
-                .and_then(|it| it.text("N")?.parse::<f64>().ok());
-            expiry_s.is_some_and(|expiry_s| OVERDUE_DAYS.contains(&((now_s - expiry_s) / 86_400.0)))
-        };
         // The case may have deleted the table.
         let Ok(items) = session.scan(&table, None).await else {
             continue;
         };
-        if items.iter().any(is_overdue) {
+        if items.iter().any(|it| is_overdue(it, &attribute, now_s)) {
             return Ok(true);
         }
     }

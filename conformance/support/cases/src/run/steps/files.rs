@@ -22,11 +22,12 @@ use crate::run::steps::generated::invalid_case;
 use crate::target::RawAnswer;
 use crate::target::buckets::{FetchedObject, S3Error};
 use crate::verdict::reason::NOT_SHOWN;
+use crate::verdict::reason::{NO_BUCKET, NO_S3};
 
 /// Converts an S3 error to the reason for ending the case. Only a missing bucket or object is a failure.
 pub fn s3_error(session: &Session<'_>, error: S3Error) -> Stop {
     match error {
-        S3Error::NoS3(endpoint) => Stop::Unsupported(format!("no S3 at {endpoint}: --s3-endpoint")),
+        S3Error::NoS3(endpoint) => Stop::Unsupported(format!("{NO_S3}{endpoint}: --s3-endpoint")),
         S3Error::Unreachable(error) => session.give_up(error),
         S3Error::Missing(resource) => {
             session.fail_with(&format!("the {resource}"), "nothing of that name")
@@ -48,7 +49,7 @@ pub async fn prepare_buckets(session: &mut Session<'_>) -> Result<(), Stop> {
         }
         created.map_err(|error| match error {
             S3Error::Refused(message) | S3Error::Missing(message) => {
-                Stop::Unsupported(format!("cannot create a bucket: {message}"))
+                Stop::Unsupported(format!("{NO_BUCKET}{message}"))
             }
             other => s3_error(session, other),
         })?;

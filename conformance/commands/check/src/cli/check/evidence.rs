@@ -1,0 +1,74 @@
+//! What a run of cases was asked for beyond their verdicts, and how far it has got with that.
+
+use lookback_gate::evidence::{Coverage, Evidence, RESTARTS};
+
+use crate::cli::args::CheckArgs;
+use crate::corpus::Corpus;
+use crate::report::Judged;
+use crate::report::paths::coverage::add_paths;
+use crate::run::{CaseResult, PartialRefusal, Verdict};
+
+const SELECTION: &str = "the selection of cases";
+
+impl CheckArgs {
+    fn selects_cases(&self) -> bool {
+        let by_name = !self.cases.is_empty() || !self.filters.is_empty();
+        by_name || !self.case_files.is_empty() || self.failed.is_some() || self.level.is_some()
+    }
+
+    /// The paths and the restarts. A level that alone decides the status names its cases itself.
+    pub(super) fn evidence(
+        &self,
+        corpus: &Corpus,
+        report: &Judged,
+        runs: &[CaseResult],
+    ) -> Evidence {
+        let mut evidence = Evidence::default();
+        let narrowed_by = match self.selects_cases() || report.target.movable_clock {
+            true => SELECTION,
+            false if self.replay.is_some() => "the recording",
+            false => "--profile on a real clock",
+        };
+        if !self.gate_on_level {
+            add_paths(&mut evidence, corpus, report, narrowed_by);
+        }
+        if self.persistent {
+            let is_judged = |it: &&CaseResult| matches!(it.verdict, Verdict::Pass | Verdict::Fail);
+            let coverage = match runs
+                .iter()
+                .filter(is_judged)
+                .any(|it| it.trail.was_restarted)
+            {
+                true => Coverage::Judged,
+                false if self.selects_cases() => Coverage::left_out(SELECTION),
+                false => Coverage::missing(
+                    "no case has read anything back while the service was idle",
+                    "see that its tables and jobs complete, or leave out --persistent",
+                ),
+            };
+            evidence.add(RESTARTS, coverage);
+        }
+        evidence
+    }
+}
+
+/// One finding for each operation that is served for one table and not for another, unless the expectations know that.
+pub(super) fn partial_refusals(mut refusals: Vec<PartialRefusal>, report: &Judged) -> Vec<String> {
+    refusals.retain(|refusal| {
+        let mut cases = report.cases.iter();
+        cases.any(|it| {
+            it.id == refusal.refused_in
+                && it.verdict == Verdict::Unsupported
+                && it.expected.is_none()
+        })
+    });
+    refusals.sort_by(|one, other| one.operation.cmp(&other.operation));
+    refusals.dedup_by(|one, other| one.operation == other.operation);
+    let findings = refusals.iter().map(|it| {
+        format!(
+            "{} works for one table, and is called not implemented for another (--case {} --case {})",
+            it.operation, it.served_in, it.refused_in
+        )
+    });
+    findings.collect()
+}

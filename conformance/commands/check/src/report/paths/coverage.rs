@@ -1,0 +1,69 @@
+//! Whether a run has judged each recovery path that its selection asks for.
+
+use std::collections::BTreeMap;
+
+use lookback_cases::verdict::coverage::of_ending;
+use lookback_gate::evidence::{Coverage, EXPECTATIONS, Evidence};
+
+use super::shows::{Ending, Shows, of_path};
+use super::{column_of, shares};
+use crate::case::Case;
+use crate::case::paths::is_data_case_id;
+use crate::corpus::Corpus;
+use crate::expectations::Standing;
+use crate::finding::{Findings, RecoveryPath, Verdict};
+use crate::report::{Judged, JudgedCase};
+use crate::verdict::reason::ReasonKind;
+
+/// Adds every path to `evidence`. `narrowed_by` is what has left out a path of which no case has run.
+pub fn add_paths(evidence: &mut Evidence, corpus: &Corpus, report: &Judged, narrowed_by: &str) {
+    let runs = BTreeMap::from_iter(report.cases.iter().map(|it| (&it.id, it)));
+    let cases = corpus.cases.iter();
+    let cases = cases.filter_map(|it| Some((it, *runs.get(&it.id)?, column_of(it)?)));
+    let cases = Vec::from_iter(cases);
+    for path in RecoveryPath::ALL {
+        let own = cases
+            .iter()
+            .filter(|(case, _, column)| *column == Some(path) || shares(case, Some(path)));
+        let best = own.map(|(case, run, _)| of_case(corpus, case, run, path));
+        let coverage = best.min().unwrap_or(Coverage::left_out(narrowed_by));
+        evidence.add(path.subject().name, coverage);
+    }
+}
+
+fn of_case(corpus: &Corpus, case: &Case, run: &JudgedCase, path: RecoveryPath) -> Coverage {
+    let reason = run.reason.as_deref().unwrap_or_default();
+    let ending = Ending::of_run(run.verdict, reason, run.failure.as_ref());
+    if let Shows::RightData | Shows::WrongData | Shows::NoData =
+        of_path(corpus, case, Some(path), &ending)
+    {
+        return Coverage::Judged;
+    }
+    let early_end = run.failure.as_ref().and_then(Findings::ending);
+    let coverage = match early_end.unwrap_or((run.verdict, reason)) {
+        (Verdict::Pending, _) => Coverage::left_out("--resume, until a later run"),
+        (Verdict::Fail, _) if run.standing == Standing::Weak => {
+            Coverage::left_out("weak evidence (--strict)")
+        }
+        (Verdict::Fail, _) => path.subject().missing(
+            format!(
+                "another defect keeps its items from being compared, as in {}",
+                run.id
+            ),
+            "fix that",
+        ),
+        // Unlike the cases that exist to judge a path, others may need a state that a correct service never has.
+        (verdict, why)
+            if !is_data_case_id(&case.id)
+                && (verdict == Verdict::Unspecified
+                    || ReasonKind::parse(why).is_state_not_reached()) =>
+        {
+            Coverage::left_out("the preconditions of its cases")
+        }
+        (verdict, why) => of_ending(path, verdict, why),
+    };
+    match coverage.is_missing() && run.expected.is_some() {
+        true => Coverage::left_out(EXPECTATIONS),
+        false => coverage,
+    }
+}

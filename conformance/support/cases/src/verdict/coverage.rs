@@ -1,0 +1,42 @@
+//! What the ending of a case means for a recovery path whose items it has not compared.
+
+use lookback_gate::evidence::paths::{self, Path};
+use lookback_gate::evidence::{Coverage, LACKS};
+
+use super::Verdict;
+use super::reason::{Absence, Prerequisite, ReasonKind};
+use crate::finding::RecoveryPath;
+use crate::words::plain_names;
+
+impl RecoveryPath {
+    #[doc(hidden)]
+    pub fn subject(self) -> Path {
+        match self {
+            Self::Backup => paths::BACKUP,
+            Self::SystemBackup => paths::SYSTEM_BACKUP,
+            Self::PointInTime => paths::POINT_IN_TIME,
+            Self::Export => paths::EXPORT,
+            Self::Incremental => paths::INCREMENTAL_EXPORT,
+            Self::Import => paths::IMPORT,
+        }
+    }
+}
+
+/// The coverage of a path by a case that has ended early with this verdict and reason.
+pub fn of_ending(path: RecoveryPath, verdict: Verdict, reason: &str) -> Coverage {
+    let path = path.subject();
+    match (Absence::parse(reason), ReasonKind::parse(reason)) {
+        _ if verdict == Verdict::Indeterminate => {
+            path.missing(plain_names(reason), "run again with a higher --max-wait")
+        }
+        (Some(Absence::Declared), _) => Coverage::left_out(LACKS),
+        (Some(Absence::Refused(operation)), _) => path.without(operation),
+        (Some(Absence::Buckets), _) | (_, ReasonKind::Missing(Prerequisite::S3)) => {
+            Coverage::left_out("the lack of S3 (--s3-endpoint)")
+        }
+        (_, ReasonKind::Missing(Prerequisite::MovableClock)) => Coverage::left_out("--max-wait"),
+        (_, ReasonKind::Missing(_)) => Coverage::left_out("the test setup"),
+        (_, ReasonKind::TransientStatusMissed) => Coverage::left_out("timing"),
+        _ => path.missing(plain_names(reason), "fix that"),
+    }
+}

@@ -1,0 +1,216 @@
+//! Decides the exit status of `check`, `explore`, `soak` and `bench`.
+//!
+//! A command collects [`Evidence`]: each subject that the user has asked for with its [`Coverage`], and what was found.
+//! [`Evidence::decide`] is the only source of a [`Decision`], and so of status 0:
+//!
+//! | evidence | status |
+//! | --- | --- |
+//! | something unexpected was found | 1 |
+//! | a subject is missing, a check was inconclusive, or nothing at all was judged | 3 |
+//! | every subject was judged, is not offered, or was left out by an option | 0 |
+//!
+//! Errors, signals and the clean-up can only make that status [worse](crate::outcome::worse).
+
+pub mod paths;
+
+use serde::{Deserialize, Serialize};
+
+use crate::lines::wrapped;
+use crate::outcome::{FAILED, NOT_JUDGED};
+
+/// What leaves out whatever the user has declared missing.
+pub const LACKS: &str = "--lacks";
+/// What leaves out a subject whose gap a file of expectations lists.
+pub const EXPECTATIONS: &str = "the expectations";
+/// The subject of `--persistent` and `--restart-cmd`.
+pub const RESTARTS: &str = "restarts";
+
+/// What a run has made of one subject, such as a recovery path. Of several tries, the first variant here counts.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Coverage {
+    /// It was found to be right, or wrong.
+    Judged,
+    /// The service has refused this very subject.
+    NotOffered,
+    /// Nothing excuses that it was not judged. `remedy` says what to type.
+    Missing { why: String, remedy: String },
+    /// This option, or this limit of the test setup, has narrowed what was asked for.
+    LeftOut(String),
+}
+
+impl Coverage {
+    pub fn missing(why: impl Into<String>, remedy: impl Into<String>) -> Self {
+        Self::Missing {
+            why: why.into(),
+            remedy: remedy.into(),
+        }
+    }
+
+    pub fn left_out(by: &str) -> Self {
+        Self::LeftOut(by.to_owned())
+    }
+
+    pub fn is_missing(&self) -> bool {
+        matches!(self, Self::Missing { .. })
+    }
+}
+
+/// What a run was asked for, has judged, and has found. Without any, it does not pass.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Evidence {
+    asked: Vec<(String, Coverage)>,
+    found: Vec<String>,
+    inconclusive: Vec<String>,
+    is_pending: bool,
+}
+
+/// An exit status, with the reasons why it is not 0.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Decision {
+    status: u8,
+    reasons: Vec<String>,
+}
+
+impl Decision {
+    pub fn status(&self) -> u8 {
+        self.status
+    }
+
+    pub fn reasons(&self) -> &[String] {
+        &self.reasons
+    }
+}
+
+impl Evidence {
+    pub fn add(&mut self, subject: &str, coverage: Coverage) {
+        self.asked.push((subject.to_owned(), coverage));
+    }
+
+    /// Notes that `subject` was judged, if it `was`.
+    pub fn add_judged(&mut self, subject: &str, was: bool) {
+        self.asked
+            .extend(was.then(|| (subject.to_owned(), Coverage::Judged)));
+    }
+
+    /// Adds findings that the user has not accepted.
+    pub fn add_found(&mut self, findings: impl IntoIterator<Item = String>) {
+        self.found.extend(findings);
+    }
+
+    /// Adds the reasons why checks were begun, and have no verdict.
+    pub fn add_inconclusive(&mut self, reasons: impl IntoIterator<Item = String>) {
+        self.inconclusive.extend(reasons);
+    }
+
+    /// Notes that a later invocation of the same command finishes the run, so that this one need not have judged anything.
+    pub fn set_pending(&mut self, is_pending: bool) {
+        self.is_pending = is_pending;
+    }
+
+    /// The subjects that are missing, each with the reason and the remedy.
+    pub fn missing(&self) -> impl Iterator<Item = [&str; 3]> {
+        self.asked.iter().filter_map(|(subject, it)| match it {
+            Coverage::Missing { why, remedy } => Some([subject.as_str(), why, remedy]),
+            _ => None,
+        })
+    }
+
+    pub fn decide(&self) -> Decision {
+        let mut reasons = [&self.found[..], &self.inconclusive].concat();
+        let missing = Vec::from_iter(self.missing().map(|[subject, ..]| subject));
+        // A defect is usually the reason why something behind it was not judged.
+        if !missing.is_empty() && self.found.is_empty() {
+            reasons.push(format!("not judged: {}", missing.join(", ")));
+        }
+        let has_judged = self.asked.iter().any(|it| it.1 == Coverage::Judged);
+        if reasons.is_empty() && !has_judged && !self.is_pending {
+            reasons.push("nothing was judged".to_owned());
+        }
+        let status = match (self.found.is_empty(), reasons.is_empty()) {
+            (false, _) => FAILED,
+            (true, false) => NOT_JUDGED,
+            (true, true) => 0,
+        };
+        Decision { status, reasons }
+    }
+
+    /// The last lines of a run that has found nothing: what is missing and what to type, and then [`Self::exclusions`].
+    pub fn last_lines(&self, columns: Option<usize>) -> String {
+        let missing = self.missing().filter(|_| self.found.is_empty());
+        let lines = missing.map(|[subject, why, remedy]| {
+            let line = format!("not judged: {subject}: {why}; {remedy}");
+            wrapped(&line, 2, columns)
+        });
+        String::from_iter(lines) + &self.exclusions()
+    }
+
+    /// One line on what a pass says nothing about. Empty if that is nothing, or if the run has found something.
+    pub fn exclusions(&self) -> String {
+        let mut groups = Vec::<(String, Vec<&str>)>::new();
+        for (subject, coverage) in self.asked.iter().filter(|_| self.found.is_empty()) {
+            let heading = match coverage {
+                Coverage::NotOffered => "not offered by the service".to_owned(),
+                Coverage::LeftOut(by) => format!("left out by {by}"),
+                Coverage::Judged | Coverage::Missing { .. } => continue,
+            };
+            match groups.iter_mut().find(|it| it.0 == heading) {
+                Some((_, subjects)) => subjects.push(subject),
+                None => groups.push((heading, vec![subject])),
+            }
+        }
+        let groups = groups.iter();
+        let groups =
+            groups.map(|(heading, subjects)| format!("{heading}: {}", subjects.join(", ")));
+        match Vec::from_iter(groups).join("; ") {
+            line if line.is_empty() => line,
+            line => wrapped(&line, 0, None),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn evidence(coverages: &[Coverage]) -> Evidence {
+        let mut evidence = Evidence::default();
+        for (subject, coverage) in ["a", "b", "c", "d"].into_iter().zip(coverages) {
+            evidence.add(subject, coverage.clone());
+        }
+        evidence
+    }
+
+    #[test]
+    fn a_pass_needs_something_judged_and_nothing_missing() {
+        use Coverage::{Judged, NotOffered};
+        let (left_out, missing) = (Coverage::left_out(LACKS), Coverage::missing("", ""));
+        for (coverages, status) in [
+            (vec![], 3),
+            (vec![NotOffered, left_out.clone()], 3),
+            (vec![Judged, NotOffered, left_out], 0),
+            (vec![Judged, missing], 3),
+        ] {
+            let mut evidence = evidence(&coverages);
+            assert_eq!(evidence.decide().status(), status, "{coverages:?}");
+            evidence.add_inconclusive(["a time-out".to_owned()]);
+            assert_eq!(evidence.decide().status(), 3);
+            evidence.add_found(["a loss".to_owned()]);
+            assert_eq!(evidence.decide().status(), 1);
+        }
+    }
+
+    #[test]
+    fn the_last_lines_name_what_is_missing_and_then_what_was_left_out() {
+        let evidence = evidence(&[
+            Coverage::left_out(LACKS),
+            Coverage::missing("it was slow", "raise --max-wait"),
+            Coverage::NotOffered,
+            Coverage::left_out(LACKS),
+        ]);
+        assert_eq!(
+            evidence.last_lines(None),
+            "not judged: b: it was slow; raise --max-wait\nleft out by --lacks: a, d; not offered by the service: c\n"
+        );
+    }
+}
