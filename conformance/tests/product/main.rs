@@ -36,6 +36,8 @@ mod guarded;
 mod hooks;
 mod import_advice;
 mod limits;
+#[cfg(unix)]
+mod matrix;
 mod named_target;
 mod no_tables;
 mod option_pairs;
