@@ -4,7 +4,8 @@ Usage: written_tests.py LOOKBACK FOLDER MUTANT,CASE,URL..., with a Python that h
 
 The test of a mutant has to fail on it at an assertion, with full and with short waits. It has to pass on correct
 services: a plain one, an adversarial one that throttles, and a slow one in place of AWS. FOLDER/whole has whole cases
-as tests. Those run that add a helper, or all with MUTANTS=all. No test may leave or change anything.
+as tests. Those run that add a helper, or all with MUTANTS=all. No test may leave or change anything,
+and one that cannot delete its table has to name it.
 """
 
 import ast
@@ -26,13 +27,20 @@ import botocore.session
 import pytest
 
 HELPERS = Path(__file__).parents[2] / "support/reproduce/src/pytest/helpers.py"
-# The options of `lookback serve` for each correct service.
-CORRECT = {"plain": [], "adversarial": ["--choices=adversarial", "--seed=1"], "aws": ["--choices=typical"], "exact": []}
-FAULTS = [{"rate": 0.1, "seed": 7, "kind": "throttle"}, {"rate": 0.02, "seed": 8, "kind": "server_error"}]
+# The options of `lookback serve` for each service without a mutation, and the faults of some.
+SERVERS = {
+    "exact": [],
+    "plain": [],
+    "adversarial": ["--choices=adversarial", "--seed=1"],
+    "aws": ["--choices=typical"],
+    "undeletable": [],
+}
+FAULTS = {
+    "adversarial": [{"rate": 0.1, "seed": 7, "kind": "throttle"}, {"rate": 0.02, "seed": 8, "kind": "server_error"}],
+    "undeletable": [{"operation": "DeleteTable", "rate": 1, "seed": 7, "kind": "server_error"}],
+}
 # With short waits, a test sleeps for at most so long, unless it waits for a latest restorable time that lags.
 SLEEP_S_MAX = 60
-# These mutants do not let a table go, so their tests have to say what is left.
-UNDELETABLE = ("tables-are-never-active",)
 
 
 def control(url: str, name: str, body: Any = None, method: str = "POST") -> Any:
@@ -88,6 +96,7 @@ class Proof:
     def pytest_generate_tests(self, metafunc: pytest.Metafunc) -> None:
         is_whole = metafunc.definition.path.parent.name == "whole"
         settings = ["exact"] if is_whole else ["mutant", "plain mutant", "plain", "adversarial", "aws"]
+        settings += ["undeletable"] if "own_overlap" in metafunc.definition.name else []
         metafunc.parametrize("setting", settings, indirect=True)
 
     @pytest.fixture(autouse=True)
@@ -105,15 +114,15 @@ class Proof:
             clock = types.SimpleNamespace(sleep=service.advance, time=service.advance)
             monkeypatch.setattr(request.module, "time", clock)
         before, service.slept_s = service.contents(), 0
-        if setting == "adversarial":
-            control(service.url, "faults", FAULTS)
+        if setting in FAULTS:
+            control(service.url, "faults", FAULTS[setting])
         yield
-        if setting == "adversarial":
+        if setting in FAULTS:
             control(service.url, "faults", method="DELETE")
         if "plain" in setting and not hasattr(request.module, "wait_until_restorable"):
             assert service.slept_s <= SLEEP_S_MAX
         # A mutant may keep tables and backups of its own.
-        assert "mutant" in setting or service.contents() == before
+        assert setting in ("mutant", "plain mutant", "undeletable") or service.contents() == before
 
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_makereport(self, item: pytest.Function, call: Any) -> Generator[None, Any, Any]:
@@ -128,7 +137,7 @@ class Proof:
         if report.failed and "mutant" in setting and report.when == "call":
             line = next(str(it.statement).strip() for it in call.excinfo.traceback if it.name == item.originalname)
             outcome = outcome if line.startswith(("assert ", "wait_for_table(")) else "failed before its assertion"
-        if item.path.parent.name in UNDELETABLE and "mutant" in setting and report.when == "teardown":
+        if setting == "undeletable" and report.when == "teardown":
             outcome = "passed" if "could not delete {'test-" in report.longreprtext else "was silent"
         if outcome not in allowed:
             self.wrongs.append(f"{item.nodeid} {report.when}: {outcome}\n{report.longreprtext}")
@@ -166,7 +175,7 @@ def main(lookback: str, folder: Path, mutants: list[list[str]]) -> bool:
         files += with_every_helper(files, list(folder.glob("whole/*.py")))
     services = {name: Service(url) for name, _, url in mutants}
     with contextlib.ExitStack() as stack:
-        for name, options in CORRECT.items():
+        for name, options in SERVERS.items():
             command = [lookback, "serve", "--port=0", "--until-eof", "--clock=manual", *options]
             pipe, quiet = subprocess.PIPE, subprocess.DEVNULL
             server = stack.enter_context(subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=quiet, text=True))
@@ -176,13 +185,14 @@ def main(lookback: str, folder: Path, mutants: list[list[str]]) -> bool:
             services[name] = Service(url, os.environ["AWS_DEFAULT_REGION"] if name == "aws" else "us-east-1")
         services["exact"].fill()
         proof = Proof(services)
-        options = ["--tb=short", "--no-summary", "-q", "--import-mode=importlib", "-p", "no:cacheprovider"]
-        pytest.main([*options, f"--rootdir={folder}", *map(str, files)], [proof])
+        # Rewriting the assertions would take longer than running them.
+        options = ["--tb=short", "--no-summary", "--assert=plain", "-pno:cacheprovider", "--import-mode=importlib"]
+        pytest.main([*options, "-q", f"--rootdir={folder}", *map(str, files)], [proof])
     print(*proof.wrongs, f"{proof.runs} runs of {len(files)} files, {len(proof.wrongs)} wrong", sep="\n\n", flush=True)
     # A whole case may define a variable that it does not need.
     rules = ["--isolated", "--no-cache", "--output-format=concise", "--per-file-ignores=**/whole/*:F841"]
     ruff = subprocess.run([sys.executable, "-m", "ruff", "check", *rules, "."], cwd=folder, check=False)
-    refusal = subprocess.run([sys.executable, "-m", "pytest", *options[3:], files[0]], capture_output=True, check=False)
+    refusal = subprocess.run([sys.executable, "-m", "pytest", *options[2:], files[0]], capture_output=True, check=False)
     refuses = b"set DYNAMODB_ENDPOINT" in refusal.stdout
     return not proof.wrongs and proof.runs >= len(files) and ruff.returncode == 0 and refuses
 

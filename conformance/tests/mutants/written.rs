@@ -43,7 +43,36 @@ const SAMPLE: [&str; 7] = [
     "create-table-is-idempotent",
 ];
 /// The other kinds of steps and checks.
-const OTHERS: [&str; 0] = [];
+const OTHERS: [&str; 28] = [
+    "backup-misses-last-two-minutes",
+    "backup-rounds-numbers-to-doubles",
+    "deletions-are-lost",
+    "restore-point-a-second-late",
+    "system-backup-misses-last-write",
+    "system-backups-last-a-week",
+    "export-time-is-ignored",
+    "wrong-md5-checksum",
+    "summary-omits-null-fields",
+    "non-empty-started-marker",
+    "missing-item-wrapper",
+    "old-images-are-left-out",
+    "compression-is-ignored",
+    "import-with-invalid-lines-completes",
+    "deletion-protection-is-ignored",
+    "a-restore-needs-its-source",
+    "a-restored-table-is-in-both-regions",
+    "no-restore-summary",
+    "pages-overlap",
+    "untagging-does-nothing",
+    "ttl-never-deletes-items",
+    "scan-index-forward-is-ignored",
+    "batch-applies-only-first-write",
+    "a-cancelled-transaction-is-written-in-part",
+    "not-found-is-http-404",
+    "wrong-crc32-header",
+    "text-is-trimmed:export-ion:data-export/ion-text",
+    "base64-loses-its-plus:import-json:data-import/json-bytes",
+];
 
 /// Puts a target on the network: its hooks are on the client's side, where boto3 would miss them.
 struct Facade {

@@ -84,7 +84,7 @@ fn file(name: &str, paragraphs: &[String], body: &steps::Body, runs: u16) -> Str
         "\"\"\"A regression test that Lookback has written. It needs pytest and boto3.\n\n\
          Set {ENDPOINT_VARIABLE} to the URL of an emulator. To verify the test on DynamoDB itself, with your own\n\
          credentials and region and at your cost, set it to \"aws\". The test deletes what it creates.\n\"\"\"\n\n\
-         {imports}\n\n{test}\n\n{helpers}"
+         {imports}\n\n{test}\n\n# Helpers\n\n\n{helpers}"
     )
 }
 

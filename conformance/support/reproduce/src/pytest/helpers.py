@@ -301,7 +301,7 @@ def export_lines(s3: Client, export: Any) -> list[str]:
     return [line for key in data_keys(s3, export) for line in read_lines(s3, export["S3Bucket"], key)]
 
 
-def read_export(s3: Client, export: Any, parse: Any) -> dict[str, Any]:
+def read_export(s3: Client, export: Any, parse: Any = json.loads) -> dict[str, Any]:
     """What an export has written."""
     (root, folder), name = export_folder(export), export["ExportArn"].rpartition("/")[2]
     found = {"description": export, "id": name, "root": root, "folder": folder}
@@ -695,7 +695,6 @@ def wait(seconds: float) -> None:
 
 def movable_clock() -> float | None:
     """The emulator's time, if it has Lookback's clock endpoint."""
-    url = endpoint().rstrip("/") + "/_lookback/clock"
-    with contextlib.suppress(OSError, ValueError, LookupError, TypeError), urllib.request.urlopen(url) as response:
-        return float(json.load(response)["now"])
+    with contextlib.suppress(OSError, ValueError, LookupError, TypeError):
+        return float(json.load(urllib.request.urlopen(endpoint().rstrip("/") + "/_lookback/clock", timeout=60))["now"])
     return None

@@ -157,9 +157,11 @@ impl Writer<'_> {
         }
         if step.has("expect") || !self.used_bindings(step).is_empty() {
             self.names.is_wire = true;
+            let parses = any_string(step, |it| it.contains("items") || it.contains("records"));
+            let parser = if is_ion && parses { ", parse_ion" } else { "" };
             self.check_body(
                 step,
-                &format!("read_export(s3, export, {parser})"),
+                &format!("read_export(s3, export{parser})"),
                 step.at("expect"),
             );
             self.names.is_wire = false;
