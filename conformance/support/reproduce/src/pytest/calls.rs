@@ -170,6 +170,9 @@ impl Writer<'_> {
             !input.is_object() || !super::shapes::is_known(step::operation(step), &input);
         let is_open = (step.has("observe") && step.has("bind"))
             || (step::excuse(step).is_some() && step::wants_error(step));
+        // boto3 would make one up.
+        let lacks_token = step::operation(step) == "ImportTable" && !input.has("ClientToken");
+        let is_unknown = is_unknown || (lacks_token && step::wants_error(step));
         step.has("raw") || looks_at_wire || is_hidden || has_exact_time || is_unknown || is_open
     }
 

@@ -612,7 +612,7 @@ def client(service: str, **overrides: str) -> Client:
     session, config = boto3.Session(), Config(parameter_validation=False, retries={"total_max_attempts": 1})
     # only with: s3
     config.s3 = {"addressing_style": "path"}
-    # only with: lookback_times wait_until_restorable
+    # only with: lookback_times wait_until_restorable send
     session._session.get_component("response_parser_factory").set_parser_defaults(timestamp_parser=lambda it: it)
     result = session.client(service, config=config, **({} if endpoint() == "aws" else emulator) | overrides)
     result.meta.events.register("needs-retry", retry)
