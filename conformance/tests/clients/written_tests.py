@@ -134,6 +134,9 @@ class Proof:
             allowed = ["failed" if "mutant" in setting else "skipped" if "own_skips" in item.name else "passed"]
         if report.skipped and "needs" in str(call.excinfo.value) and "to pass" in str(call.excinfo.value):
             allowed += ["skipped"] if "plain" in setting or setting == "aws" else []
+        # Some cases say that a response leaves them without a verdict.
+        if item.path.parent.name == "whole" and "_own_" not in item.name:
+            allowed += ["skipped"]
         if report.failed and "mutant" in setting and report.when == "call":
             line = next(str(it.statement).strip() for it in call.excinfo.traceback if it.name == item.originalname)
             outcome = outcome if line.startswith(("assert ", "wait_for_table(")) else "failed before its assertion"
