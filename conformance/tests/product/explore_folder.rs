@@ -89,8 +89,9 @@ async fn of_a_released_folder_only_the_unshrunk_case_is_replaced() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_replay_names_what_passes_what_fails_differently_and_what_is_new() {
-    let rejects_backups: Defect =
-        |operation, _, _, _| (operation == "CreateBackup").then_some("ValidationException");
+    let rejects_restores: Defect = |operation, _, _, _| {
+        (operation == "RestoreTableFromBackup").then_some("ValidationException")
+    };
     let folder = released_folder();
     let ran = explore(RIGHT, folder.path(), "pitr", "--shrink 0 --tier data").await;
     assert!(
@@ -99,7 +100,7 @@ async fn a_replay_names_what_passes_what_fails_differently_and_what_is_new() {
         ran.out
     );
     let ran = explore(
-        rejects_backups,
+        rejects_restores,
         folder.path(),
         "exports,system-backups",
         "--keep-going --shrink-tries 0",
@@ -116,8 +117,8 @@ async fn a_replay_names_what_passes_what_fails_differently_and_what_is_new() {
     insta::assert_snapshot!(text, @r"
     saved cases: 2 replayed; 1 now passes, 1 fails differently, 1 new
       now passes         found/latest-restorable-time-missing-items.json
-      fails differently  found/backup-missing-items.json: CreateBackup rejects a valid request with HTTP 400 ValidationException
-      new                backup: CreateBackup rejects a valid request with HTTP 400 ValidationException
+      fails differently  found/backup-missing-items.json: RestoreTableFromBackup rejects a valid request with HTTP 400 ValidationException
+      new                backup: RestoreTableFromBackup rejects a valid request with HTTP 400 ValidationException
     ");
 }
 

@@ -21,9 +21,13 @@ pub struct Defect {
     triggers: BTreeSet<String>,
 }
 
-/// The operations, options and unusual values that have survived shrinking. Plain puts and deletions only give a table a history.
+/// The operations, options, unusual values and number of items that have survived shrinking. Plain puts and deletions only give a table a history.
 fn triggers(sequence: &Sequence) -> BTreeSet<String> {
-    let mut triggers = BTreeSet::new();
+    let count = step::LISTS
+        .iter()
+        .map(|it| sequence.check().list(it).len())
+        .sum::<usize>();
+    let mut triggers = BTreeSet::from([format!("{} items", count.max(1))]);
     for step in sequence.steps.iter().filter(|it| !step::awaits_work(it)) {
         let values = edit::sent_items(step)
             .into_iter()

@@ -40,16 +40,24 @@ impl Broken {
 }
 
 /// What the model has to keep doing, lest a request become invalid for another reason.
-#[derive(Clone, Debug, Default, PartialEq)]
+#[derive(Clone, Debug)]
 pub struct Rejections {
-    message_of_check: String,
+    /// Empty unless the model rejects the check.
+    pub message_of_check: String,
     has_failed_job: bool,
 }
 
 impl Rejections {
+    /// Names of tables and times may change.
+    fn words(&self) -> impl Iterator<Item = &str> {
+        let words = self.message_of_check.split(' ');
+        words.filter(|it| {
+            !it.is_empty() && !it.contains(|it: char| it.is_ascii_digit() || "[],".contains(it))
+        })
+    }
+
     pub fn are_among(&self, earlier: &Self) -> bool {
-        self.message_of_check == earlier.message_of_check
-            && (earlier.has_failed_job || !self.has_failed_job)
+        self.words().eq(earlier.words()) && (earlier.has_failed_job || !self.has_failed_job)
     }
 }
 
@@ -176,9 +184,13 @@ pub async fn passes_without_lag(sequence: &Sequence) -> bool {
         .any(|it| it.0.verdict == Verdict::Pass)
 }
 
-/// Whether a sequence passes whichever client wins its races. On the model, the last one always does.
+/// Whether a sequence passes whichever of its concurrent clients comes first or last. The model keeps their order.
 pub async fn allows_any_winner(sequence: &Sequence) -> Result<bool, Broken> {
-    let is_race = |group: &[Value]| group.iter().all(|it| it.has(WINNER));
+    let is_race = |group: &[Value]| {
+        group
+            .iter()
+            .all(|it| it.has(WINNER) || it.at(GROUP).at("/0") == "together")
+    };
     let clients_max = sequence
         .groups()
         .filter(|it| is_race(it))
@@ -259,12 +271,8 @@ fn answered(
         return Ok(None);
     }
     let message = report.text("/found/message").to_owned() + report.text("/found/Message");
-    // Names of tables and times may change.
-    let words = message
-        .split(' ')
-        .filter(|it| !it.contains(|it: char| it.is_ascii_digit() || "[],".contains(it)));
     let rejections = Rejections {
-        message_of_check: words.collect(),
+        message_of_check: message,
         has_failed_job: listener.has_failed_job.into_inner(),
     };
     Ok(tidy::tidied(sequence, &tables).map(|it| (it, rejections)))

@@ -199,10 +199,6 @@ impl Reproduction {
 
     fn clause_of_path(&self, path: RecoveryPath) -> &'static str {
         let (sequence, check) = (&self.sequence, self.sequence.check());
-        let is_stale = matches!(
-            self.failure.mismatch(),
-            Some(Mismatch::Extra | Mismatch::Changed)
-        );
         let import = sequence.steps.iter().rfind(|it| it.has("/in/InputFormat"));
         match path {
             RecoveryPath::Import if check.has("index") => "IMPORT-051",
@@ -211,9 +207,7 @@ impl Reproduction {
                 "PITR-RESTORE-008"
             }
             RecoveryPath::Export if sequence.mentions("FilterSpecification") => "EXPORT-FULL-023",
-            RecoveryPath::Export if is_stale && sequence.mentions("ExportTime") => {
-                "EXPORT-FULL-009"
-            }
+            RecoveryPath::Export if sequence.mentions("ExportTime") => "EXPORT-FULL-009",
             RecoveryPath::Incremental
                 if !matches!(
                     self.failure.mismatch(),
@@ -325,7 +319,14 @@ impl Reproduction {
                 .map(step::operation);
             let write = write
                 .filter(|it| self.is_minimal && !["PutItem", "BatchWriteItem"].contains(it))
-                .map(|it| format!(" after {it}"));
+                .map(|it| match self.sequence.mentions("ClientRequestToken") {
+                    true => format!(" after a repeated {it}"),
+                    false => format!(" after {it}"),
+                });
+            let is_race = self.is_minimal && self.sequence.is_concurrent();
+            let write = is_race
+                .then(|| " after concurrent writes".to_owned())
+                .or(write);
             return format!("{read}{index} {wrong}{}", write.unwrap_or_default());
         }
         match finding
@@ -335,6 +336,11 @@ impl Reproduction {
             Some(RecoveryPath::PointInTime) => format!("a restore to a point in time {wrong}"),
             Some(path @ (RecoveryPath::Backup | RecoveryPath::SystemBackup)) => {
                 format!("the restore of a {} {wrong}", path.display_name())
+            }
+            Some(RecoveryPath::Export)
+                if self.is_minimal && self.sequence.mentions("ExportTime") =>
+            {
+                format!("an export of an earlier time {wrong}")
             }
             Some(path) => format!("the {} {wrong}", path.display_name()),
             None => words::cause(finding),

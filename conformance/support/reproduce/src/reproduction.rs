@@ -32,6 +32,8 @@ pub enum Ending {
 pub struct Reproduction {
     pub(crate) sequence: Sequence,
     pub failure: Failure,
+    /// The message with which the model rejects its last step, if it does.
+    pub(crate) rejection: String,
     /// The runs on the service that shrinking has taken.
     pub tries: u32,
     pub ending: Ending,
@@ -136,6 +138,12 @@ impl Reproduction {
         let parts = [
             Some(words::difference(&self.failure.0)),
             words::insight(&self.failure.0),
+            (self.failure.0.is_wrong_acceptance() && !self.rejection.is_empty()).then(|| {
+                format!(
+                    "the reference model says: {}",
+                    mask_volatile(&self.rejection)
+                )
+            }),
         ];
         let text = Vec::from_iter(
             parts

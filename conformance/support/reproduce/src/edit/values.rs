@@ -110,11 +110,11 @@ pub fn plain(sequence: &Sequence) -> Vec<Edit> {
     let edits = values.into_iter().filter_map(|(value, keeps_type)| {
         // The author of a scenario has chosen telling words.
         let is_telling = sequence.is_scenario && value.to_string().len() < 20;
-        let plain = Some(plainest(if keeps_type { &value } else { &Value::Null }))
-            .filter(|it| !it.contains(&value) && !is_telling)?;
-        let new = plain
+        let plain = plainest(if keeps_type { &value } else { &Value::Null });
+        let mut plainer = plain
             .into_iter()
-            .find(|it| !used.iter().any(|used| equal(it, used)))?;
+            .take_while(|it| *it != value && !is_telling);
+        let new = plainer.find(|it| !used.iter().any(|used| equal(it, used)))?;
         used.push(new.clone());
         Some(replaced(value, new))
     });

@@ -212,3 +212,41 @@ async fn a_file_and_its_function_have_one_unique_name() {
         );
     }
 }
+
+#[tokio::test]
+async fn a_race_repeats_and_keeps_only_writes_whose_order_does_not_matter() {
+    let key = json!({ "pk": { "S": "a" } });
+    let input = json!({ "TableName": "${t}", "Key": key, "UpdateExpression": "ADD v :v", "ExpressionAttributeValues": { ":v": { "N": "1" } } });
+    let add = json!({ "call": "UpdateItem", "in": input });
+    let sum = json!({ "items": "${t}", "are": [{ "pk": { "S": "a" }, "v": { "N": "2" } }] });
+    let mut file = own(vec![add.clone(), add, sum]).source;
+    file["together"] = json!({ "0": 1 });
+    let case = load::parse("file/own", "own.json", &file.to_string()).unwrap();
+    let failure =
+        Failure::all_of(&run(case.clone(), ADDS_ITEM).await.unwrap().failure.unwrap()).remove(0);
+    let service = |case: Case| match case
+        .source
+        .get("together")
+        .filter(|_| case.source.to_string().contains("ADD"))
+    {
+        Some(_) => run(case, |_, _, _, body| {
+            let items = body.get_mut("Items").and_then(Value::as_array_mut);
+            items
+                .into_iter()
+                .for_each(|it| it.push(json!({ "pk": { "S": "extra" } })));
+        }),
+        None => run(case, |_, _, _, _| {}),
+    };
+    let shrunk = Box::pin(reproduce(&case, &failure, LIMITS, service))
+        .await
+        .unwrap();
+    let mut reversed = shrunk.case_file(None, "a test");
+    let steps = reversed["steps"].as_array_mut().unwrap();
+    let count = steps.len();
+    steps.swap(count - 3, count - 2);
+    let reversed = load::parse("file/own", "own.json", &reversed.to_string()).unwrap();
+    assert_eq!(
+        (on_model(&reversed).await.unwrap().verdict, shrunk.runs),
+        (Verdict::Pass, 20)
+    );
+}
