@@ -152,11 +152,12 @@ impl Entry {
         command: &str,
     ) -> Result<(PathBuf, Option<PathBuf>), CommandError> {
         self.replace_case(reproduction, corpus, command);
-        self.remove_test()?;
-        let test = reproduction
-            .deserves_test()
-            .then(|| self.write_test(reproduction, folder, corpus));
-        let test = test.transpose()?;
+        let mut test = None;
+        // An earlier test stays until there is a better one.
+        if reproduction.deserves_test() {
+            self.remove_test()?;
+            test = Some(self.write_test(reproduction, folder, corpus)?);
+        }
         Ok((self.write_case(folder)?, test))
     }
 

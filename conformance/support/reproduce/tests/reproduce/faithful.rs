@@ -18,6 +18,11 @@ const LOSES_ONLY_ITEM: Defect = |_, _, _, body| {
     retain_items(body, |_| !is_alone);
 };
 
+async fn failure(case: &Case, defect: Defect) -> Failure {
+    let findings = run(case.clone(), defect).await.unwrap().failure.unwrap();
+    Failure::all_of(&findings).remove(0)
+}
+
 async fn fails(shrunk: &Reproduction, defect: Defect) -> bool {
     run(shrunk.case().unwrap(), defect).await.unwrap().verdict == Verdict::Fail
 }
@@ -74,14 +79,7 @@ async fn the_reported_attribute_is_followed() {
 #[tokio::test]
 async fn a_rare_bug_gets_a_test_that_repeats_often_enough() {
     let case = round_trip(&items(&["ant", "zebra", "cat"]));
-    let failure = Failure::all_of(
-        &run(case.clone(), LOSES_ZEBRA)
-            .await
-            .unwrap()
-            .failure
-            .unwrap(),
-    )
-    .remove(0);
+    let failure = failure(&case, LOSES_ZEBRA).await;
     // With the first, the search is lucky at once.
     for offset in [0, 3] {
         let runs = AtomicUsize::new(offset);
@@ -153,14 +151,7 @@ async fn a_clause_about_another_operation_is_not_cited() {
 #[tokio::test]
 async fn a_case_that_was_stopped_gets_no_test_and_one_without_tries_does() {
     let case = round_trip(&items(&["ant", "zebra"]));
-    let failure = Failure::all_of(
-        &run(case.clone(), LOSES_ZEBRA)
-            .await
-            .unwrap()
-            .failure
-            .unwrap(),
-    )
-    .remove(0);
+    let failure = failure(&case, LOSES_ZEBRA).await;
     let runs = AtomicUsize::new(0);
     let service = |case| {
         runs.fetch_add(1, Ordering::Relaxed);
@@ -222,8 +213,7 @@ async fn a_race_repeats_and_keeps_only_writes_whose_order_does_not_matter() {
     let mut file = own(vec![add.clone(), add, sum]).source;
     file["together"] = json!({ "0": 1 });
     let case = load::parse("file/own", "own.json", &file.to_string()).unwrap();
-    let failure =
-        Failure::all_of(&run(case.clone(), ADDS_ITEM).await.unwrap().failure.unwrap()).remove(0);
+    let failure = failure(&case, ADDS_ITEM).await;
     let service = |case: Case| match case
         .source
         .get("together")
