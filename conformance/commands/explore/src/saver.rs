@@ -199,11 +199,11 @@ impl<'a> Saver<'a> {
         if work.is_empty() {
             return Ok(());
         }
-        let is_late = || {
-            self.options
-                .duration_max
-                .is_some_and(|it| started.elapsed() >= it)
-        };
+        let duration_max = self
+            .options
+            .duration_max
+            .map(|it| it + explorer.confirmation_time());
+        let is_late = || duration_max.is_some_and(|it| started.elapsed() >= it);
         let bench = Bench {
             explorer,
             pair,

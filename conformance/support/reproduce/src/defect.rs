@@ -5,7 +5,8 @@
 use std::collections::BTreeSet;
 
 use lookback_cases::case::Case;
-use lookback_cases::finding::{Insight, Wanted};
+use lookback_cases::finding::{Got, Insight};
+use serde_json::Value;
 
 use crate::json::{Json, each_string};
 use crate::reproduction::Reproduction;
@@ -21,14 +22,10 @@ pub struct Defect {
     triggers: BTreeSet<String>,
 }
 
-/// The operations, options, unusual values and number of items that have survived shrinking. Plain puts and deletions only give a table a history.
-fn triggers(sequence: &Sequence) -> BTreeSet<String> {
-    let count = step::LISTS
-        .iter()
-        .map(|it| sequence.check().list(it).len())
-        .sum::<usize>();
-    let mut triggers = BTreeSet::from([format!("{} items", count.max(1))]);
-    for step in sequence.steps.iter().filter(|it| !step::awaits_work(it)) {
+/// The operations, options and unusual values that have survived shrinking. Plain puts and deletions only give a table a history.
+fn triggers(steps: &[Value]) -> BTreeSet<String> {
+    let mut triggers = BTreeSet::new();
+    for step in steps.iter().filter(|it| !step::awaits_work(it)) {
         let values = edit::sent_items(step)
             .into_iter()
             .flat_map(|it| it.into_values());
@@ -48,46 +45,80 @@ fn triggers(sequence: &Sequence) -> BTreeSet<String> {
             });
         }
         let operation =
-            Some(step::operation(step)).filter(|it| !matches!(*it, "PutItem" | "DeleteItem"));
+            Some(step::operation(step)).filter(|it| !matches!(*it, "" | "PutItem" | "DeleteItem"));
         triggers.extend(operation.map(str::to_owned));
     }
     triggers
 }
 
+/// The operations that change something.
+fn changes(sequence: &Sequence) -> BTreeSet<String> {
+    let steps = sequence
+        .steps
+        .iter()
+        .filter(|it| it.has("call") && !step::is_read(it));
+    steps.map(|it| step::operation(it).to_owned()).collect()
+}
+
 impl Defect {
     fn of(sequence: &Sequence, failure: &Failure) -> Self {
         let (finding, check) = (&failure.0, sequence.check());
+        let (all, none) = (|| triggers(&sequence.steps), BTreeSet::new);
         let is_export = check.has("export") || check.has("/in/ExportArn");
-        let (symptom, says_enough) = match (failure.job_failure(), failure.symptom()) {
-            (Some((_, words)), _) if !words.is_empty() => (format!("{is_export} {words:?}"), true),
-            (Some((kind, _)), _) => {
-                let is_of_files = !matches!(
-                    finding.insight,
-                    Some(Insight::Failure { .. } | Insight::FailedImport { .. })
-                );
-                (format!("{kind:?}"), is_of_files)
-            }
-            // One defect makes items missing, extra or changed, depending on the writes before it.
-            (_, Symptom::Items(_)) => (
-                format!("{:?} {}", finding.blamed, check.has("index")),
-                false,
+        let has_failed = matches!(
+            finding.insight,
+            Some(Insight::Failure { .. } | Insight::FailedImport { .. })
+        );
+        let (symptom, triggers) = match (failure.job_failure(), failure.symptom()) {
+            (Some((_, words)), _) if has_failed => (
+                format!("{is_export} {words:?}"),
+                if words.is_empty() { all() } else { none() },
             ),
-            (_, symptom) => {
-                let says_enough = match &symptom {
-                    Symptom::Outcome(_, _, words) => {
-                        !words.is_empty() && !matches!(finding.wanted, Wanted::Error(_))
-                    }
-                    // Any earlier call may be what a description has wrong.
-                    Symptom::Other(..) => !step::is_read(check),
-                    _ => false,
-                };
-                (format!("{} {symptom:?}", finding.operation()), says_enough)
+            // All kinds of export write their files alike.
+            (Some((kind, _)), _) => (format!("{kind:?}"), none()),
+            _ if finding.got == Got::OtherFormat => (format!("{:?}", finding.got), none()),
+            // One defect makes items missing, extra or changed, depending on the writes before it.
+            (_, Symptom::Items(_)) => {
+                let count = step::LISTS
+                    .iter()
+                    .map(|it| check.list(it).len())
+                    .sum::<usize>();
+                (
+                    format!(
+                        "{:?} {} {}",
+                        finding.blamed,
+                        check.has("index"),
+                        count.max(1)
+                    ),
+                    all(),
+                )
             }
-        };
-        let triggers = if says_enough {
-            BTreeSet::new()
-        } else {
-            triggers(sequence)
+            // A table that one read fails on fails the others too.
+            (_, symptom)
+                if finding.got.is_error()
+                    && step::reads_items(check)
+                    && sequence.setup().iter().any(step::writes_items) =>
+            {
+                (format!("{symptom:?}"), triggers(sequence.setup()))
+            }
+            // The response that creates something lacks what its description lacks.
+            _ if finding.got == Got::Nothing
+                && !step::reads_items(check)
+                && let Some((_, field)) = finding
+                    .wildcard_pointer()
+                    .as_deref()
+                    .and_then(|it| it.get(1..)?.split_once('/')) =>
+            {
+                (format!("lacks {field}"), changes(sequence))
+            }
+            (_, symptom) => {
+                let says_enough = matches!(&symptom, Symptom::Outcome(_, _, words) if !words.is_empty())
+                    && !step::wants_error(check);
+                (
+                    format!("{} {symptom:?}", finding.operation()),
+                    if says_enough { none() } else { all() },
+                )
+            }
         };
         Self { symptom, triggers }
     }

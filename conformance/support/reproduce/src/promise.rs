@@ -2,6 +2,7 @@
 
 mod clauses;
 
+use lookback_cases::bind::Bindings;
 use lookback_cases::blame::strength::clause_of_files;
 use lookback_cases::corpus::{Clause, Corpus};
 use lookback_cases::finding::{Got, Insight, Mismatch, RecoveryPath, Tier, Wanted};
@@ -16,6 +17,8 @@ use clauses::{FEATURES, GROUPS, LIVE_GROUPS, REJECTIONS, general_clause};
 
 /// A double holds this many digits.
 const SHORT_DIGITS: usize = 15;
+/// Three quarters of the largest item.
+const LARGE_ITEM_BYTES: usize = 300 << 10;
 
 fn group_of(clause: &Clause) -> &str {
     clause.id.rsplit_once('-').map_or("", |it| it.0)
@@ -117,7 +120,10 @@ impl Reproduction {
                 })
                 .map(|it| it.0)
         };
-        match (finding.pointer(), &finding.wanted) {
+        match (
+            finding.pointer().filter(|_| !finding.got.is_error()),
+            &finding.wanted,
+        ) {
             (Some(pointer), wanted) => {
                 let fields = Vec::from_iter(
                     pointer
@@ -146,10 +152,9 @@ impl Reproduction {
             _ if step::writes_items(self.sequence.check())
                 || step::reads_items(self.sequence.check()) =>
             {
-                self.feature()
-                    .filter(|_| chosen.is_none())
-                    .or(chosen)
-                    .or(general)
+                // The clause of a put says what it does, and not which items it accepts.
+                let general = general.filter(|_| self.operation() != "PutItem");
+                chosen.or(self.feature()).or(self.limit()).or(general)
             }
             _ => chosen.or(general),
         }
@@ -234,6 +239,22 @@ impl Reproduction {
         }
     }
 
+    /// The clause of the limit that its items come near.
+    fn limit(&self) -> Option<&'static str> {
+        let mut items = self
+            .sequence
+            .steps
+            .iter()
+            .filter_map(step::item_of)
+            .filter(|_| self.is_minimal);
+        items.find_map(
+            |item| match Bindings::new().value(item).ok()?.to_string().len() {
+                LARGE_ITEM_BYTES.. => Some("ITEM-006"),
+                _ => has_long_number(item).then_some("ITEM-007"),
+            },
+        )
+    }
+
     fn feature(&self) -> Option<&'static str> {
         let mut features = FEATURES.iter().filter(|_| self.is_minimal);
         features
@@ -279,6 +300,23 @@ impl Reproduction {
             return format!(
                 "an {job}{input} ends as FAILED{}{code}",
                 if code.is_empty() { "" } else { " with " }
+            );
+        } else if finding.got == Got::OtherFormat {
+            return "an export ignores ExportFormat".to_owned();
+        } else if let Some(reply) = finding.got.reply().filter(|_| check.has("items")) {
+            let index = if check.has("index") {
+                "an index of "
+            } else {
+                ""
+            };
+            let table = match finding.recovery_path() {
+                Some(RecoveryPath::Import) => "an imported table",
+                Some(_) => "a restored table",
+                None => "a table",
+            };
+            return format!(
+                "Scan of {index}{table} fails with {}",
+                words::outcome(reply)
             );
         } else if finding.insight == Some(Insight::NoDataFile) {
             return format!(

@@ -84,8 +84,12 @@ impl Reproduction {
     /// Its title as a name of Python.
     pub fn name(&self) -> String {
         let mut name = String::new();
-        // The name of an error says more than its status.
-        let title = pytest::snake_case(&self.title().replace("with HTTP 400 ", "with "));
+        // The name of an error says more than its status, and a field more than the way to it.
+        let title = self.title().replace("with HTTP 400 ", "with ");
+        let words = title
+            .split(' ')
+            .filter_map(|it| it.rsplit('/').find(|it| *it != "*"));
+        let title = pytest::snake_case(&Vec::from_iter(words).join(" "));
         for word in title
             .split('_')
             .filter(|it| !["a", "an", "the"].contains(it))

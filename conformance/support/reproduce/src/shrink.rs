@@ -195,13 +195,13 @@ impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
                 others.push(self.reproduction(other, Ending::Stopped, None));
             }
         }
+        self.confirm_without_haste(&best).await?;
+        self.finish(&mut best).await;
         let ending = match is_minimal {
             _ if self.is_stopped() => Ending::Stopped,
             true => Ending::Minimal,
             false => Ending::OutOfTries,
         };
-        self.confirm_without_haste(&best).await?;
-        self.finish(&mut best).await;
         Ok(Reproduction {
             others,
             ..self.reproduction(best, ending, rate.runs_of_test())

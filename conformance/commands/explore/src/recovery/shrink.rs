@@ -128,6 +128,16 @@ impl Explorer {
         }
     }
 
+    /// The real time for which shrunk cases may wait when they run once more with their full waits.
+    pub(crate) fn confirmation_time(&self) -> Duration {
+        const ROUNDS: u64 = 3;
+        Duration::from_secs(if self.has_movable_clock {
+            0
+        } else {
+            ROUNDS * self.settings.wait_s_max
+        })
+    }
+
     /// How many findings can be shrunk at once.
     pub fn concurrent_shrinks(&self) -> usize {
         self.instances.count_max.unwrap_or(self.settings.jobs)

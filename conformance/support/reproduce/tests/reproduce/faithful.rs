@@ -240,3 +240,42 @@ async fn a_race_repeats_and_keeps_only_writes_whose_order_does_not_matter() {
         (Verdict::Pass, 20)
     );
 }
+
+#[tokio::test]
+async fn a_field_that_two_responses_lack_is_one_defect_and_another_field_another() {
+    let defect: Defect = |_, _, _, body| {
+        for table in body
+            .as_object_mut()
+            .into_iter()
+            .flat_map(|it| it.values_mut())
+            .filter_map(Value::as_object_mut)
+        {
+            table.retain(|name, _| name != "ItemCount" && name != "TableSizeBytes");
+        }
+    };
+    let lacking = async |call: &str, description: &str, field: &str| {
+        let input = json!({ "TableName": "${case}-u", "BillingMode": "PAY_PER_REQUEST",
+            "KeySchema": [{ "AttributeName": "pk", "KeyType": "HASH" }], "AttributeDefinitions": [{ "AttributeName": "pk", "AttributeType": "S" }] });
+        let mut steps = vec![json!({ "call": "CreateTable", "in": input })];
+        if call == "DescribeTable" {
+            steps.push(json!({ "table": "${case}-u", "becomes": "ACTIVE", "within_s": 300 }));
+            steps.push(json!({ "call": call, "in": { "TableName": "${case}-u" } }));
+        }
+        steps.last_mut().unwrap()["expect"] = json!({ "body": { description: { field: 0 } } });
+        shrunk(&own(steps), defect).await.unwrap()
+    };
+    let created = lacking("CreateTable", "TableDescription", "ItemCount").await;
+    assert_eq!(created.name(), "create_table_lacks_item_count");
+    assert_eq!(
+        created.defect(),
+        lacking("DescribeTable", "Table", "ItemCount")
+            .await
+            .defect()
+    );
+    assert_ne!(
+        created.defect(),
+        lacking("DescribeTable", "Table", "TableSizeBytes")
+            .await
+            .defect()
+    );
+}
