@@ -9,7 +9,7 @@ use std::time::Instant;
 
 use futures::StreamExt as _;
 use lookback_cases::corpus::{Corpus, Source};
-use lookback_command::CommandError;
+use lookback_command::{CommandError, print_diagnostic};
 use lookback_reproduce::files::write_new;
 use lookback_reproduce::{NotReproduced, Reproduction, reproduce};
 
@@ -419,9 +419,8 @@ impl<'a> Saver<'a> {
 
 /// The error for a broken invariant of the shrinker, in a run with this seed.
 pub(crate) fn internal_error(why: &str, seed: u64) -> CommandError {
-    CommandError(format!(
-        "internal error while shrinking: {why}; this is a defect of Lookback and not of the service, so please report it with the seed {seed}"
-    ))
+    print_diagnostic(&format!("while shrinking: {why}"));
+    CommandError::internal(Some(seed))
 }
 
 fn event<'e>(

@@ -147,7 +147,11 @@ impl Reproduction {
                     Wanted::Error(names) => Vec::from_iter(names.iter().map(String::as_str)),
                     _ => Vec::new(),
                 };
-                says(&errors).or(chosen).or_else(|| says(&REJECTIONS))
+                let of_errors = related
+                    .iter()
+                    .find(|it| matches!(group_of(it.1), "VALIDATION" | "ERRORS"));
+                let stated = || of_errors.map(|it| it.0).or_else(|| says(&REJECTIONS));
+                says(&errors).or(chosen).or_else(stated)
             }
             _ if step::writes_items(self.sequence.check())
                 || step::reads_items(self.sequence.check()) =>

@@ -91,7 +91,7 @@ impl Machine {
         });
         let request = call("ImportTable", merged(input, encoding.input()));
         if name.is_some_and(|it| self.state.names.contains_key(it)) {
-            return self.reject(request, "import onto an existing table", "TABLE-004");
+            return self.reject(request, "import onto an existing table", "IMPORT-039");
         }
         self.request(
             request

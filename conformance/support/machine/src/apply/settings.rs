@@ -79,7 +79,7 @@ impl Machine {
         let input = json!({ "TableName": full_name(name), "PointInTimeRecoverySpecification": specification });
         let step = call("UpdateContinuousBackups", input);
         if days > Some(RETENTION_DAYS) {
-            return self.reject(step, "recovery settings", "PITR-CFG-015");
+            return self.reject(step, "recovery settings", "VALIDATION-012");
         }
         let since_s = self.state.now.s_min;
         let table = self.state.existing_mut(name);

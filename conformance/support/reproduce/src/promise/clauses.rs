@@ -30,8 +30,10 @@ pub const FEATURES: [(&str, &str); 19] = [
 pub const LIVE_GROUPS: [&str; 2] = ["ITEM", "TABLE"];
 
 /// A clause with one of these words says that some request is rejected.
-pub const REJECTIONS: [&str; 6] = [
+pub const REJECTIONS: [&str; 8] = [
     "ValidationException",
+    "never",
+    "unique",
     "refused",
     "rejected",
     "fail",

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use lookback_command::{Bar, CommandError, INTERRUPTED, counted, listen, print};
+use lookback_command::{Bar, CommandError, INTERRUPTED, counted, listen, print, print_diagnostic};
 use lookback_launch::started::{Instance, Launcher};
 use lookback_reproduce::files::{self, Folder};
 use lookback_reproduce::{Defect, Failure, Limits, NotReproduced, Reproduction, reproduce};
@@ -231,9 +231,8 @@ impl Check<'_> {
                 .await
                 {
                     Err(NotReproduced::Internal(why)) => {
-                        return Err(CommandError(format!(
-                            "internal error while shrinking {id}: {why}; this is a defect of Lookback and not of the service, so please report it"
-                        )));
+                        print_diagnostic(&format!("while shrinking {id}: {why}"));
+                        return Err(CommandError::internal(self.args.seed));
                     }
                     Err(why) => no_test(judged, &failure, &why.to_string()),
                     Ok(shrunk) => {
