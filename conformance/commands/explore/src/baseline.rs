@@ -337,10 +337,6 @@ impl<'a> Builds<'a> {
         }
     }
 
-    fn is_late(&self) -> bool {
-        self.change.explorer.is_late()
-    }
-
     /// What was asked for and judged. `summary` and `item_program_count` are those of the change.
     pub fn evidence(summary: &Summary, item_program_count: u64) -> Evidence {
         crate::exploration::coverage(summary, item_program_count)

@@ -9,7 +9,7 @@ mod entry;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use lookback_cases::corpus::{Corpus, Source};
 use lookback_command::{CommandError, counted};
@@ -51,6 +51,14 @@ pub struct Options {
 impl Options {
     pub(crate) fn target(&self) -> &str {
         self.target.as_deref().unwrap_or(DEFAULT_TARGET)
+    }
+
+    /// Starts the time for shrinking, with some `extra`. The result says whether it is up.
+    pub(crate) fn time_limit(&self, extra: Duration) -> impl Fn() -> bool + Sync + use<> {
+        let end = self
+            .duration_max
+            .and_then(|it| Instant::now().checked_add(it + extra));
+        move || end.is_some_and(|it| Instant::now() >= it)
     }
 
     /// The folder for the cases, if `source` is the corpus.

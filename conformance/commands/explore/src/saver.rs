@@ -5,7 +5,6 @@ mod selection;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::time::Instant;
 
 use futures::StreamExt as _;
 use lookback_cases::corpus::{Corpus, Source};
@@ -195,15 +194,11 @@ impl<'a> Saver<'a> {
         stop: &AtomicBool,
         observe: impl Fn(Event<'_>),
     ) -> Result<(), CommandError> {
-        let (work, started) = (self.work(), Instant::now());
+        let work = self.work();
         if work.is_empty() {
             return Ok(());
         }
-        let duration_max = self
-            .options
-            .duration_max
-            .map(|it| it + explorer.confirmation_time());
-        let is_late = || duration_max.is_some_and(|it| started.elapsed() >= it);
+        let is_late = &self.options.time_limit(explorer.confirmation_time());
         let bench = Bench {
             explorer,
             pair,

@@ -64,8 +64,9 @@ impl Builds<'_> {
             return Ok(None);
         };
         let (title, folder) = (suspect.loss.title.clone(), options.folder_in(source));
+        let is_late = options.time_limit(self.change.explorer.confirmation_time());
         let (stops, note) = (
-            || self.is_late() || self.control.ended.load(Ordering::Relaxed),
+            || is_late() || self.control.ended.load(Ordering::Relaxed),
             |tries, steps| progress.note(tries, steps),
         );
         let limits = self

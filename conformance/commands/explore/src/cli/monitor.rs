@@ -79,7 +79,7 @@ impl Monitor {
                     self.items.ended.store(true, Ordering::Relaxed);
                 }
                 _ = ticks.tick() => {
-                    let time = match self.ends_at {
+                    let time = match self.ends_at.filter(|it| *it > Instant::now()) {
                         Some(at) => format!("{} s left", at.saturating_duration_since(Instant::now()).as_secs()),
                         None => format!("{} s", bar.elapsed().as_secs()),
                     };
