@@ -39,6 +39,15 @@ fn service(defect: Defect) -> TargetFactory {
     })
 }
 
+/// The same, with a clock that Lookback takes for a real one, although each wait only moves it.
+fn on_real_clock(defect: Defect) -> TargetFactory {
+    Arc::new(move || {
+        let mut target = ModifiedTarget::new(service(defect)());
+        target.description.movable_clock = false;
+        Arc::new(target)
+    })
+}
+
 const NO_DEFECT: Defect = |_, _, _| None;
 /// Restores the current state, whatever time is requested.
 const IGNORES_RESTORE_TIME: Defect = |now_us, _, request| {
@@ -181,14 +190,23 @@ async fn the_first_programs_of_a_guided_run_judge_every_path() {
 async fn a_restore_of_the_present_is_found_on_a_real_clock_although_the_window_lags() {
     let mut settings = settings(0);
     settings.is_guided = true;
-    let target: TargetFactory = Arc::new(|| {
-        let mut target = ModifiedTarget::new(service(IGNORES_RESTORE_TIME)());
-        target.description.movable_clock = false;
-        Arc::new(target)
-    });
-    let run = explore(target, settings).await.recovery;
+    let run = explore(on_real_clock(IGNORES_RESTORE_TIME), settings)
+        .await
+        .recovery;
     let causes = Vec::from_iter(run.findings.iter().map(|it| &it.cause));
     assert_eq!(causes, ["point in time: extra items"], "{run}");
+}
+
+#[tokio::test]
+async fn a_service_may_reject_a_time_after_its_latest_restorable_one() {
+    let rejects_recent_times: Defect = |now_us, _, request| {
+        let is_recent = request.get("RestoreDateTime")?.as_f64()? > now_us as f64 / 1e6 - 300.0;
+        is_recent.then(|| (400, json!({ "__type": "x#InvalidRestoreTimeException" })))
+    };
+    let mut settings = settings(90);
+    settings.is_guided = true;
+    let run = explore(on_real_clock(rejects_recent_times), settings).await;
+    assert_eq!(run.exit_status(), 0, "{}", run.recovery);
 }
 
 #[tokio::test]

@@ -155,6 +155,12 @@ impl Shared {
         }
     }
 
+    /// Gives later polls their extra time again. Those that have timed out so far had too little to show that nothing ends.
+    #[doc(hidden)]
+    pub fn forget_stuck_polls(&self) {
+        self.stuck_polls.store(0, Ordering::Relaxed);
+    }
+
     /// Makes [`run_many`] record each case.
     #[must_use]
     pub fn with_recorder(self, recorder: Option<Arc<Recorder>>) -> Self {

@@ -89,6 +89,7 @@ impl Explorer {
         self.record_aside(summary, unsupported).await;
         // Without this feature, the programs wait for the time to become restorable.
         reasons.remove(&Feature::RecentRestores);
+        self.settings.shared.forget_stuck_polls();
         let no_lag = Some(Feature::NoLag).filter(|it| support.get(it) == Some(&Support::Works));
         let needs_more = |it: Feature| Some(it.wait_s_min(no_lag)).filter(|it| *it > wait_s_max);
         let advice =
@@ -128,10 +129,22 @@ impl Explorer {
 
 /// A service that is still at work when the time of a probe ends has accepted the feature.
 fn quick_support(probe: &Execution, feature: Feature) -> Support {
-    // Only the end of these probes shows their feature.
-    let needs_its_end = matches!(feature, Feature::SystemIndexes | Feature::NoLag);
+    let is_shown = match feature {
+        // Only the end of these probes shows their feature.
+        Feature::SystemIndexes | Feature::NoLag => false,
+        // A service may reject this request, so it has to have been sent.
+        Feature::RecentRestores => {
+            let restore = probe
+                .script
+                .origins()
+                .iter()
+                .position(|it| it.path.is_some());
+            restore.is_some_and(|it| probe.run.trail.has_passed(&format!("steps/{it}")))
+        }
+        _ => true,
+    };
     match probe.inconclusive_verdict() {
-        Some(_) if needs_its_end => Support::Missing,
+        Some(_) if !is_shown => Support::Missing,
         Some((verdict, _)) if verdict != Verdict::Unsupported && probe.run.failure.is_none() => {
             Support::Works
         }
