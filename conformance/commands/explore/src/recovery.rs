@@ -65,6 +65,9 @@ pub struct Settings {
     /// Whether programs may come from the state machine. Expectations need the programs that their seed has always had.
     #[doc(hidden)]
     pub is_guided: bool,
+    /// Whether the service is AWS, where programs provision no capacity: that would be most of their cost.
+    #[doc(hidden)]
+    pub is_billed: bool,
     /// No program goes on after this time (`--minutes`), unless it is one of the first.
     #[doc(hidden)]
     pub searches_until: Option<Instant>,
@@ -88,6 +91,7 @@ impl Default for Settings {
             gate: Gate::default(),
             shared: Arc::default(),
             is_guided: false,
+            is_billed: false,
             searches_until: None,
             ends_at: None,
             drafts: None,

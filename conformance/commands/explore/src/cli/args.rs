@@ -368,7 +368,7 @@ impl ExploreArgs {
         } else {
             settings.wait_s_max
         });
-        settings.programs.has_small_data = self.small_data;
+        (settings.programs.has_small_data, settings.is_billed) = (self.small_data, self.aws.aws);
         // The state that all programs of the run share.
         let shared =
             Shared::with_unsupported(unsupported).beside_baseline(self.baseline.name().is_some());

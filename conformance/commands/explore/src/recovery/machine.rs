@@ -87,6 +87,13 @@ impl Explorer {
             }
         }
         self.record_aside(summary, unsupported).await;
+        if self.settings.is_billed {
+            support.insert(Feature::CapacityChanges, Support::Missing);
+            reasons.insert(
+                Feature::CapacityChanges,
+                "AWS bills provisioned capacity by the hour".to_owned(),
+            );
+        }
         // Without this feature, the programs wait for the time to become restorable.
         reasons.remove(&Feature::RecentRestores);
         self.settings.shared.forget_stuck_polls();

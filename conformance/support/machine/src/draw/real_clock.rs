@@ -1,12 +1,12 @@
 //! Draws a program for a real clock, where every wait takes its time.
 //!
 //! The items of a backup or an export are certain only a minute after the last write, and by default a program can wait that long
-//! only once. So it keeps that time for one *pause*, between a backup of one table and the recovery of all. Its other operations get
+//! only once. So it keeps that time for one *pause*, between backups of one table and the recovery of all. Its other operations get
 //! what is left, and those that need more are not possible.
 
 use super::{Burst, Draw, Plan};
 use crate::operation::Operation::{self, AwaitRestorable, CreateBackup, SaveInstant, Wait};
-use crate::operation::{Export, Scope};
+use crate::operation::{Export, Number, Scope};
 use crate::state::{BAND_S, INSTANT_S, PERIOD_S_MIN, State};
 use crate::{Feature, Known};
 
@@ -60,12 +60,7 @@ impl Draw {
         }
         let tables = self.tables();
         let has_backups = self.machine.has(Feature::Backups);
-        // This backup must not have the writes after the pause.
-        self.apply_all(
-            self.focus
-                .filter(|_| has_backups && plan.burst.is_none())
-                .map(CreateBackup),
-        );
+        let earlier = self.backups_before_pause(plan);
         self.apply(Operation::Await);
         self.machine.state.wait_s_left = self.machine.state.wait_s_left.map(|it| it + reserved_s);
         self.pause_for_a_minute();
@@ -82,11 +77,25 @@ impl Draw {
                 self.apply_all(is_offered.then_some(Operation::Export(export)));
             }
         }
+        // A store may keep the later backup as a difference from that one, or let them share their items.
+        let deleted = earlier.filter(|_| self.chance(60));
+        self.apply_all(deleted.map(Operation::DeleteBackup));
         self.check_invariant(3);
         if !plan.burst.is_some_and(Burst::keeps_its_items) {
             self.operations_until(self.machine.origin.operation + plan.length / 3);
             self.check_invariant(1);
         }
+    }
+
+    /// Takes two backups of one table, which must not have the writes after the pause. Returns the number of the second.
+    fn backups_before_pause(&mut self, plan: &Plan) -> Option<Number> {
+        self.require(Feature::Backups)
+            .filter(|()| plan.burst.is_none())?;
+        let table = self.focus?;
+        self.apply(CreateBackup(table))?;
+        self.uniform_writes(table);
+        let number = self.machine.state.backups.len();
+        self.apply(CreateBackup(table)).map(|()| number)
     }
 
     /// Takes the time for the pause and for what follows it out of the state, and returns it.
