@@ -47,7 +47,8 @@ fn an_update_ends_with_the_same_lines() {
             &format!("{command} {GATE} --update-expectations"),
         )
         .out;
-        let mut lines = out.lines().rev();
+        let lines = out.lines().rev();
+        let mut lines = lines.skip_while(|it| it.starts_with("left out by "));
         for start in [
             "wrote run.xml",
             "wrote known.json: ",

@@ -45,6 +45,7 @@ mod orders;
 mod output_files;
 #[cfg(unix)]
 mod ownership;
+mod partial_features;
 mod program;
 mod recorded_session;
 mod redirects;

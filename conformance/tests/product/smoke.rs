@@ -53,7 +53,7 @@ fn the_last_line_counts_the_selected_cases_that_were_left_out() {
 fn a_case_that_is_requested_by_id_runs() {
     let (output, report) = run(PROFILE, &["--case", "b/out"]);
     assert_eq!(report["cases"][0]["id"], "b/out");
-    assert!(!output.out.contains("left out"), "{}", output.out);
+    assert!(!output.out.contains("smoke left out"), "{}", output.out);
 }
 
 #[test]

@@ -413,3 +413,36 @@ async fn what_a_persistent_service_keeps_has_to_survive_a_restart() {
         );
     }
 }
+
+#[cfg(unix)]
+#[test]
+fn a_service_that_outlives_its_command_is_not_taken_for_restarted() {
+    // Like a container's client, the command only leads to a service that runs elsewhere. It tells the test its port.
+    let folder = tempfile::tempdir().unwrap();
+    let script = folder.path().join("start.sh");
+    let (port, dir) = (folder.path().join("port"), folder.path().display());
+    let text = format!("echo $1 > {dir}/new && mv {dir}/new {dir}/port; exec sleep 600");
+    std::fs::write(&script, text).unwrap();
+    let command = format!("sh {} {{port}}", script.display());
+    let check = std::thread::spawn(move || {
+        run("check", &command, "--case restore/all-items --persistent --lacks movable-clock")
+    });
+    let port = loop {
+        match std::fs::read_to_string(&port) {
+            Ok(text) => break text.trim().to_owned(),
+            Err(_) => std::thread::sleep(std::time::Duration::from_millis(20)),
+        }
+    };
+    let mut server = crate::program::program()
+        .args(["serve", "--until-eof", "--port", &port])
+        .stdin(std::process::Stdio::piped())
+        .stdout(std::process::Stdio::null())
+        .stderr(std::process::Stdio::null())
+        .spawn()
+        .unwrap();
+    let ran = check.join().unwrap();
+    drop(server.stdin.take());
+    server.wait().unwrap();
+    assert_eq!(ran.status, Some(2), "{}{}", ran.out, ran.err);
+    assert!(ran.err.contains("no restart took place"), "{}", ran.err);
+}

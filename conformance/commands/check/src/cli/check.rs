@@ -410,6 +410,7 @@ impl<'a> Check<'a> {
                 print(&traces::text(&history_verdicts));
             }
         }
+        print(&outcome.last_lines(columns()));
         if self.selection.smoke.is_some() {
             let spared_count = match results.completion.is_complete() {
                 true => results.case_count.saturating_sub(results.runs.len()),
@@ -422,7 +423,6 @@ impl<'a> Check<'a> {
                 self.replaced_count(&results.runs),
             ));
         }
-        print(&outcome.last_lines(columns()));
         match self
             .args
             .pytest

@@ -49,8 +49,11 @@ impl AdminClient<'_> {
     /// Enables or disables recovery, unless it is already in that state.
     pub(super) async fn set_recovery(&self, table: &str, enabled: bool) -> Result<(), AdminError> {
         let _table_guard = self.prevent_deletion(table).await;
-        if self.has_recovery(table).await? == enabled {
-            return Ok(());
+        match self.has_recovery(table).await {
+            Ok(is_enabled) if is_enabled == enabled => return Ok(()),
+            // Only the response to the update shows whether the service offers recovery.
+            Ok(_) | Err(AdminError::Unsupported(_)) => {}
+            Err(error) => return Err(error),
         }
         let request = UpdateContinuousBackupsInput {
             table_name: table.to_owned(),
