@@ -156,9 +156,11 @@ async fn compare_accepting(
     accepted_cases: &[&str],
 ) -> (Comparison, Vec<usize>) {
     let seed = std::env::var("PROPTEST_RNG_SEED").map_or(7, |seed| seed.parse().unwrap());
-    let build = |name, defects| {
+    let build = |name, defects: &'static [Defect]| {
         let mut settings = Settings::default();
         (settings.seed, settings.steps, settings.is_guided) = (seed, 60, true);
+        // Whether a large table takes a flaky path is chance, and costs a minute.
+        settings.programs.has_small_data = defects.contains(&LosesByChance);
         Build {
             name,
             explorer: Explorer::new(service(defects), settings),

@@ -32,7 +32,9 @@ async fn service(hook: fn(Call<'_>, bool) -> Answer) -> Running {
         clock: ClockKind::Manual,
         ..Config::default()
     };
-    Server::start_with(config, Box::new(backend(hook))).await.unwrap()
+    Server::start_with(config, Box::new(backend(hook)))
+        .await
+        .unwrap()
 }
 
 async fn run(line: String) -> CommandOutput {
@@ -50,7 +52,11 @@ async fn an_operation_that_is_refused_for_some_tables_fails() {
     .await;
     let ran = run(format!("check --endpoint {} {cases}", partial.url())).await;
     assert_eq!(ran.status, Some(1), "{}{}", ran.out, ran.err);
-    assert!(ran.out.contains("CreateBackup works for one table"), "{}", ran.out);
+    assert!(
+        ran.out.contains("CreateBackup works for one table"),
+        "{}",
+        ran.out
+    );
 }
 
 #[tokio::test]
@@ -89,10 +95,17 @@ async fn a_service_without_recovery_passes_against_itself() {
         })
     };
     let (baseline, change) = (without_recovery().await, without_recovery().await);
-    let soak = format!("soak --seed 1 --seconds 2 --clients 2 --endpoint {}", change.url());
+    let soak = format!(
+        "soak --seed 1 --seconds 2 --clients 2 --endpoint {}",
+        change.url()
+    );
     let ran = run(format!("{soak} --baseline-endpoint {}", baseline.url())).await;
     assert_eq!(ran.status, Some(0), "{}{}", ran.out, ran.err);
     let last_line = ran.out.lines().last().unwrap();
-    assert!(last_line.starts_with("not offered by the service: "), "{}", ran.out);
+    assert!(
+        last_line.starts_with("not offered by the service: "),
+        "{}",
+        ran.out
+    );
     assert_eq!(run(soak).await.status, Some(3));
 }

@@ -425,7 +425,11 @@ fn a_service_that_outlives_its_command_is_not_taken_for_restarted() {
     std::fs::write(&script, text).unwrap();
     let command = format!("sh {} {{port}}", script.display());
     let check = std::thread::spawn(move || {
-        run("check", &command, "--case restore/all-items --persistent --lacks movable-clock")
+        run(
+            "check",
+            &command,
+            "--case restore/all-items --persistent --lacks movable-clock",
+        )
     });
     let port = loop {
         match std::fs::read_to_string(&port) {
