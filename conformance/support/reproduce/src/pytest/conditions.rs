@@ -166,9 +166,17 @@ impl Names {
                     .chain(elements)
                     .collect()
             }
-            Value::Null | Value::Bool(_) => vec![format!("{value} is {}", self.value(pattern))],
+            Value::Null => self.is_null(subject),
+            Value::Bool(_) => vec![format!("{value} is {}", self.value(pattern))],
             _ => vec![format!("{value} == {}", self.value(pattern))],
         }
+    }
+
+    /// An absent field is not null, but boto3 shows no difference.
+    fn is_null(&self, subject: &Subject) -> Vec<String> {
+        let presence = subject.presence.clone().filter(|_| self.is_wire);
+        let is_none = format!("{} is None", subject.value);
+        presence.into_iter().chain([is_none]).collect()
     }
 
     /// The list of items that patterns stand for, if each is a whole item.
@@ -276,7 +284,7 @@ impl Names {
                 self.value(argument.at("/1"))
             ),
             "$type" => match argument.text("") {
-                "null" => format!("{value} is None"),
+                "null" => return self.is_null(subject),
                 "string" => format!("isinstance({value}, str)"),
                 "boolean" => format!("isinstance({value}, bool)"),
                 "object" => format!("isinstance({value}, dict)"),
