@@ -48,7 +48,8 @@ fn an_update_ends_with_the_same_lines() {
         )
         .out;
         let lines = out.lines().rev();
-        let mut lines = lines.skip_while(|it| it.contains("left out by ") || it.starts_with("not offered by "));
+        let mut lines =
+            lines.skip_while(|it| it.contains("left out by ") || it.starts_with("not offered by "));
         for start in [
             "wrote run.xml",
             "wrote known.json: ",
