@@ -20,12 +20,18 @@ fn etag_matches(info: &ObjectInfo, condition: &ETagCondition) -> bool {
 /// Checks the preconditions of a write or a deletion against the current object, if any.
 ///
 /// # Errors
-/// 412, or 404 for If-Match on a missing object.
+/// 412, 404 for If-Match on a missing object, or 501 for If-None-Match with an ETag, which S3 does not offer for writes.
 pub fn check_write(
     current: Option<&ObjectInfo>,
     if_match: Option<&IfMatch>,
     if_none_match: Option<&IfNoneMatch>,
 ) -> S3Result<()> {
+    if if_none_match.is_some_and(|it| it.as_etag().is_some()) {
+        return Err(s3_error!(
+            NotImplemented,
+            "If-None-Match of a write takes only *"
+        ));
+    }
     if let Some(condition) = if_match {
         match current {
             None => return Err(s3_error!(NoSuchKey)),
@@ -34,9 +40,7 @@ pub fn check_write(
         }
     }
     match (current, if_none_match) {
-        (Some(info), Some(condition)) if etag_matches(info, condition) => {
-            Err(precondition_failed())
-        }
+        (Some(_), Some(_)) => Err(precondition_failed()),
         _ => Ok(()),
     }
 }

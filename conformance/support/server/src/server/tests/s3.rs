@@ -83,6 +83,7 @@ async fn preconditions_are_enforced() {
         ("If-Match", etag.as_str(), 404),
         ("If-None-Match", "*", 200),
         ("If-None-Match", "*", 412),
+        ("If-None-Match", &other_etag, 501),
         ("If-Match", &other_etag, 412),
         ("If-Match", &etag, 200),
     ] {
