@@ -45,7 +45,8 @@ fn run(kind: StepKind, findings: Vec<Finding>) -> Examined {
 }
 
 fn items(found: &str, blamed: Blamed) -> (StepKind, Vec<Finding>) {
-    let findings = compared("a1 b1 c1", found).findings(&[blamed; 9]);
+    let compared = compared("a1 b1 c1", found);
+    let findings = compared.findings(&vec![blamed; compared.wrongs.len()]);
     (StepKind::Items { reads_index: false }, findings)
 }
 
@@ -88,8 +89,9 @@ fn items_are_compared_attribute_by_attribute() {
         ("a1 b1 c1", "a1 b1", true),
         ("a1 b1", "a1 b1", false),
         ("a1 b1", "a1", true),
-        ("a1 b1", "a1 c1", false),
-        ("a1", "b1 c1 d1", false),
+        ("a1 b1", "a1 c1", true),
+        ("a1", "b1 c1 d1", true),
+        ("a1x b1x c1", "a1 b1 c2", true),
         ("a1 b1", "a1 c1 d1", true),
         ("a1 b1 c1x", "a1 b1 c2x", true),
         ("a1 b1 c2x", "a1 b1 c3", false),
@@ -113,7 +115,7 @@ fn items_are_compared_attribute_by_attribute() {
 #[test]
 fn other_wrong_items_are_reported_and_blame_plays_no_part() {
     assert_eq!(
-        standings(&read("a1 b1", BACKUP), &read("a1 c1", BACKUP)),
+        standings(&read("a1 b1 c1 d1", BACKUP), &read("a1 b1 c1 e1", BACKUP)),
         [Standing::Different]
     );
     let passes_on = read("a1 b1 c2", Blamed::LiveTable);

@@ -25,7 +25,8 @@ mod tests {
 
     #[test]
     fn no_operation_on_items_and_no_read_counts_as_another_change() {
-        for name in OPERATIONS {
+        // An operation that starts a job, such as StartBulkPutItems, has no items in its request.
+        for name in OPERATIONS.into_iter().filter(|it| !it.starts_with("Start")) {
             let is_special = ["Item", "Execute", "Get"]
                 .iter()
                 .any(|it| name.contains(it));

@@ -5,8 +5,9 @@ use std::str::FromStr;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use lookback_client::access::Access;
+
 use super::{Finding, Kind, Place, ReadBy, StepKind, Wanted};
-use crate::case::operations::Access;
 
 /// The fields of the responses to reads that hold or count the items.
 pub(crate) const ITEM_FIELDS: [&str; 4] = ["Item", "Items", "Responses", "Count"];
