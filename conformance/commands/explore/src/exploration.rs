@@ -255,6 +255,10 @@ pub(crate) fn coverage(recovery: &Summary, item_program_count: u64) -> Evidence 
     for (path, coverage) in &recovery.coverage {
         evidence.add(path.subject().name, coverage.clone());
     }
+    if let Some(option) = &recovery.only_probes_by {
+        let subject = "random recovery programs, so only plain items were recovered";
+        evidence.add(subject, Coverage::left_out(option));
+    }
     let of_items = match item_program_count {
         0 => Coverage::left_out("--focus"),
         _ => Coverage::Judged,

@@ -185,8 +185,9 @@ impl<'a> Check<'a> {
         let evidence = self.args.evidence(self.corpus, &report, &runs);
         let outcome = self.output.outcome(&report, evidence);
         self.output.print(&report, &outcome, self.corpus);
-        print(&update_message?);
+        print(update_message.as_deref().unwrap_or_default());
         self.output.write(&report, &outcome, self.corpus)?;
+        update_message?;
         print(&outcome.last_lines(columns()));
         Ok(Some(outcome.status))
     }
@@ -397,8 +398,9 @@ impl<'a> Check<'a> {
             ));
         }
         self.print_hints(&report, &results);
+        print(update_message.as_deref().unwrap_or_default());
         self.output.write(&report, &outcome, self.corpus)?;
-        print(&update_message?);
+        update_message?;
         if let Some(store) = &self.resume_store {
             print(&invocation::finish(store)?);
         }

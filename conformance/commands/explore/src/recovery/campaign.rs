@@ -46,6 +46,12 @@ impl Explorer {
             (false, _) => Some("--steps"),
         };
         summary.cover(&endings, narrowed_by);
+        let has_only_probed = summary.programs > 0 && self.progress.load(Ordering::Relaxed) == 0;
+        let limit = match self.settings.searches_until {
+            Some(_) if self.settings.steps > 0 => "--minutes",
+            _ => "--steps",
+        };
+        summary.only_probes_by = has_only_probed.then(|| limit.to_owned());
         summary.accept_known_gaps(&self.settings.gate);
         // Beside a baseline, only a difference between the builds counts.
         if builds.is_none() {

@@ -147,6 +147,9 @@ pub struct Summary {
     /// What the run has made of each path.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) coverage: BTreeMap<RecoveryPath, Coverage>,
+    /// The option that has kept the run to its probes, whose items are plain.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) only_probes_by: Option<String>,
     /// Whether the findings include those of the probes, in a run with expectations.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) has_probes: bool,

@@ -148,7 +148,12 @@ impl Suspects {
             if self.suspects.contains_key(&Subject::Cause(cause.clone())) {
                 continue;
             }
-            if self.causes[0].contains(cause) {
+            if self.causes[0].contains(cause) && defect.is_lack {
+                entries.push(Entry::new(
+                    Standing::LeftOut,
+                    format!("{cause} by either build"),
+                ));
+            } else if self.causes[0].contains(cause) {
                 shared.push(cause.as_str());
                 examples.push(format!("{cause}: {}", defect.example.replace('\n', " ")));
             } else if defect.is_grave && baseline.has_no_verdict_on(defect) {

@@ -48,6 +48,8 @@ pub(crate) struct Defect {
     /// Whether it is wrong data or a crash.
     pub is_grave: bool,
     pub is_crash: bool,
+    /// Whether it is only that a feature is not offered.
+    pub is_lack: bool,
     /// The paths and features without which a run cannot show it.
     pub needs: BTreeSet<String>,
     /// The causes beside which a run cannot show it.
@@ -163,6 +165,7 @@ impl Sources<'_> {
             witness: Some((violation.about().to_owned(), words)),
             is_grave: Harm::of(violation) == Harm::WrongData,
             is_crash: false,
+            is_lack: false,
             needs,
             hidden_by: hiding.map(|it| format!("{it}: {WRONG_ITEMS}")).collect(),
         }
@@ -235,13 +238,18 @@ impl Report {
                 add(cause.clone(), message, needed_by_failure(cause), false);
             }
         }
-        for feature in &notes.lacks {
-            let example = "the service does not offer it";
-            add(not_offered(feature), example, Some(feature.as_str()), false);
-        }
         for table in &self.recorded.lost {
             let example = format!("{table} is gone, though it was never deleted");
             add(format!("{LIVE_TABLE}: lost"), &example, None, true);
+        }
+        for feature in &notes.lacks {
+            let lack = Defect {
+                example: "the service does not offer it".to_owned(),
+                is_lack: true,
+                needs: [feature.clone()].into(),
+                ..Defect::default()
+            };
+            shown.add(not_offered(feature), lack);
         }
         if self.has_crashed {
             let crash = Defect {
