@@ -121,7 +121,7 @@ pub mod terminal {
         with_outcome(report, layout, &Outcome::of(report))
     }
 
-    /// Renders the report with a given outcome, which may cover more than the cases, such as a soak test.
+    /// Renders the report with a given outcome.
     pub fn with_outcome(report: &Report, layout: Layout, outcome: &Outcome) -> String {
         let is_gate = report.cases.iter().any(|case| case.expected.is_some());
         view::render(&report.into(), layout, outcome, is_gate, None)
@@ -146,7 +146,7 @@ pub mod json {
         with_outcome(report, &Outcome::of(report))
     }
 
-    /// Renders the report with a given outcome, which may cover more than the cases, such as a soak test.
+    /// Renders the report with a given outcome.
     pub fn with_outcome(report: &Report, outcome: &Outcome) -> String {
         crate::report::json::render(&report.into(), outcome, None, None, None)
     }
@@ -163,7 +163,7 @@ pub mod junit {
         with_outcome(report, &Outcome::of(report))
     }
 
-    /// Renders the report with a given outcome, which may cover more than the cases, such as a soak test.
+    /// Renders the report with a given outcome.
     ///
     /// # Errors
     /// Serialisation fails.
@@ -183,7 +183,7 @@ pub mod page {
         with_outcome(report, corpus, before, &Outcome::of(report))
     }
 
-    /// Renders the report with a given outcome, which may cover more than the cases, such as a soak test.
+    /// Renders the report with a given outcome.
     pub fn with_outcome(
         report: &Report,
         corpus: &Corpus,
@@ -214,7 +214,7 @@ pub mod actions {
         summary_with_outcome(report, changes, &Outcome::of(report))
     }
 
-    /// Renders the report with a given outcome, which may cover more than the cases, such as a soak test.
+    /// Renders the report with a given outcome.
     pub fn summary_with_outcome(
         report: &Report,
         changes: Option<&[CaseChange]>,
