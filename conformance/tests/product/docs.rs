@@ -160,7 +160,7 @@ fn the_crates_with_debug_assertions_are_tested_with_them() {
 
 /// Another feature of one dependency would compile it again, and with it everything above it.
 #[test]
-fn cargo_test_reuses_the_dependencies_of_cargo_run() {
+fn cargo_test_reuses_the_dependencies_of_both_programs() {
     let tree = |options: &str| {
         let mut cargo = std::process::Command::new(env!("CARGO"));
         cargo.args(
@@ -179,7 +179,7 @@ fn cargo_test_reuses_the_dependencies_of_cargo_run() {
         BTreeSet::from_iter(text.lines().map(str::to_owned))
     };
     let package = |line: &str| line.split('|').next().unwrap().to_owned();
-    let program = tree("--edges normal --package lookback-conformance");
+    let program = tree("--edges normal --package lookback-conformance --package lookback-simulate");
     let program = BTreeSet::from_iter(program.iter().map(|it| package(it)));
     let (of_run, of_tests) = (tree("--edges normal"), tree("--edges normal,dev"));
     let changed = of_run.difference(&of_tests).map(|it| package(it));
