@@ -1,8 +1,9 @@
 //! `explore` as the gate of a change against its baseline.
 
-use std::hash::{BuildHasher as _, RandomState};
-use std::sync::Arc;
+use std::collections::BTreeMap;
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex};
 
 use lookback_conformance::explore::baseline::{Build, Builds};
 use lookback_conformance::explore::campaign::{CampaignControl, Pair, Plan, TargetFactory};
@@ -39,12 +40,31 @@ enum Defect {
 }
 use Defect::*;
 
-fn chance(count: usize) -> usize {
-    RandomState::new().hash_one(0) as usize % count
+fn seed() -> u64 {
+    std::env::var("PROPTEST_RNG_SEED").map_or(7, |seed| seed.parse().unwrap())
+}
+
+/// The random choices of one build. With other choices, a test of a flaky defect can take a hundred times as long.
+struct Chance {
+    build: &'static str,
+    /// For each virtual instant, so that the order in which concurrent programs run changes no choice.
+    draw_counts: Mutex<BTreeMap<i64, u64>>,
+}
+
+impl Chance {
+    fn below(&self, count: usize, now_us: i64) -> usize {
+        let mut draw_counts = self.draw_counts.lock().unwrap();
+        let draw_count = draw_counts.entry(now_us).or_default();
+        *draw_count += 1;
+        let mut hasher = DefaultHasher::new();
+        (seed(), self.build, now_us, *draw_count).hash(&mut hasher);
+        hasher.finish() as usize % count
+    }
 }
 
 /// Deletes one item of a restored table, which has become ACTIVE.
-fn lose_item(call: &mut Call<'_>, table: &Value, is_by_chance: bool) {
+fn lose_item(call: &mut Call<'_>, table: &Value, chance: Option<&Chance>) {
+    let now_us = call.now_us;
     let mut send = |operation: &str, input: Value| {
         let (target, body) = (format!("DynamoDB_20120810.{operation}"), input.to_string());
         let answer = (call.model).answer(call.now_us, call.caller, Some(&target), body.as_bytes());
@@ -60,11 +80,7 @@ fn lose_item(call: &mut Call<'_>, table: &Value, is_by_chance: bool) {
     let oldest = items
         .iter()
         .position(|it| it.to_string().contains("k0001000"));
-    let item = &items[if is_by_chance {
-        chance(items.len())
-    } else {
-        oldest.unwrap_or(0)
-    }];
+    let item = &items[chance.map_or(oldest.unwrap_or(0), |it| it.below(items.len(), now_us))];
     let names = table["KeySchema"].as_array().unwrap().iter();
     let key = names.map(|it| it["AttributeName"].as_str().unwrap());
     let key = Value::from_iter(key.map(|name| (name, item[name].clone())));
@@ -74,7 +90,12 @@ fn lose_item(call: &mut Call<'_>, table: &Value, is_by_chance: bool) {
     );
 }
 
-fn respond(defects: &[Defect], restoring: &mut Vec<Value>, mut call: Call<'_>) -> Answer {
+fn respond(
+    defects: &[Defect],
+    chance: &Chance,
+    restoring: &mut Vec<Value>,
+    mut call: Call<'_>,
+) -> Answer {
     let has = |defect| defects.contains(&defect);
     let rejection = |error: &str| response(400, &json!({ "__type": format!("x#{error}") }));
     match call.operation {
@@ -90,7 +111,10 @@ fn respond(defects: &[Defect], restoring: &mut Vec<Value>, mut call: Call<'_>) -
             }
             static COUNT: AtomicUsize = AtomicUsize::new(0);
             let is_due = has(LosesAtTimes) && COUNT.fetch_add(1, Ordering::Relaxed) % 5 < 2;
-            if is_due || has(LosesOldItem) || (has(LosesByChance) && chance(2) == 0) {
+            if is_due
+                || has(LosesOldItem)
+                || (has(LosesByChance) && chance.below(2, call.now_us) == 0)
+            {
                 restoring.push(call.input["TargetTableName"].clone());
             }
             call.forward_input()
@@ -100,7 +124,7 @@ fn respond(defects: &[Defect], restoring: &mut Vec<Value>, mut call: Call<'_>) -
             let table = &serde_json::from_slice::<Value>(&answer.body).unwrap()["Table"];
             if table["TableStatus"] == "ACTIVE" {
                 restoring.retain(|it| *it != table["TableName"]);
-                lose_item(&mut call, table, !has(LosesOldItem));
+                lose_item(&mut call, table, (!has(LosesOldItem)).then_some(chance));
             }
             answer
         }
@@ -124,12 +148,17 @@ fn respond(defects: &[Defect], restoring: &mut Vec<Value>, mut call: Call<'_>) -
     }
 }
 
-fn service(defects: &'static [Defect]) -> TargetFactory {
+fn service(build: &'static str, defects: &'static [Defect]) -> TargetFactory {
+    let chance = Arc::new(Chance {
+        build,
+        draw_counts: Mutex::default(),
+    });
     Arc::new(move || {
         let model = Service::new(Default::default()).with_buckets(Buckets::Served);
-        let mut restoring = Vec::new();
-        let backend =
-            ModifiedBackend::new(model, move |call| respond(defects, &mut restoring, call));
+        let (chance, mut restoring) = (chance.clone(), Vec::new());
+        let backend = ModifiedBackend::new(model, move |call| {
+            respond(defects, &chance, &mut restoring, call)
+        });
         Arc::new(Model::with(Box::new(backend)))
     })
 }
@@ -155,7 +184,7 @@ async fn compare_accepting(
     focus: Focus,
     accepted_cases: &[&str],
 ) -> (Comparison, Vec<usize>) {
-    let seed = std::env::var("PROPTEST_RNG_SEED").map_or(7, |seed| seed.parse().unwrap());
+    let seed = seed();
     let build = |name, defects: &'static [Defect]| {
         let mut settings = Settings::default();
         (settings.seed, settings.steps, settings.is_guided) = (seed, 60, true);
@@ -163,10 +192,10 @@ async fn compare_accepting(
         settings.programs.has_small_data = defects.contains(&LosesByChance);
         Build {
             name,
-            explorer: Explorer::new(service(defects), settings),
+            explorer: Explorer::new(service(name, defects), settings),
             pair: Pair {
-                target: service(defects),
-                reference: service(&[]),
+                target: service(name, defects),
+                reference: service(name, &[]),
                 permitted: Arc::default(),
                 matchers: Arc::new(Matchers::new(&KnownCauses::default()).unwrap()),
                 prefix: "lb-test".to_owned(),
