@@ -16,6 +16,9 @@ use super::error::StoreError;
 use super::store::Store;
 use super::upload::Encryption;
 
+/// For fewer records, starting a thread takes longer than writing them.
+const RECORDS_PER_THREAD_MIN: usize = 100;
+
 /// Writes the empty `_started` marker object, which tests that the bucket is writable (EXPORT-FORMAT-004).
 ///
 /// # Errors
@@ -181,7 +184,7 @@ impl ExportWriter<'_> {
         plan.entry(number, count, md5).map_err(to_error)
     }
 
-    /// Writes all data files, on one thread per core.
+    /// Writes all data files, on up to one thread per core.
     fn write_data_files(
         &self,
         plan: &ExportPlan,
@@ -190,7 +193,13 @@ impl ExportWriter<'_> {
         // One range of record indexes for each data file.
         let ranges = plan.parts(due_export);
         let next_file_number = AtomicUsize::new(0);
-        let cores = thread::available_parallelism().map_or(1, NonZero::get);
+        let thread_count = match ranges
+            .len()
+            .min(due_export.count() / RECORDS_PER_THREAD_MIN)
+        {
+            0 | 1 => 1,
+            useful => useful.min(thread::available_parallelism().map_or(1, NonZero::get)),
+        };
         let write_remaining = || {
             let mut written = Vec::new();
             loop {
@@ -203,12 +212,13 @@ impl ExportWriter<'_> {
             }
         };
         let written: Vec<Result<Vec<(usize, FileEntry)>, StoreError>> = thread::scope(|scope| {
-            let workers = 0..cores.min(ranges.len());
-            let workers: Vec<_> = workers.map(|_| scope.spawn(write_remaining)).collect();
+            let others = Vec::from_iter((1..thread_count).map(|_| scope.spawn(write_remaining)));
+            let own = write_remaining();
             let to_error = || Err(StoreError::Broken("a data file was not written".to_owned()));
-            workers
+            others
                 .into_iter()
                 .map(|worker| worker.join().unwrap_or_else(|_| to_error()))
+                .chain([own])
                 .collect()
         });
         let mut entries = Vec::new();
