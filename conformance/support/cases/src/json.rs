@@ -42,7 +42,8 @@ pub fn elements(list: &Value) -> &[Value] {
 
 /// Null if the body is not JSON.
 pub fn body_of(request: &Request) -> Value {
-    serde_json::from_slice(&request.body).unwrap_or_default()
+    let text = str::from_utf8(&request.body).unwrap_or_default();
+    text.parse().unwrap_or_default()
 }
 
 /// Whether a value, or any value within it, passes a test.

@@ -13,7 +13,10 @@ pub enum Piece<'a> {
 pub fn pieces(text: &str) -> Vec<Piece<'_>> {
     let mut parts = Vec::new();
     let mut rest = text;
-    while let Some((before, after)) = rest.split_once("${") {
+    // Few texts have a name, and the search for one character is much cheaper.
+    while rest.contains('$')
+        && let Some((before, after)) = rest.split_once("${")
+    {
         let Some((name, remainder)) = after.split_once('}') else {
             break;
         };

@@ -345,11 +345,14 @@ impl<'de> Deserialize<'de> for Step {
 
 /// The steps in order, with every loop (an `each` step) replaced by the steps in its body.
 pub fn flattened(steps: &[Step]) -> Vec<&Step> {
-    let lists = steps.iter().map(|step| match step {
-        Step::Each(each) => flattened(&each.steps),
-        step => vec![step],
-    });
-    lists.flatten().collect()
+    let mut flat = Vec::with_capacity(steps.len());
+    for step in steps {
+        match step {
+            Step::Each(each) => flat.extend(flattened(&each.steps)),
+            step => flat.push(step),
+        }
+    }
+    flat
 }
 
 pub(crate) fn as_call(step: &Step) -> Option<&CallStep> {

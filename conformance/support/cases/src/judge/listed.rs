@@ -1,5 +1,6 @@
 //! Compares items and export records with those that a step lists explicitly. Each difference names the key and the attribute.
 
+use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
 use lookback_protocol::wire::AnswerItem;
@@ -115,9 +116,9 @@ impl ListedItems {
     }
 
     pub fn compare(&self, case: &Case, items: &[Value]) -> Compared {
-        let schemas = key_schemas(case);
+        let schemas = LazyCell::new(|| key_schemas(case));
         let key = |item: &Value| key_of(&schemas, item);
-        let all_items = std::cell::LazyCell::new(|| match items.len() {
+        let all_items = LazyCell::new(|| match items.len() {
             0 => "no items".to_owned(),
             count => format!("{count} items: {}", shown(&Value::from(items))),
         });

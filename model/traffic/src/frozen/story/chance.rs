@@ -43,7 +43,7 @@ impl Pattern {
                 let position = rng.below(left.len() as u64) as usize;
                 insert(&mut drawn, left.swap_remove(position));
             }
-            let around = Vec::from_iter(groups.iter().filter(|it| common(it, &drawn) == drawn));
+            let around = Vec::from_iter(groups.iter().filter(|it| includes(it, &drawn)));
             self.is_reached(&vec![u64::MAX; drawn.len()], &around, self.condition_count)
         });
         self.wrong_count < 2 || hits.count() > HITS_MAX
@@ -68,6 +68,10 @@ fn insert(keys: &mut Keys, position: usize) {
     if let Some(bits) = keys.get_mut(position / 64) {
         *bits |= 1 << (position % 64);
     }
+}
+
+fn includes(group: &Keys, keys: &Keys) -> bool {
+    group.iter().zip(keys).all(|(a, b)| a & b == *b)
 }
 
 fn common(one: &Keys, other: &Keys) -> Keys {
