@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use libtest_mimic::Trial;
 use lookback_conformance::explore::recovery::{Explorer, Settings, Summary};
+use lookback_conformance::run::{Shared, UnsupportedCapabilities};
 use lookback_conformance::tier::Tier;
 
 use super::target::{Defect, damaged_model};
@@ -24,6 +25,8 @@ pub fn trial(
 ) -> Trial {
     let runs_by_default =
         name == DEFAULT_DEFECT && ["backup", "incremental-ion"].contains(&mechanism);
+    // The sample does not spend its time on the paths of other mutants.
+    let is_narrowed = runs_by_default && mechanism != "backup";
     let name = format!("explored-{name}-on-{mechanism}");
     let test = crate::trial(name.clone(), move || {
         let mut settings = Settings::default();
@@ -31,6 +34,12 @@ pub fn trial(
         settings.steps = 20_000;
         settings.is_guided = true;
         settings.programs.has_small_data = runs_by_default;
+        if is_narrowed {
+            let lacks = ["backups", "system-backups", "imports"].map(str::to_owned);
+            settings.shared = Arc::new(Shared::with_unsupported(
+                UnsupportedCapabilities::declare(&lacks, &[]).unwrap(),
+            ));
+        }
         let explorer = Explorer::new(
             Arc::new(move || Arc::new(damaged_model(mechanism, source_origin, defect))),
             settings,

@@ -142,6 +142,8 @@ impl Account {
             "GET",
             "HEAD",
         ];
+        // `bench` names its own backups like one of the foreign tables.
+        let text = call.text.replace("\"BackupName\":\"", "");
         let is_named = |name: &String| {
             let is_object = call.text.strip_prefix(&format!("/{name}"));
             is_object.is_some_and(|key| {
@@ -152,8 +154,7 @@ impl Account {
                 format!("table/{name}/"),
             ]
             .iter()
-            // `bench` names its own backups like one of the foreign tables.
-            .any(|it| call.text.replace("\"BackupName\":\"", "").contains(it))
+            .any(|it| text.contains(it))
         };
         !harmless.iter().any(|verb| call.operation.starts_with(verb))
             && self.names.iter().any(is_named)
