@@ -2,9 +2,7 @@
 
 use std::process::ExitCode;
 
-// Requests and items consist of many small allocations, which take a quarter of the time with the system's allocator.
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+use lookback_allocator as _;
 
 fn main() -> ExitCode {
     lookback_conformance::cli::main()

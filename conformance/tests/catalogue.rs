@@ -13,15 +13,12 @@ use std::path::Path;
 use std::sync::Arc;
 
 use libtest_mimic::{Arguments, Failed, Trial};
+use lookback_allocator as _;
 use lookback_conformance::case::Case;
 use lookback_conformance::corpus::{Corpus, Source};
 use lookback_conformance::run::{Options, Verdict, run_case};
 use lookback_conformance::target::model::Model;
 use lookback_reference::Settings;
-
-/// Unoptimised code spends much of its time in the allocator.
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() {
     let arguments = Arguments::from_args();

@@ -95,6 +95,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use libtest_mimic::{Arguments, Trial};
+use lookback_allocator as _;
 use lookback_conformance::case::Case;
 use lookback_conformance::corpus::{Corpus, Source};
 use lookback_conformance::run::{CaseRun, Verdict};
@@ -103,10 +104,6 @@ use serde_json::Value;
 
 use mutant::{Layer, Mutant};
 use report::CaseScope;
-
-/// Unoptimised code spends much of its time in the allocator.
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// Every mutant, group by group.
 fn mutants() -> Vec<Mutant> {

@@ -68,6 +68,4 @@ mod started;
 mod tiers;
 mod verify_export;
 
-/// Unoptimised code spends much of its time in the allocator.
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+use lookback_allocator as _;
