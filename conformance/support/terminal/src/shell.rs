@@ -20,7 +20,7 @@ const IS_OPTIMISED: bool = option_env!("LOOKBACK_UNOPTIMISED").is_none();
 pub fn note_if_unoptimised(consequence: &str) {
     if !IS_OPTIMISED {
         crate::print_diagnostic(&format!(
-            "note: this build is not optimised, so {consequence}; use `cargo run --release`"
+            "note: this build is not optimised, so {consequence}; `cargo build --release --bins` puts an optimised one into target/release"
         ));
     }
 }
