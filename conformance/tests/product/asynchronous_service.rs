@@ -1,4 +1,4 @@
-//! `explore` and `soak` on a started service whose work takes real time.
+//! `check`, `explore` and `soak` on a started service whose work takes real time.
 //!
 //! These tests wait for minutes. Tests start in the order of their names, so here they overlap with all others.
 
@@ -51,6 +51,26 @@ fn backups_may_be_unavailable_for_real_seconds() {
         "--seed 7 --seconds 20 --clients 1 --profile steady",
     );
     assert_eq!(ran.status, Some(0), "{}{}", ran.out, ran.err);
+}
+
+#[test]
+fn on_a_real_clock_smoke_spares_only_a_wrong_path_its_generated_data() {
+    let options = "--lacks movable-clock --profile smoke --filter backup-create/* --filter data-backup/*-bytes";
+    std::thread::scope(|scope| {
+        for (traits, status, is_spared) in [("", 0, false), ("empty-restores", 1, true)] {
+            scope.spawn(move || {
+                let ran = run("check", &service::command(traits), options);
+                let spared = ran.out.contains("1 case of paths that were already wrong");
+                assert_eq!(
+                    (ran.status, spared),
+                    (Some(status), is_spared),
+                    "{}{}",
+                    ran.out,
+                    ran.err
+                );
+            });
+        }
+    });
 }
 
 #[test]

@@ -40,7 +40,7 @@ type Numbered<'a> = Vec<(usize, &'a Case)>;
 /// Runs the cases, at most `jobs` at a time. On the real clock they share one instance, unless that is restarted. The results are
 /// sorted by id.
 ///
-/// A run on a movable clock that only has to answer a `question` leaves out the cases that cannot change the answer.
+/// A run that only has to answer a `question` leaves out the cases that cannot change the answer.
 ///
 /// # Errors
 /// An instance does not start.
@@ -95,7 +95,7 @@ pub async fn run_on_instances(
         pool.run_apart(safe, &Rounds::new(question, cases), jobs)
             .await?;
     } else {
-        pool.run_together(safe, jobs).await?;
+        pool.run_in_two_rounds(safe, question, jobs).await?;
         for case in risky {
             pool.run_together(vec![case], 1).await?;
         }
@@ -204,6 +204,35 @@ impl<F: FnMut(&CaseResult)> Pool<'_, F> {
         });
         health.condemn(&why);
         Ok(run.not_judged(why))
+    }
+
+    /// Runs the cases together, and the generated data of the paths in `question` afterwards. On a real clock, each further round
+    /// would add a wait of a minute.
+    async fn run_in_two_rounds(
+        &self,
+        cases: Numbered<'_>,
+        question: Option<&dyn PathQuestion>,
+        jobs: usize,
+    ) -> Result<(), TargetLost> {
+        let (costly, cheap): (Numbered<'_>, Numbered<'_>) =
+            cases.into_iter().partition(|(_, case)| {
+                question.is_some_and(|it| {
+                    it.path_of(case).is_some() && Round::of(case) >= Round::GeneratedData
+                })
+            });
+        let earlier = Vec::from_iter(cheap.iter().map(|(_, case)| *case));
+        let rounds = Rounds::new(question, &earlier);
+        self.run_together(cheap, jobs).await?;
+        for case in earlier {
+            let (runs, _) = &*self.results.borrow();
+            let run = runs.iter().find(|it| it.id == case.id);
+            rounds.finish(case, run.filter(|it| !self.options.needs_rerun(it)));
+        }
+        let mut needed = Vec::new();
+        for (number, case) in costly {
+            needed.extend(rounds.is_needed(case).await.then_some((number, case)));
+        }
+        self.run_together(needed, jobs).await
     }
 
     /// Runs the cases on one instance. If it breaks, those that have not started run on the next.

@@ -2,8 +2,8 @@
 //!
 //! A case waits for all cases of its path in earlier rounds, so the same verdicts always lead to the same set of cases.
 //!
-//! The rounds are stories, listed items, generated data, and many or large items. With expectations or `--record`, every case
-//! runs.
+//! The rounds are stories, listed items, generated data, and many or large items. On a real clock, the first two run
+//! together, and so do the last two. With expectations or `--record`, every case runs.
 
 use std::collections::BTreeMap;
 
