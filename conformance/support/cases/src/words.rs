@@ -315,7 +315,9 @@ pub fn cause(finding: &Finding) -> String {
         _ if let Some(assertion) = &finding.assertion => assertion.title.clone(),
         _ if finding.kind == Kind::NotReturned => format!("{culprit}: {got}"),
         _ if let Some(harm) = finding.harm() => harm.words(),
-        _ if let Some(Insight::FailedImport { code, .. }) = &finding.insight => {
+        _ if let Some(Insight::FailedImport { code, .. }) = &finding.insight
+            && !finding.blamed.is_live_table() =>
+        {
             let joint = if code.is_empty() { "" } else { " with " };
             match is_data {
                 true => format!("{culprit}: it ends as FAILED{joint}{code}"),
@@ -362,5 +364,29 @@ pub fn cause(finding: &Finding) -> String {
             format!("{operation} succeeds, but has to fail its condition")
         }
         _ => phrases::cause(finding, operation, &field, [&wanted(finding), &got]),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::finding::RecoveryPath;
+
+    #[test]
+    fn a_failed_import_is_not_the_cause_of_what_the_live_table_shows_too() {
+        let mut finding = Finding::new(Place::Status, Wanted::words("an item"), Got::Nothing);
+        finding.insight = Some(Insight::FailedImport {
+            code: "UNKNOWN".to_owned(),
+            message: String::new(),
+            of_items: None,
+        });
+        for (blamed, names_import) in [
+            (Blamed::Path(RecoveryPath::Import), true),
+            (Blamed::LiveTable, false),
+        ] {
+            finding.blamed = blamed;
+            let cause = cause(&finding);
+            assert_eq!(cause.contains("ends as FAILED"), names_import, "{cause}");
+        }
     }
 }
