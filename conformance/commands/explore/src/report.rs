@@ -48,7 +48,7 @@ impl Report {
             let _ = writeln!(text, "  {:6}  {tier}: {heading}", it.count());
         }
         if !counts.is_empty() {
-            let _ = writeln!(text, "\nclassified:");
+            let _ = writeln!(text, "\nclassified: how often the causes were seen");
         }
         for (index, count) in counts {
             if let Some(classification) = known.causes.get(index) {

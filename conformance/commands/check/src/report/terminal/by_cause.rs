@@ -76,8 +76,12 @@ fn left_out(causes: &[Cause], cases: &[&JudgedCase], columns: Option<usize>) -> 
         let count = causes.iter().filter(|cause| cause.tier == tier).count();
         (count > 0).then(|| format!("{count} {}", tier.word()))
     });
+    let first = match causes.len() > NAMED_CAUSES_MAX {
+        true => format!("; the first {NAMED_CAUSES_MAX}:"),
+        false => String::new(),
+    };
     let text = format!(
-        "and {} ({}) in {}; --html FILE and --verbose show all",
+        "and {} ({}) in {}; --html FILE and --verbose show all{first}",
         counted(causes.len(), "more cause"),
         Vec::from_iter(counts).join(", "),
         counted(

@@ -16,7 +16,7 @@ use lookback_gate::lines::Lines;
 /// How many cases or resources a line of a short report names.
 const NAMED_MAX: usize = 2;
 /// The length limit of a reason in such a line.
-const REASON_CHARS_MAX: usize = 100;
+const REASON_CHARS_MAX: usize = 160;
 
 /// Counts the cases that are better than their expectations, by capability, and says what to do.
 pub(in crate::report) fn repairs(cases: &[&JudgedCase]) -> String {
