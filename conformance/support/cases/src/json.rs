@@ -42,6 +42,7 @@ pub fn elements(list: &Value) -> &[Value] {
 
 /// Null if the body is not JSON.
 pub fn body_of(request: &Request) -> Value {
+    // `from_slice` would be compiled here, and so without optimisation in a debug build.
     let text = str::from_utf8(&request.body).unwrap_or_default();
     text.parse().unwrap_or_default()
 }
