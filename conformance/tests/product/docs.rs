@@ -150,7 +150,7 @@ fn the_crates_with_debug_assertions_are_tested_with_them() {
         .filter(|it| asserts(&root.join(&it[2]).join("src")));
     let listed = overrides
         .lines()
-        .filter(|it| it.contains("debug-assertions = true") && !it.contains("unit-tests"))
+        .filter(|it| it.contains("debug-assertions = true"))
         .map(|it| it.split(['.', ' ']).next().unwrap().to_owned());
     assert_eq!(
         BTreeSet::from_iter(with_assertions.map(|it| it[1].to_owned())),
