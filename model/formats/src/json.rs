@@ -8,8 +8,6 @@ use lookback_protocol::value::{AttributeValue, Item};
 use lookback_protocol::wire::{WireItem, item_from_wire, write_item};
 use serde::Deserialize;
 
-use crate::error::FormatError;
-
 pub(crate) fn write_record(record: &ExportRecord, line: &mut Vec<u8>) {
     let mut write_prefixed_item = |prefix: &str, item: &Item| {
         line.extend_from_slice(prefix.as_bytes());
@@ -87,12 +85,5 @@ pub(crate) fn write_timestamp_us(metadata: &Item) -> Result<i64, String> {
             .to_i64()
             .ok_or_else(|| format!("WriteTimestampMicros is not an integer: {number}")),
         _ => Err("Metadata has no numeric WriteTimestampMicros".to_owned()),
-    }
-}
-
-impl FormatError {
-    /// The error for an invalid JSON document.
-    pub(crate) fn from_json_error(error: &serde_json::Error) -> Self {
-        Self::Whole(format!("invalid JSON document: {error}"))
     }
 }

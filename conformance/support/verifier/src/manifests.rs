@@ -4,15 +4,15 @@ mod bare;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lookback_formats::manifest::{ExportKind, FileEntry, Summary};
+use lookback_formats::manifest::{ExportKind, FileEntry, Salvaged, Summary, UNKNOWN_COUNT};
 use lookback_formats::verify::{entry_faults, summary_faults};
-use lookback_formats::{Format, FormatError, Md5};
+use lookback_formats::{Format, Md5};
 use lookback_protocol::export::ExportLayout;
 
 use super::finding::{Check, Finding, Findings};
 use super::objects::{ListedFile, Objects};
 use crate::{locate, reformatted};
-pub(crate) use bare::{UNKNOWN_COUNT, data_file_format};
+pub(crate) use bare::data_file_format;
 use lookback_command::CommandError;
 
 /// The manifest that describes the export as a whole.
@@ -88,11 +88,6 @@ pub fn load(
     let Some((summary, files)) = loader.read_manifests()? else {
         return Ok(None);
     };
-    let report =
-        |message: String| loader.add_finding(SUMMARY_MANIFEST, None, Check::Manifest, message);
-    for fault in summary_faults(&summary) {
-        report(fault);
-    }
     let (Ok(kind), Some(format)) = (summary.kind(), Format::from_name(&summary.output_format))
     else {
         return Ok(None);
@@ -122,6 +117,9 @@ fn is_desktop_metadata(name: &str) -> bool {
     let name = name.rsplit('/').next().unwrap_or(name);
     name.starts_with('.') || matches!(name, "Thumbs.db" | "desktop.ini")
 }
+
+/// A line of manifest-files.json, and whether all its fields could be read.
+type Entry = (FileEntry, bool);
 
 struct ManifestLoader<'l> {
     /// The index of the export in the report.
@@ -198,7 +196,7 @@ impl ManifestLoader<'_> {
         Ok(Some(reformatted::compact(&bytes, is_json_lines).into()))
     }
 
-    fn read_manifests(&self) -> Result<Option<(Summary, Vec<FileEntry>)>, CommandError> {
+    fn read_manifests(&self) -> Result<Option<(Summary, Vec<Entry>)>, CommandError> {
         // A missing `_started` is fine: it may be deleted once the export has begun.
         if let Some(started) = self.listed.get(&self.path(STARTED_MARKER))
             && started.size > 0
@@ -211,27 +209,27 @@ impl ManifestLoader<'_> {
         let (Some(summary), Some(files)) = (summary, files) else {
             return Ok(None);
         };
-        let summary = match Summary::read(&summary) {
-            Ok(summary) => summary,
-            Err(error) => {
-                self.add_finding(SUMMARY_MANIFEST, None, Check::Manifest, error.to_string());
-                return Ok(None);
-            }
-        };
-        match FileEntry::read_all(&files) {
-            Ok(files) => Ok(Some((summary, files))),
-            Err(FormatError::Line {
-                line,
-                what: message,
-            }) => {
-                self.add_finding(FILES, Some(line), Check::Manifest, message);
-                Ok(None)
-            }
-            Err(error) => {
-                self.add_finding(FILES, None, Check::Manifest, error.to_string());
-                Ok(None)
-            }
+        let Salvaged {
+            content: summary,
+            mut faults,
+        } = Summary::salvage(&summary);
+        // What stands in for an invalid field would contradict the others.
+        match &summary {
+            Some(summary) if faults.is_empty() => faults = summary_faults(summary),
+            Some(summary) => faults.extend(summary.kind().err()),
+            None => {}
         }
+        for fault in faults {
+            self.add_finding(SUMMARY_MANIFEST, None, Check::Manifest, fault);
+        }
+        let entries = (1..).zip(FileEntry::salvage_all(&files));
+        let entries = Vec::from_iter(entries.map(|(line, entry)| {
+            for fault in &entry.faults {
+                self.add_finding(FILES, Some(line), Check::Manifest, fault.clone());
+            }
+            Some((entry.content?, entry.faults.is_empty()))
+        }));
+        Ok(summary.zip(entries.into_iter().collect()))
     }
 
     /// Matches the entries of manifest-files.json with the data files that exist.
@@ -240,7 +238,7 @@ impl ManifestLoader<'_> {
         summary: &Summary,
         kind: ExportKind,
         format: Format,
-        entries: Vec<FileEntry>,
+        entries: Vec<Entry>,
     ) -> Result<Vec<DataFile>, CommandError> {
         let id = summary.export_arn.rsplit('/').next().unwrap_or_default();
         let layout = ExportLayout::new(summary.s3_prefix.as_deref(), id, kind.is_incremental());
@@ -252,11 +250,13 @@ impl ManifestLoader<'_> {
         }
         let mut manifest_keys = BTreeSet::new();
         let mut files = Vec::new();
-        for (entry_index, entry) in entries.into_iter().enumerate() {
+        for (entry_index, (entry, is_whole)) in entries.into_iter().enumerate() {
             let line = Some(entry_index as u64 + 1);
             let report = |check, message| self.add_finding(FILES, line, check, message);
-            for fault in entry_faults(&entry, &layout, format) {
-                report(Check::Manifest, fault);
+            if is_whole && !id.is_empty() {
+                for fault in entry_faults(&entry, &layout, format) {
+                    report(Check::Manifest, fault);
+                }
             }
             if !manifest_keys.insert(entry.data_file_s3_key.clone()) {
                 let message = format!("{} is listed twice", entry.data_file_s3_key);
@@ -282,7 +282,9 @@ impl ManifestLoader<'_> {
         }
         let items = files.iter().map(|file| u128::from(file.entry.item_count));
         let items: u128 = items.sum();
-        if items != u128::from(summary.item_count) {
+        let mut counts = files.iter().map(|file| file.entry.item_count);
+        let are_known = summary.item_count != UNKNOWN_COUNT && counts.all(|it| it != UNKNOWN_COUNT);
+        if are_known && items != u128::from(summary.item_count) {
             let message = format!(
                 "itemCount is {}, and those of {FILES} are {items} together",
                 summary.item_count

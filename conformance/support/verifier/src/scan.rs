@@ -6,12 +6,13 @@ use std::sync::atomic::{AtomicU8, AtomicU64, Ordering};
 use indicatif::ProgressBar;
 use lookback_formats::Md5;
 use lookback_formats::laws::KeyNames;
+use lookback_formats::manifest::UNKNOWN_COUNT;
 use lookback_formats::verify::{Digest, ETag, KeyKinds, RecordRules, Shape};
 use lookback_protocol::key::KeyType;
 
 use super::finding::{Check, Finding, Findings};
 use super::inflate::{FileTotals, LineBatch, is_uncompressed};
-use super::manifests::{DataFile, Export, UNKNOWN_COUNT};
+use super::manifests::{DataFile, Export};
 use super::objects::Object;
 use super::pool::FileProcessor;
 use super::spill::{IMAGES_BYTES, RecordDigests, RecordPosition, Spill, SpillError, Writer};
@@ -357,7 +358,7 @@ impl<'s, const N: usize> FileProcessor for Scan<'s, N> {
             let line = Some(damage.line);
             self.add_finding(file, Check::Compression, line, damage.offset, damage.what);
         } else if file_totals.lines != data_file.entry.item_count
-            && !(export.is_bare() && data_file.entry.item_count == UNKNOWN_COUNT)
+            && data_file.entry.item_count != UNKNOWN_COUNT
         {
             let message = format!(
                 "there are {} lines, and the listed itemCount is {}",

@@ -68,7 +68,7 @@ impl<'i> Inventory<'i> {
                 continue;
             }
             let listed = bytes.and_then(|bytes| {
-                let summary = Summary::read(&reformatted::compact(&bytes, false)).ok()?;
+                let summary = Summary::salvage(&reformatted::compact(&bytes, false)).content?;
                 Some(Listed {
                     folder: folder.clone(),
                     kind: summary.kind().ok()?,

@@ -10,7 +10,7 @@ use std::sync::atomic::Ordering;
 use indicatif::ProgressBar;
 use lookback_client::Target;
 use lookback_formats::laws::KeyNames;
-use lookback_formats::manifest::ManifestTime;
+use lookback_formats::manifest::{ManifestTime, UNKNOWN_COUNT};
 use object_store::aws::AwsCredentialProvider;
 use tokio::runtime::Handle;
 
@@ -244,7 +244,11 @@ pub fn verify_with(
         currency::check_age(chain, (end_min, extras.end_max), &findings)?;
     }
     // A table's own statistic is hours old, and that of a new table is 0.
-    if let Some(full) = inputs.exports.first().filter(|it| !it.is_bare()) {
+    if let Some(full) = inputs
+        .exports
+        .first()
+        .filter(|it| it.summary.item_count != UNKNOWN_COUNT)
+    {
         for (_, table) in inputs.tables() {
             let estimate = &table.scan.items_estimate;
             estimate.fetch_max(full.summary.item_count, Ordering::Relaxed);

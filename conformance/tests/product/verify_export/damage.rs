@@ -98,6 +98,45 @@ fn a_bad_line_is_reported_with_its_position() {
 }
 
 #[test]
+fn an_invalid_field_of_a_manifest_is_named_and_the_items_are_still_compared() {
+    use serde_json::{Value, json};
+    let (_other_bucket, other) = export(5);
+    for (file, essential) in [
+        ("manifest-summary.json", &["exportTime", "outputFormat"][..]),
+        ("manifest-files.json", &["dataFileS3Key"]),
+    ] {
+        let (_bucket, export) = export(6);
+        let text = fs::read_to_string(export.join(file)).unwrap();
+        let first = text.lines().next().unwrap();
+        let fields: serde_json::Map<String, Value> = serde_json::from_str(first).unwrap();
+        for name in fields.keys() {
+            for value in [None, Some(json!(null)), Some(json!([1]))] {
+                if name == "s3SseKmsKeyId" || name == "s3Prefix" {
+                    continue;
+                }
+                let mut changed = fields.clone();
+                match &value {
+                    Some(value) => changed.insert(name.clone(), value.clone()),
+                    None => changed.remove(name),
+                };
+                let changed = text.replacen(first, &Value::from(changed).to_string(), 1);
+                write_with_checksum(&export.join(file), changed.as_bytes());
+                let mut options = options(&export);
+                options.against = Some(other.to_str().unwrap().to_owned());
+                let report = run_verify(&options).unwrap();
+                let is_named = report.findings.iter().all(|it| it.what.contains(name));
+                assert!(
+                    is_named && !report.findings.is_empty(),
+                    "{name}: {report:?}"
+                );
+                let differs = report.comparison.as_ref().is_some_and(|it| !it.holds);
+                assert_eq!(differs, !essential.contains(&&**name), "{name}: {report:?}");
+            }
+        }
+    }
+}
+
+#[test]
 fn duplicate_keys_are_found_within_and_across_files() {
     let (_bucket, export) = export(0);
     let with_duplicate = item_line("a", "1") + &item_line("b", "1") + &item_line("a", "2");

@@ -2,7 +2,15 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::fields::{Kind, Need, Salvaged, salvage};
 use crate::error::FormatError;
+
+const FIELDS: [(&str, Kind, Need); 4] = [
+    ("itemCount", Kind::Count, Need::Required),
+    ("md5Checksum", Kind::Text, Need::Required),
+    ("etag", Kind::Text, Need::Required),
+    ("dataFileS3Key", Kind::Text, Need::Essential),
+];
 
 /// The manifest entry of one data file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -36,18 +44,23 @@ impl FileEntry {
     /// # Errors
     /// [`FormatError::Line`]: a line is invalid or lacks its line feed.
     pub fn read_all(manifest: &[u8]) -> Result<Vec<Self>, FormatError> {
+        let entries = (1..).zip(Self::salvage_all(manifest));
+        entries
+            .map(|(line, it)| it.whole().map_err(|what| FormatError::Line { line, what }))
+            .collect()
+    }
+
+    /// Like [`Self::read_all`], for each line, but goes on past the fields that a reader of the data can do without.
+    #[doc(hidden)]
+    pub fn salvage_all(manifest: &[u8]) -> Vec<Salvaged<Self>> {
         let lines = manifest.split_inclusive(|byte| *byte == b'\n');
-        let entry = |(number, line): (usize, &[u8])| {
-            let line_error = |reason: String| FormatError::Line {
-                line: number as u64 + 1,
-                what: reason,
-            };
-            let line = line.strip_suffix(b"\n").ok_or_else(|| {
-                line_error("the last line has no line feed at its end".to_owned())
-            })?;
-            serde_json::from_slice(line)
-                .map_err(|error| line_error(format!("invalid entry: {error}")))
-        };
-        lines.enumerate().map(entry).collect()
+        Vec::from_iter(lines.map(|line| {
+            let mut entry = salvage(line.trim_ascii_end(), &FIELDS);
+            if !line.ends_with(b"\n") {
+                let fault = "the last line has no line feed at its end";
+                entry.faults.insert(0, fault.to_owned());
+            }
+            entry
+        }))
     }
 }

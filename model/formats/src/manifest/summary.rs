@@ -6,7 +6,32 @@ use lookback_protocol::wire::export::ExportDescription;
 use serde::{Deserialize, Serialize};
 
 use super::ManifestTime;
+use super::fields::Kind::{self, Count, Text, Time};
+use super::fields::Need::{self, Essential, Optional, Required};
+use super::fields::{Salvaged, salvage};
 use crate::error::FormatError;
+
+const FIELDS: [(&str, Kind, Need); 19] = [
+    ("version", Text, Required),
+    ("exportArn", Text, Required),
+    ("startTime", Time, Required),
+    ("endTime", Time, Required),
+    ("tableArn", Text, Required),
+    ("tableId", Text, Required),
+    ("exportTime", Time, Optional),
+    ("exportFromTime", Time, Optional),
+    ("exportToTime", Time, Optional),
+    ("s3Bucket", Text, Required),
+    ("s3Prefix", Text, Optional),
+    ("s3SseAlgorithm", Text, Required),
+    ("s3SseKmsKeyId", Text, Optional),
+    ("manifestFilesS3Key", Text, Required),
+    ("billedSizeBytes", Count, Required),
+    ("itemCount", Count, Required),
+    ("outputFormat", Text, Essential),
+    ("outputView", Text, Optional),
+    ("exportType", Text, Optional),
+];
 
 /// The summary of an export: its members in the order in which the service writes them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -103,7 +128,13 @@ impl Summary {
     /// # Errors
     /// [`FormatError::Whole`]: the JSON is invalid, or a member is missing or has the wrong type.
     pub fn read(bytes: &[u8]) -> Result<Self, FormatError> {
-        serde_json::from_slice(bytes).map_err(|error| FormatError::from_json_error(&error))
+        Self::salvage(bytes).whole().map_err(FormatError::Whole)
+    }
+
+    /// Like [`Self::read`], but goes on past the fields that a reader of the data can do without.
+    #[doc(hidden)]
+    pub fn salvage(bytes: &[u8]) -> Salvaged<Self> {
+        salvage(bytes, &FIELDS)
     }
 }
 

@@ -3,7 +3,7 @@
 
 use lookback_command::CommandError;
 use lookback_formats::Format;
-use lookback_formats::manifest::{ExportKind, FileEntry, ManifestTime, Summary};
+use lookback_formats::manifest::{ExportKind, FileEntry, ManifestTime, Summary, UNKNOWN_COUNT};
 use lookback_protocol::export::ExportRecord;
 use serde::Deserialize;
 use serde_json::Value;
@@ -11,9 +11,6 @@ use serde_json::Value;
 use super::{DataFile, Export, FILES, ManifestLoader, STARTED_MARKER, SUMMARY_MANIFEST};
 use crate::finding::Check;
 use crate::{keys, reformatted};
-
-/// The item count of a data file that no manifest lists.
-pub(crate) const UNKNOWN_COUNT: u64 = u64::MAX;
 
 /// A line of a short manifest-files.json.
 #[derive(Deserialize)]
