@@ -49,6 +49,7 @@ mod ownership;
 mod partial_features;
 mod program;
 mod recorded_session;
+mod records;
 mod redirects;
 mod reference;
 #[cfg(unix)]

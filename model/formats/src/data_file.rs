@@ -17,6 +17,7 @@ const LINE_MIB_MAX: u64 = 16;
 /// Writes a data file and returns its record count.
 pub(crate) fn write_data_file(
     format: Format,
+    is_indented: bool,
     records: impl Iterator<Item = ExportRecord>,
     out: &mut dyn Write,
 ) -> io::Result<u64> {
@@ -24,7 +25,7 @@ pub(crate) fn write_data_file(
         .mtime(0)
         .operating_system(UNKNOWN_OS)
         .write(out, Compression::default());
-    let count = write_records(format, records, &mut gzip)?;
+    let count = write_records(format, is_indented, records, &mut gzip)?;
     gzip.finish()?.flush()?;
     Ok(count)
 }

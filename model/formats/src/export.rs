@@ -44,6 +44,7 @@ pub struct ExportPlan {
     summary: Summary,
     /// The S3 keys of the data files.
     data_files: Vec<String>,
+    is_indented: bool,
 }
 
 impl ExportPlan {
@@ -75,7 +76,18 @@ impl ExportPlan {
             key_schema: key_schema.clone(),
             layout,
             format,
+            is_indented: false,
         })
+    }
+
+    /// Says whether most lines of Ion begin with a space, as DynamoDB's do (record 4.26).
+    #[doc(hidden)]
+    #[must_use]
+    pub fn indenting_ion(self, indents_ion: bool) -> Self {
+        Self {
+            is_indented: indents_ion && self.format == Format::Ion,
+            ..self
+        }
     }
 
     /// The S3 key of `_started`, the empty object that is written first (EXPORT-FORMAT-004).
@@ -126,7 +138,7 @@ impl ExportPlan {
         records: impl Iterator<Item = ExportRecord>,
         out: &mut dyn Write,
     ) -> io::Result<u64> {
-        write_data_file(self.format, records, out)
+        write_data_file(self.format, self.is_indented, records, out)
     }
 
     /// The manifest entry of the data file with the zero-based index `number`. `md5` is the digest of the compressed bytes.

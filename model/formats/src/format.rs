@@ -64,17 +64,24 @@ impl Format {
 /// Bytes passed to the compressor at a time. Passing single lines is much slower.
 const CHUNK_BYTES: usize = 64 * 1024;
 
+/// About one in so many recorded lines of Ion has no space at its start (record 4.26).
+const UNINDENTED_EVERY: u64 = 61;
+
 /// Writes one line per record and returns the count.
 pub(crate) fn write_records(
     format: Format,
+    is_indented: bool,
     records: impl Iterator<Item = ExportRecord>,
     out: &mut impl Write,
 ) -> io::Result<u64> {
     let mut lines = Vec::new();
-    let mut count = 0;
+    let mut count = 0_u64;
     for record in records {
-        format.write_record(&record, &mut lines);
         count += 1;
+        if is_indented && !count.is_multiple_of(UNINDENTED_EVERY) {
+            lines.push(b' ');
+        }
+        format.write_record(&record, &mut lines);
         if lines.len() >= CHUNK_BYTES {
             out.write_all(&lines)?;
             lines.clear();

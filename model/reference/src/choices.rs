@@ -162,6 +162,17 @@ impl Choices {
         self.mode_of(ChoiceKind::RestoreTime) == Mode::Typical
     }
 
+    /// Whether ListImports reports the S3KeyPrefix of an import. It is documented, and no recorded summary has it
+    /// (record 20.1).
+    pub(crate) fn lists_import_prefixes(&self) -> bool {
+        self.mode_of(ChoiceKind::ImportTime) != Mode::Typical
+    }
+
+    /// Whether most lines of an export in Ion begin with a space (record 4.26).
+    pub(crate) fn indents_ion(&self) -> bool {
+        self.mode_of(ChoiceKind::ExportRules) == Mode::Typical
+    }
+
     /// How far LatestRestorableDateTime lags: five minutes on the live service, and one to ten are considered valid
     /// (PITR-CFG-014, A-04). Without a lag, a restore to the latest restorable time would just copy the current table
     /// (PITR-RESTORE-008).

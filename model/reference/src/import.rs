@@ -115,11 +115,12 @@ impl Import {
     }
 
     /// The entry for ListImports (IMPORT-043).
-    pub fn summary(&self, now_us: i64) -> ImportSummary {
+    pub fn summary(&self, now_us: i64, has_prefix: bool) -> ImportSummary {
         // No recorded summary has the owner that the service fills in (record 20.1).
         let mut source = self.request.s3_bucket_source.clone();
         let account = Arn::parse(&self.arn).map(|arn| arn.account);
         source.s3_bucket_owner.take_if(|it| Some(&**it) == account);
+        source.s3_key_prefix.take_if(|_| !has_prefix);
         ImportSummary {
             import_arn: Some(self.arn.clone()),
             import_status: Some(self.status(now_us).to_owned()),

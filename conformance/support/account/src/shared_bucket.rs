@@ -4,10 +4,10 @@
 //! Data files pass through untouched. A request that cannot be confined to a folder is sent untranslated, so it never
 //! reaches the real bucket.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::str::FromStr;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use futures::future::BoxFuture;
 use lookback_formats::Md5;
@@ -115,12 +115,34 @@ fn escapes_folder(key: &str) -> bool {
 pub struct SharedBucket {
     inner: Arc<dyn Target>,
     location: BucketLocation,
+    /// The folder of each import, by its ARN. ListImports does not report the prefix that names it (record 20.1).
+    import_folders: Mutex<BTreeMap<String, String>>,
 }
 
 impl SharedBucket {
     /// Wraps a target that has S3.
     pub fn new(inner: Arc<dyn Target>, location: BucketLocation) -> Self {
-        Self { inner, location }
+        Self {
+            inner,
+            location,
+            import_folders: Mutex::default(),
+        }
+    }
+
+    /// The folder that a description of an export or an import is about, if it is one of a run.
+    fn folder_of(&self, description: &Value) -> Option<String> {
+        let text = |pointer| description.pointer(pointer)?.as_str();
+        let prefix = text("/S3Prefix").or_else(|| text("/S3BucketSource/S3KeyPrefix"));
+        let folder = prefix
+            .and_then(|it| it.strip_prefix(&self.location.root)?.split_once('/'))
+            .filter(|it| it.0.starts_with(PREFIX))
+            .map(|it| it.0.to_owned());
+        let Some(arn) = text("/ImportArn") else {
+            return folder;
+        };
+        let mut folders = (self.import_folders.lock()).unwrap_or_else(PoisonError::into_inner);
+        folders.extend(folder.map(|it| (arn.to_owned(), it)));
+        folders.get(arn).cloned()
     }
 
     fn real_s3(&self) -> Result<&dyn Buckets, S3Error> {
@@ -207,14 +229,8 @@ impl SharedBucket {
 
     /// Replaces the real bucket and prefix by the requested ones in each export or import description in `value`.
     fn translate_locations_back(&self, value: &mut Value) {
-        let prefix = value.get("S3Prefix").or_else(|| value.get("S3KeyPrefix"));
-        let folder = prefix.and_then(|it| {
-            it.as_str()?
-                .strip_prefix(&self.location.root)?
-                .split_once('/')
-        });
-        if let Some((bucket, _)) = folder.filter(|(bucket, _)| bucket.starts_with(PREFIX)) {
-            *value = serde_json::from_str(&self.translate_text_back(bucket, &value.to_string()))
+        if let Some(bucket) = self.folder_of(value) {
+            *value = serde_json::from_str(&self.translate_text_back(&bucket, &value.to_string()))
                 .unwrap_or_default();
             return;
         }

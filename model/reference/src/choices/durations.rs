@@ -185,6 +185,11 @@ impl Choices {
         }
     }
 
+    /// How much longer a restore takes from another region: 252 s was the shortest there (record 2.27).
+    pub(crate) fn cross_region_delay_us(&self, serial: u64) -> i64 {
+        self.choose("restore", serial, 0, 120 * SECOND_US, (0, 0))
+    }
+
     /// The duration of an export. The live service took 125 to 155 s for empty tables and 706 to 740 s for three items,
     /// and clients should allow 30 minutes (EXPORT-FULL-018, record 4.23). Items may be read up to
     /// [`Self::backup_read_tolerance_us`] after the request, so an export lasts at least that long.

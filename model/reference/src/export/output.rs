@@ -39,6 +39,9 @@ pub struct DueExport {
     pub description: ExportDescription,
     /// The key schema of the exported table.
     pub key: KeySchema,
+    /// Whether most lines begin with a space if the format is Ion.
+    #[doc(hidden)]
+    pub indents_ion: bool,
     records: Records,
 }
 
@@ -199,6 +202,7 @@ impl Service {
         }
         self.storage.unpin(export.store, export.content.pin());
         let totals = partial.records.export_totals(export);
+        let indents_ion = self.choices.indents_ion();
         let Some(export) = self.export_mut(&partial.arn) else {
             return ExportProgress::Gone;
         };
@@ -206,6 +210,7 @@ impl Service {
         ExportProgress::Whole(Box::new(DueExport {
             description: export.describe_completed(totals),
             key: export.schema.clone(),
+            indents_ion,
             records: partial.records,
         }))
     }

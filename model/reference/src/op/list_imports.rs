@@ -31,6 +31,7 @@ pub(crate) fn list_imports(
         .and_then(|page_size| usize::try_from(page_size).ok())
         .unwrap_or(PAGE_SIZE_DEFAULT);
     let limit = service.page_size(limit);
+    let has_prefixes = service.choices.lists_import_prefixes();
     let imports = &service.tenant(call.caller).imports;
     let belongs_to_table = |import: &&Import| {
         table.as_ref().is_none_or(|table| {
@@ -43,7 +44,7 @@ pub(crate) fn list_imports(
     let mut last_arn = None;
     let summaries = found.by_ref().take(limit).map(|import| {
         last_arn = Some(import.arn.as_str());
-        import.summary(call.now_us)
+        import.summary(call.now_us, has_prefixes)
     });
     let summaries: Vec<ImportSummary> = summaries.collect();
     let has_more = found.next().is_some();

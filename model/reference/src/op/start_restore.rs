@@ -3,6 +3,7 @@
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::wire::table::TableDescription;
 
+use crate::arn::Arn;
 use crate::quotas::{TableOperation, check_table_quotas};
 use crate::service::{Call, NewTable, Service, internal_error};
 use crate::storage::{Restore, StoreId};
@@ -74,10 +75,15 @@ pub(crate) fn start_restore(
     let serial = service.next_serial();
     let request_position = service.allocate_commit_position();
     let item_count = service.storage.store(source).item_count();
+    let source_arn = Arn::parse(&origin.source_table_arn);
+    let delay_us = match source_arn.is_some_and(|it| it.region != call.caller.region) {
+        true => service.choices.cross_region_delay_us(serial),
+        false => 0,
+    };
     let table = NewTable {
         name: target.to_owned(),
         serial,
-        creation_us: service.choices.restore_us(serial, item_count),
+        creation_us: service.choices.restore_us(serial, item_count) + delay_us,
         restored: Some(origin),
         definition,
         store: Store::new(call.now_us, service.choices.backup_read_tolerance_us()),
@@ -88,6 +94,10 @@ pub(crate) fn start_restore(
     // RESTORE-041.
     if is_on_demand && let Some(throughput) = &mut description.provisioned_throughput {
         throughput.number_of_decreases_today = None;
+    }
+    // Record 19.20.
+    if let Some(summary) = &mut description.billing_mode_summary {
+        summary.last_update_to_pay_per_request_date_time = None;
     }
     let lowers_capacity = service.choices.restore_lowers_capacity();
     let found_us = call.now_us + service.choices.restore_target_found_us(serial);

@@ -56,6 +56,7 @@ pub fn write(store: &Store, due_export: &DueExport, runtime: &Handle) -> Result<
     let description = &due_export.description;
     let plan = ExportPlan::new(description, &due_export.key);
     let plan = plan.map_err(|error| Failure::new("UNKNOWN", error.to_string()))?;
+    let plan = plan.indenting_ion(due_export.indents_ion);
     let bucket = description.s3_bucket.as_deref().unwrap_or_default();
     let arn = description.export_arn.as_deref().unwrap_or_default();
     // EXPORT-FULL-027.
