@@ -3,6 +3,7 @@
 mod data;
 mod expiry;
 mod export;
+mod index_queries;
 mod indexes;
 mod lookups;
 mod schema;

@@ -23,7 +23,11 @@ use super::target::{Defect, damaged_model};
 use crate::hooks::modified_target::{Hooks, ModifiedTarget};
 
 /// The defects that are tested by default.
-const DEFAULT_DEFECTS: [&str; 2] = ["an-index-lacks-an-item", "keys-are-not-found"];
+const DEFAULT_DEFECTS: [&str; 3] = [
+    "an-index-lacks-an-item",
+    "an-index-ignores-its-sort-key",
+    "keys-are-not-found",
+];
 
 pub fn trials() -> Vec<Trial> {
     let mut mutants: Vec<_> = defects::all()
@@ -45,6 +49,15 @@ pub fn trials() -> Vec<Trial> {
         None,
         defects::LOSES_ITEMS_WITH_TTL,
     ));
+    let ignores_order = Defect::Read(|operation, request, answer| {
+        let items = answer.get_mut("Items").and_then(Value::as_array_mut);
+        let is_of_index = operation == "Query" && request.get("IndexName").is_some();
+        if let Some(items) = items.filter(|_| is_of_index) {
+            items.sort_by_key(|it| it.to_string());
+        }
+    });
+    let name = "an-index-ignores-its-sort-key".to_owned();
+    mutants.push((name, "numbers", None, ignores_order));
     let mut trials = Vec::new();
     for mechanism in ["pitr", "backup", "system-backup"] {
         for (name, dataset_kind, source_origin, defect) in mutants.clone() {

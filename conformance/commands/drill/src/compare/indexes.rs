@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use lookback_command::{CommandError, counted};
@@ -12,8 +12,10 @@ use lookback_formats::laws::KeyNames;
 use lookback_formats::verify::{Digest, JsonItem};
 use lookback_protocol::key::KeyType;
 use lookback_verifier::table::TableScan;
-use serde_json::{Map, Value, json};
+use serde_json::Value;
 
+use super::index_queries::IndexQueries;
+use super::lookups::Sample;
 use crate::description::indexes;
 use crate::json::JsonPointerExt;
 use crate::record::{Check, Status};
@@ -23,6 +25,8 @@ use crate::service::Service;
 /// The pause before each attempt to verify an index. A mismatch is retried, because indexes are eventually consistent
 /// (ITEM-013).
 const PAUSES_S: [u64; 3] = [0, 15, 60];
+/// How many keys of each index are queried.
+const SAMPLE_KEYS: usize = 10;
 const HASH_KEY_BYTES_MAX: usize = 2048;
 const RANGE_KEY_BYTES_MAX: usize = 1024;
 
@@ -78,42 +82,35 @@ struct ExpectedIndex {
     /// The names of the projected attributes; `None` if all are projected.
     projected: Option<BTreeSet<String>>,
     expected: Checksum,
-    /// The index key of one item that belongs in the index.
-    sample_key: OnceLock<Map<String, Value>>,
+    /// Those of `keys` that make up the sort key.
+    sort_key: BTreeSet<String>,
+    /// The index keys of some items that belong in the index.
+    sample: Sample<Value>,
 }
 
 impl ExpectedIndex {
-    fn key_of(&self, item: &JsonItem<'_>) -> Map<String, Value> {
+    fn key_of(&self, item: &JsonItem<'_>) -> Value {
         let attributes = self.keys.iter().filter_map(|(name, ..)| item.get(name));
         let members = Vec::from_iter(attributes.map(|attribute| attribute.text));
         serde_json::from_str(&format!("{{{}}}", members.join(","))).unwrap_or_default()
     }
 
-    /// Whether a Query finds an item under the sample key; true if no item belongs in the index. Applications read an index
-    /// by key, and a Scan does not test that.
-    async fn is_queryable(&self, service: &Service, table: &str) -> Result<bool, CommandError> {
-        let Some(key) = self.sample_key.get() else {
-            return Ok(true);
+    /// What is wrong with its responses to Query, if anything.
+    async fn query_problem(
+        &self,
+        service: &Service,
+        table: &str,
+    ) -> Result<Option<&'static str>, CommandError> {
+        let names = self.keys.iter().map(|(name, ..)| name.as_str());
+        let (sort_key, partition_key) = names.partition(|it| self.sort_key.contains(*it));
+        let queries = IndexQueries {
+            service,
+            table,
+            index: &self.name,
+            partition_key,
+            sort_key,
         };
-        let conditions = Vec::from_iter((0..key.len()).map(|n| format!("#k{n} = :k{n}")));
-        let names = key
-            .keys()
-            .enumerate()
-            .map(|(n, name)| (format!("#k{n}"), name.as_str()));
-        let values = key
-            .values()
-            .enumerate()
-            .map(|(n, value)| (format!(":k{n}"), value.clone()));
-        let request = json!({
-            "TableName": table,
-            "IndexName": self.name,
-            "KeyConditionExpression": conditions.join(" AND "),
-            "ExpressionAttributeNames": Value::from_iter(names),
-            "ExpressionAttributeValues": Value::from_iter(values),
-            "Limit": 1,
-        });
-        let page = service.query(request).await?;
-        Ok(!page.list("/Items").is_empty())
+        queries.problem(&self.sample.items()).await
     }
 }
 
@@ -146,7 +143,11 @@ impl ExpectedIndexes {
                 keys,
                 projected,
                 expected: Checksum::default(),
-                sample_key: OnceLock::new(),
+                sort_key: (index.list("/KeySchema").iter())
+                    .filter(|it| it.text("/KeyType") != "HASH")
+                    .map(|it| it.text("/AttributeName").to_owned())
+                    .collect(),
+                sample: Sample::new(SAMPLE_KEYS),
             }
         };
         Self(indexes(table).map(index).collect())
@@ -163,7 +164,7 @@ impl ExpectedIndexes {
                     })
             });
             if is_member {
-                index.sample_key.get_or_init(|| index.key_of(item));
+                index.sample.add(item, || index.key_of(item));
                 let projected = item.attributes().iter().filter(|it| {
                     index
                         .projected
@@ -187,7 +188,7 @@ impl ExpectedIndexes {
     ) -> Result<(), CommandError> {
         for index in &self.0 {
             let (name, expected) = (&index.name, index.expected.get());
-            let (mut found, mut is_queryable) = ((0, 0), false);
+            let (mut found, mut problem, mut is_queryable) = ((0, 0), None, false);
             for pause_s in PAUSES_S {
                 if pause_s > 0 {
                     work.progress.set(&format!(
@@ -196,10 +197,15 @@ impl ExpectedIndexes {
                 }
                 work.plan.service.wait(Duration::from_secs(pause_s)).await?;
                 found = scan_checksum(work, table.clone(), Some(name), expected.0).await?;
-                is_queryable = found == expected
-                    && index
-                        .is_queryable(&work.plan.copy_service, &table.name)
-                        .await?;
+                problem = match found == expected {
+                    true => {
+                        index
+                            .query_problem(&work.plan.copy_service, &table.name)
+                            .await?
+                    }
+                    false => None,
+                };
+                is_queryable = found == expected && problem.is_none();
                 if is_queryable {
                     break;
                 }
@@ -221,11 +227,9 @@ impl ExpectedIndexes {
                     Status::Passed,
                     format!("holds exactly the {items} that it should"),
                 ),
-                _ if found == expected => (
+                _ if let Some(problem) = problem => (
                     Status::Failed,
-                    format!(
-                        "a Scan returns its {items}, but a Query for the key of one of them finds nothing"
-                    ),
+                    format!("a Scan returns its {items}, but {problem}"),
                 ),
                 (count, _) if count == expected.0 => (
                     Status::Failed,

@@ -18,43 +18,70 @@ use crate::record::{Check, Status};
 use crate::service::Service;
 
 const SAMPLE_ITEMS: usize = 50;
-const QUERY_ITEMS: usize = 25;
+pub(super) const QUERY_ITEMS: usize = 25;
 
-/// A uniform sample of a table's items that does not depend on the order of a Scan. It keeps the items with the smallest sums
-/// of attribute digests.
-pub struct ItemSample {
-    key: KeyNames,
-    /// Each sampled item's key in DynamoDB JSON and its digest, by rank (the sum of its attributes' digests).
-    items: Mutex<BTreeMap<u64, (String, Digest)>>,
+/// A uniform sample of items that does not depend on the order of a Scan. It keeps the items with the smallest sums of
+/// attribute digests.
+pub(super) struct Sample<T> {
+    count_max: usize,
+    /// What is kept of each sampled item, by rank (the sum of its attributes' digests).
+    items: Mutex<BTreeMap<u64, T>>,
     /// Items with a higher rank cannot enter the sample, and are skipped without taking the lock.
     rank_max: AtomicU64,
 }
 
-impl ItemSample {
-    pub fn new(key: &KeyNames) -> Self {
+impl<T: Clone> Sample<T> {
+    pub fn new(count_max: usize) -> Self {
         Self {
-            key: key.clone(),
+            count_max,
             items: Mutex::default(),
             rank_max: AtomicU64::new(u64::MAX),
         }
     }
 
-    pub fn add(&self, item: &JsonItem<'_>) {
+    pub fn add(&self, item: &JsonItem<'_>, kept: impl FnOnce() -> T) {
         let rank = item.attributes().iter().fold(0_u64, |sum, attribute| {
             sum.wrapping_add(attribute.digest.0 as u64)
         });
         if rank > self.rank_max.load(Ordering::Relaxed) {
             return;
         }
-        let mut key = String::new();
-        item.write_key(&self.key, &mut key);
         let mut items = self.items.lock().unwrap_or_else(PoisonError::into_inner);
-        items.insert(rank, (key, item.digest()));
-        if items.len() > SAMPLE_ITEMS
+        items.insert(rank, kept());
+        if items.len() > self.count_max
             && let Some((dropped, _)) = items.pop_last()
         {
             self.rank_max.store(dropped, Ordering::Relaxed);
         }
+    }
+
+    pub fn items(&self) -> Vec<T> {
+        let items = self.items.lock().unwrap_or_else(PoisonError::into_inner);
+        items.values().cloned().collect()
+    }
+}
+
+/// A sample of a table's items.
+pub struct ItemSample {
+    key: KeyNames,
+    /// The key of each in DynamoDB JSON, and its digest.
+    sample: Sample<(String, Digest)>,
+}
+
+impl ItemSample {
+    pub fn new(key: &KeyNames) -> Self {
+        Self {
+            key: key.clone(),
+            sample: Sample::new(SAMPLE_ITEMS),
+        }
+    }
+
+    pub fn add(&self, item: &JsonItem<'_>) {
+        self.sample.add(item, || {
+            let mut key = String::new();
+            item.write_key(&self.key, &mut key);
+            (key, item.digest())
+        });
     }
 
     /// Looks up each sampled item. Returns `None` for an empty table.
@@ -63,9 +90,9 @@ impl ItemSample {
         service: &Service,
         table: &TableScan,
     ) -> Result<Option<Check>, CommandError> {
-        let items = std::mem::take(&mut *self.items.lock().unwrap_or_else(PoisonError::into_inner));
+        let items = self.sample.items();
         let (mut problems, mut has_seen_order) = (BTreeSet::new(), false);
-        for (key, digest) in items.values() {
+        for (key, digest) in &items {
             let key: Value = serde_json::from_str(key).unwrap_or_default();
             if table.get(&key).await?.as_ref().map(Digest::of) != Some(*digest) {
                 problems.insert("GetItem does not return an item as Scan does");
@@ -76,9 +103,13 @@ impl ItemSample {
                 problems.insert("Query does not return an item as Scan does");
             }
             if self.key.range.as_ref().is_some_and(|range| {
-                !page.is_sorted_by(|current, next| precedes(current.get(range), next.get(range)))
+                !page.is_sorted_by(|one, next| {
+                    order(one.get(range), next.get(range)).is_some_and(|it| it.is_lt())
+                })
             }) {
                 problems.insert("Query returns items out of order");
+            } else if page.iter().skip(1).any(|item| Digest::of(item) == *digest) {
+                problems.insert("Query returns items that its key condition excludes");
             }
         }
         Ok((!items.is_empty()).then(|| match problems.is_empty() {
@@ -114,22 +145,30 @@ impl ItemSample {
             "ConsistentRead": true,
             "Limit": QUERY_ITEMS,
         });
-        let page = service.query(request).await?;
-        let parse_item =
-            |item: &Value| item_from_wire(serde_json::from_value(item.clone()).ok()?).ok();
-        Ok(page
-            .list("/Items")
-            .iter()
-            .map(|it| parse_item(it).unwrap_or_default())
-            .collect())
+        Ok(items_of(&service.query(request).await?))
     }
 }
 
-fn precedes(current: Option<&AttributeValue>, next: Option<&AttributeValue>) -> bool {
-    match current.zip(next) {
-        Some((S(current), S(next))) => current < next,
-        Some((N(current), N(next))) => current < next,
-        Some((B(current), B(next))) => current < next,
-        _ => false,
+/// A malformed item is empty, and so equals none that is expected.
+pub(super) fn parse_item(item: &Value) -> Item {
+    let wire = serde_json::from_value(item.clone()).ok();
+    wire.and_then(|it| item_from_wire(it).ok())
+        .unwrap_or_default()
+}
+
+pub(super) fn items_of(page: &Value) -> Vec<Item> {
+    page.list("/Items").iter().map(parse_item).collect()
+}
+
+/// Orders two values of a key attribute. `None` unless they are of one type.
+pub(super) fn order(
+    one: Option<&AttributeValue>,
+    other: Option<&AttributeValue>,
+) -> Option<std::cmp::Ordering> {
+    match one.zip(other)? {
+        (S(one), S(other)) => one.partial_cmp(other),
+        (N(one), N(other)) => one.partial_cmp(other),
+        (B(one), B(other)) => one.partial_cmp(other),
+        _ => None,
     }
 }

@@ -118,6 +118,8 @@ impl Plan {
                 .map(|gap| ("protection", gap)),
         );
         if self.service.is_aws() {
+            let time = "DynamoDB takes up to 13 minutes to restore or export even a small table, and hours for a large one. The reading follows";
+            rows.push(("duration", time.to_owned()));
             let unknown = "not checked: the quotas on tables, on concurrent restores and on the size of running jobs, which \
                            DynamoDB does not report. A request that exceeds one is repeated until --max-wait";
             let findings = self.quotas.findings.iter().map(String::as_str);
