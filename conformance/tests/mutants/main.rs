@@ -65,6 +65,7 @@ mod list_backups;
 mod live_tables;
 mod model;
 mod mutant;
+mod paging;
 mod prelude;
 mod programs;
 mod promises;
@@ -182,6 +183,7 @@ fn main() {
     trials.extend(quick_profile::trials(mutants, corpus));
     trials.extend(promises::trials(corpus));
     trials.push(written::proof(mutants, corpus));
+    trials.push(paging::trial(mutants, corpus));
     trials.extend(blame::trials());
     trials.extend(faults::trials(corpus));
     trials.extend(baseline::trials(&corpus.cases));
