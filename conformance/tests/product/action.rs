@@ -58,6 +58,18 @@ fn every_gate_gets_both_builds_and_the_worst_status_counts() {
 }
 
 #[test]
+fn a_folder_with_an_apostrophe_is_quoted_by_the_rules_of_the_bash_of_macos_too() {
+    let output = job(r#"BASELINE_REF=HEAD^ BASH_COMPAT=32 "$0""#);
+    let expected = "check half change --accept=c/d\n";
+    assert!(
+        output.out.ends_with(expected),
+        "{}{}",
+        output.out,
+        output.err
+    );
+}
+
+#[test]
 fn one_line_accepts_whole_gates() {
     for (names, status) in [("explore", 3), ("a/b, explore, soak", 0)] {
         let output = job(&format!(
