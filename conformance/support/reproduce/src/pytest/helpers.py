@@ -632,7 +632,9 @@ def client(service: str, **overrides: str) -> Client:
     # only with: s3
     if service == "s3":
         emulator["endpoint_url"] = os.environ.get("S3_ENDPOINT", endpoint())
-    session, config = boto3.Session(), Config(parameter_validation=False, retries={"total_max_attempts": 1})
+    # In the legacy mode, boto3 gives up on a broken connection before it asks `retry`.
+    retries = {"mode": "standard", "total_max_attempts": 1}
+    session, config = boto3.Session(), Config(parameter_validation=False, retries=retries)
     # only with: s3
     config.s3 = {"addressing_style": "path"}
     # only with: lookback_times wait_until_restorable send
