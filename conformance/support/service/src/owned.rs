@@ -2,6 +2,7 @@
 
 use std::panic::{AssertUnwindSafe, resume_unwind};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures::FutureExt as _;
@@ -24,6 +25,8 @@ const LIMITS: (Duration, Duration) = (Duration::from_secs(7_200), Duration::from
 const SEARCH_LIMIT_MIN: Duration = Duration::from_secs(30);
 /// How long the clean-up waits for the responses to requests that were under way.
 const IN_FLIGHT_LIMIT: Duration = Duration::from_secs(40);
+/// How long a run may take to end after a second signal.
+const EXIT_LIMIT: Duration = Duration::from_secs(2);
 /// How often a long clean-up says what it waits for.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
 
@@ -316,25 +319,53 @@ pub async fn supervise<T>(
     work: impl Future<Output = T>,
 ) -> (Option<T>, Completion) {
     let (mut completion, mut result) = (Completion::default(), None);
+    let is_working = AtomicBool::new(true);
     let whole = async {
         result = Some(AssertUnwindSafe(Box::pin(work)).catch_unwind().await);
+        is_working.store(false, Ordering::Relaxed);
         for run in runs {
             run.clean_up(&mut completion).await;
         }
     };
-    let is_abandoned = tokio::select! {
-        biased;
-        () = second_signal(signals) => true,
-        () = whole => false,
-    };
-    if is_abandoned {
-        completion.interrupted = true;
+    let abandon = async {
+        second_signal(signals).await;
+        let mut abandoned = Completion::default();
         for run in runs {
-            run.give_up("stopped before everything was cleaned up", &mut completion);
+            run.give_up("stopped before everything was cleaned up", &mut abandoned);
         }
+        if is_working.load(Ordering::Relaxed) {
+            end_process_soon(runs.is_empty());
+        }
+        abandoned
+    };
+    let abandoned = tokio::select! {
+        biased;
+        abandoned = abandon => Some(abandoned),
+        () = whole => None,
+    };
+    if let Some(abandoned) = abandoned {
+        completion = Completion {
+            interrupted: true,
+            ..abandoned
+        };
     }
     let result = result.map(|result| result.unwrap_or_else(|panic| resume_unwind(panic)));
     (result, completion)
+}
+
+/// Dropping the work waits for a started service that is stopping, which its supervisor sees to anyway.
+fn end_process_soon(has_no_ledger: bool) {
+    if has_no_ledger {
+        print_diagnostic(&format!(
+            "stopped before everything was cleaned up. If the service stores its data, start it and delete what is left: \
+             lookback sweep --endpoint URL --prefix {}- --older-than 0s",
+            Options::new().prefix
+        ));
+    }
+    std::thread::spawn(|| {
+        std::thread::sleep(EXIT_LIMIT);
+        std::process::exit(INTERRUPTED.into());
+    });
 }
 
 async fn second_signal(mut signals: Signals) {
