@@ -9,6 +9,7 @@ use std::process::Command;
 fn main() -> Result<(), Box<dyn Error>> {
     let architecture = env::var("CARGO_CFG_TARGET_ARCH")?;
     let is_linux = env::var("CARGO_CFG_TARGET_OS")? == "linux";
+    let is_unix = env::var_os("CARGO_CFG_UNIX").is_some();
     let has_library = is_linux && ["x86_64", "aarch64"].contains(&&*architecture);
     embed(
         "clock-preload",
@@ -18,7 +19,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     embed(
         "supervisor",
         "supervisor",
-        is_linux.then(supervisor).transpose()?,
+        is_unix.then(supervisor).transpose()?,
     )
 }
 
@@ -78,7 +79,9 @@ fn embed(folder: &str, name: &str, rustc: Option<Command>) -> Result<(), Box<dyn
         if output.status.success() {
             return Ok(());
         }
-        println!("cargo::warning={folder} did not compile, so --start-cmd cannot move every clock");
+        println!(
+            "cargo::warning={folder} did not compile, so --start-cmd cannot start every service, or move its clock"
+        );
         for line in String::from_utf8_lossy(&output.stderr).lines() {
             println!("cargo::warning={line}");
         }

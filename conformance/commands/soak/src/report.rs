@@ -20,6 +20,7 @@ use lookback_checker::history::{Entry, Kinds, Stats};
 use lookback_checker::{Contract, Options, Verdict, judge};
 use lookback_command::counted;
 use lookback_gate::baseline::Comparison;
+use lookback_launch::started::Outage;
 use serde::Serialize;
 use serde_json::Value;
 
@@ -46,9 +47,9 @@ pub struct Report {
     pub command: String,
     /// The real duration of the run, in seconds.
     pub took_s: f64,
-    /// Whether the run ended early because the process of its service did.
+    /// Set if a service that Lookback has started has crashed, or has not come back from a restart.
     #[doc(hidden)]
-    pub has_crashed: bool,
+    pub outage: Option<Outage>,
     compared: causes::Compared,
 }
 
@@ -102,7 +103,7 @@ impl Report {
             about: String::new(),
             command: String::new(),
             took_s: 0.0,
-            has_crashed: false,
+            outage: None,
             compared: causes::Compared::default(),
             recorded,
         }
@@ -162,8 +163,8 @@ impl Report {
         } else if needs_recovery && self.stats.artefact_items == 0 {
             unjudged.push("no backup, restore or export held an item".to_owned());
         }
-        if self.has_crashed {
-            unjudged.push("the service crashed".to_owned());
+        if let Some(outage) = &self.outage {
+            violated.insert(0, outage.kind.to_string());
         } else if *interrupted {
             unjudged.push("the run was interrupted".to_owned());
         }

@@ -14,7 +14,7 @@ use crate::{ChildLink, Unreachable};
 /// An HTTP client for one server.
 #[derive(Debug, Default)]
 pub struct HttpClient {
-    pool: Mutex<Pool>,
+    pool: Arc<Mutex<Pool>>,
     child: Option<Arc<ChildLink>>,
     /// Set once a connection without TLS has broken: some emulators close a connection after its first response without
     /// announcing it. TLS connections are always reused, because a handshake costs more than a request.
@@ -23,22 +23,31 @@ pub struct HttpClient {
 
 /// Connections, and the conditions under which they were opened.
 #[derive(Debug, Default)]
-struct Pool {
+pub(crate) struct Pool {
     transport: Arc<Transport>,
     clock_offset: Duration,
     closes_connections: bool,
+}
+
+impl Pool {
+    /// Closes the idle connections to a child, and the others when their requests have ended.
+    pub(crate) fn close(&mut self) {
+        self.transport = Arc::new(Transport::to_child());
+    }
 }
 
 impl HttpClient {
     /// A client for a child process, or else for any server.
     pub(crate) fn over(child: Option<&Arc<ChildLink>>) -> Self {
         let transport = child.map(|_| Arc::new(Transport::to_child()));
+        let pool = Arc::new(Mutex::new(Pool {
+            transport: transport.unwrap_or_default(),
+            clock_offset: Duration::ZERO,
+            closes_connections: false,
+        }));
+        child.inspect(|it| it.note_pool(&pool));
         Self {
-            pool: Mutex::new(Pool {
-                transport: transport.unwrap_or_default(),
-                clock_offset: Duration::ZERO,
-                closes_connections: false,
-            }),
+            pool,
             child: child.cloned(),
             ..Self::default()
         }

@@ -1,7 +1,7 @@
 //! What the clients of a service that Lookback has started share.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::{Duration, SystemTime};
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
@@ -9,7 +9,7 @@ use rustls::crypto::{self, WebPkiSupportedAlgorithms};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{ClientConfig, DigitallySignedStruct, SignatureScheme};
 
-use crate::http::HttpClient;
+use crate::http::{HttpClient, Pool};
 use crate::{Unreachable, redirect};
 
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -20,6 +20,7 @@ const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 pub struct ChildLink {
     clock_offset_us: AtomicU64,
     avoids_keep_alive: AtomicBool,
+    pools: Mutex<Vec<Weak<Mutex<Pool>>>>,
 }
 
 impl ChildLink {
@@ -67,6 +68,21 @@ impl ChildLink {
     /// Gives each further request a connection of its own, so that one which breaks was broken by its request.
     pub fn avoid_keep_alive(&self) {
         self.avoids_keep_alive.store(true, Ordering::Relaxed);
+    }
+
+    /// Closes the connections of all clients. A server may wait for them before it stops.
+    #[doc(hidden)]
+    pub fn close_connections(&self) {
+        let pools = self.pools.lock().unwrap_or_else(PoisonError::into_inner);
+        for pool in pools.iter().filter_map(Weak::upgrade) {
+            pool.lock().unwrap_or_else(PoisonError::into_inner).close();
+        }
+    }
+
+    pub(crate) fn note_pool(&self, pool: &Arc<Mutex<Pool>>) {
+        let mut pools = self.pools.lock().unwrap_or_else(PoisonError::into_inner);
+        pools.retain(|it| it.strong_count() > 0);
+        pools.push(Arc::downgrade(pool));
     }
 
     pub(crate) fn avoids_keep_alive(&self) -> bool {

@@ -9,6 +9,8 @@ pub mod no_tables;
 pub mod one_clock;
 mod process;
 #[doc(hidden)]
+pub mod serving;
+#[doc(hidden)]
 pub mod started;
 
 #[doc(hidden)]

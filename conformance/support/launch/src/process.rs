@@ -7,14 +7,15 @@ use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::{self, Write};
 use std::net::TcpListener;
-use std::process::{Child, Command, Stdio};
-use std::sync::{Mutex, Once, PoisonError};
+use std::process::{Child, Stdio};
+use std::sync::{Arc, Mutex, Once, PoisonError};
 use std::time::Instant;
 
 use lookback_command::ProcessGroup;
 
 use crate::memory_file::MemoryFile;
 pub use spec::LaunchSpec;
+use supervisor::Supervisor;
 
 /// How much of the end of a service's output is read.
 const OUTPUT_BYTES_MAX: u64 = 4096;
@@ -49,6 +50,7 @@ pub struct Process {
     supervisor: Child,
     name: String,
     output: File,
+    _supervisor_file: Option<Arc<tempfile::TempPath>>,
 }
 
 impl Process {
@@ -57,7 +59,7 @@ impl Process {
     /// # Errors
     /// The process cannot be spawned.
     pub fn start(spec: &LaunchSpec, port: u16) -> io::Result<Self> {
-        Self::start_under(supervisor::plain(), spec, port)
+        Self::start_under(Supervisor::new(&["run"])?, spec, port)
     }
 
     /// Like [`Self::start`], on the clock of this offset file.
@@ -66,10 +68,11 @@ impl Process {
         port: u16,
         offset_path: &str,
     ) -> io::Result<Self> {
-        Self::start_under(supervisor::tracing(offset_path)?, spec, port)
+        Self::start_under(Supervisor::tracing(offset_path)?, spec, port)
     }
 
-    fn start_under(mut supervisor: Command, spec: &LaunchSpec, port: u16) -> io::Result<Self> {
+    fn start_under(supervisor: Supervisor, spec: &LaunchSpec, port: u16) -> io::Result<Self> {
+        let (mut supervisor, file) = (supervisor.command, supervisor.file);
         let spec = spec.clone().with_port("{port}", port);
         // An image may have no temporary folder.
         let output = tempfile::tempfile()
@@ -87,6 +90,7 @@ impl Process {
             supervisor: supervisor.spawn()?,
             name: spec.name,
             output,
+            _supervisor_file: file,
         })
     }
 
@@ -198,13 +202,13 @@ mod tests {
     fn with_each_supervisor(script: &str, test: impl Fn(Process, &Path) + Sync) {
         // Side by side, because a stubborn service takes its whole grace period.
         std::thread::scope(|scope| {
-            for supervisor in [supervisor::plain(), supervisor::script()] {
-                scope.spawn(|| with_supervisor(supervisor, script, &test));
+            for supervisor in [Supervisor::new(&["run"]), Supervisor::on_disk(&["group"])] {
+                scope.spawn(|| with_supervisor(supervisor.unwrap(), script, &test));
             }
         });
     }
 
-    fn with_supervisor(supervisor: Command, script: &str, test: impl Fn(Process, &Path)) {
+    fn with_supervisor(supervisor: Supervisor, script: &str, test: impl Fn(Process, &Path)) {
         let folder = tempfile::tempdir().unwrap();
         let spec = LaunchSpec {
             environment: [("PORT".to_owned(), "{port}".to_owned())].into(),
@@ -274,7 +278,11 @@ mod tests {
             assert!(!process.has_ended());
         };
         let script = format!("(env -i setsid /bin/sh -c '{STUBBORN}' &)");
-        with_supervisor(supervisor::plain(), &script, assert_ended_by(end));
+        with_supervisor(
+            Supervisor::new(&["run"]).unwrap(),
+            &script,
+            assert_ended_by(end),
+        );
     }
 
     #[test]
@@ -288,10 +296,18 @@ mod tests {
         }
     }
 
-    /// The outer shell dies of SIGTERM at once.
+    #[test]
+    fn a_crash_is_the_end_of_a_service_even_if_a_child_survives_it() {
+        with_each_supervisor("sleep 600 & exit 7", |mut process, _| {
+            wait_until(|| process.has_ended());
+            assert_eq!(process.output_tail(), "(exit status 7)");
+        });
+    }
+
+    /// The outer shell dies of SIGTERM at once, and with it goes the last writer of the output.
     #[test]
     fn a_service_behind_a_shell_gets_time_to_stop() {
-        let script = "sh -c 'trap \"sleep 0.3; : > stopped; exit\" TERM; : > ready; while :; do sleep 0.01; done'; true";
+        let script = "sh -c 'trap \"sleep 0.3; : > stopped; exit\" TERM; : > ready; while :; do sleep 0.01; done' > log 2>&1; true";
         with_each_supervisor(script, |process, folder| {
             wait_until(|| folder.join("ready").exists());
             drop(process);

@@ -15,6 +15,7 @@ mod proof;
 mod sharing;
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use lookback_client::fault::Shutdown;
@@ -23,7 +24,7 @@ use lookback_command::{CommandError, print_diagnostic};
 
 use crate::{LaunchSpec, PreloadedClock};
 use instance::Durability;
-pub use instance::{BrokenRequest, Care, Instance, Monotonic};
+pub use instance::{BrokenRequest, Care, Instance, Monotonic, Outage, OutageKind};
 pub use jumps::Doubts;
 use proof::Unproved;
 
@@ -59,7 +60,7 @@ pub struct Launcher {
     /// By how much the service's timestamps were behind its clock in the proof.
     lag_s: f64,
     durability: Durability,
-    crashes: Arc<instance::Crashes>,
+    history: Arc<instance::History>,
 }
 
 impl Launcher {
@@ -91,7 +92,7 @@ impl Launcher {
             mover: None,
             lag_s: 0.0,
             durability: Durability::default(),
-            crashes: Arc::default(),
+            history: Arc::default(),
         };
         let mut why_not = None;
         if !launcher.lacks.contains(&Need::MovableClock) {
@@ -232,6 +233,11 @@ impl Launcher {
             false => Shutdown::Kill,
         });
         first.set_durability(self.durability);
+    }
+
+    /// Whether an instance has not come back from a restart. If all share a store, no further one may start.
+    pub fn has_failed_restart(&self) -> bool {
+        self.history.has_failed_restart.load(Ordering::Relaxed)
     }
 
     /// Starts another instance.

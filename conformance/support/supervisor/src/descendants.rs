@@ -1,4 +1,4 @@
-//! Ends all descendants of this process.
+//! Ends all processes of the service.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::sleep;
@@ -11,6 +11,7 @@ const KILLED_AFTER_GRACE: i32 = 3;
 /// A process may fork while the others are killed, so the killing is repeated.
 const KILL_ROUNDS: u32 = 100;
 const KILL_INTERVAL: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 static HAS_OUTLASTED_GRACE: AtomicBool = AtomicBool::new(false);
 
@@ -20,41 +21,62 @@ struct Process {
     name: String,
 }
 
-/// Sends SIGTERM, and after `grace` SIGKILL. The main thread exits as soon as no process is left.
-pub(crate) fn stop(grace: Duration) {
-    if !grace.is_zero() {
-        // Many services take a second SIGTERM for an order to skip their clean-up.
-        static IS_STOPPING: AtomicBool = AtomicBool::new(false);
-        if IS_STOPPING.swap(true, Ordering::Relaxed) {
-            return;
+/// The processes of a service.
+#[derive(Clone, Copy)]
+pub(crate) struct Service {
+    /// The id of its first process, which leads a group.
+    pub group: Pid,
+    /// Whether those that leave the group stay descendants of this process.
+    pub has_all_descendants: bool,
+}
+
+impl Service {
+    /// Sends SIGTERM, and after `grace` SIGKILL. The main thread exits as soon as no process is left.
+    pub fn stop(self, grace: Duration) {
+        if !grace.is_zero() {
+            // Many services take a second SIGTERM for an order to skip their clean-up.
+            static IS_STOPPING: AtomicBool = AtomicBool::new(false);
+            if IS_STOPPING.swap(true, Ordering::Relaxed) {
+                return;
+            }
+            self.signal(sys::SIGTERM);
+            sleep(grace);
+            HAS_OUTLASTED_GRACE.store(true, Ordering::Relaxed);
         }
-        signal_all(sys::SIGTERM);
-        sleep(grace);
-        HAS_OUTLASTED_GRACE.store(true, Ordering::Relaxed);
+        for _ in 0..KILL_ROUNDS {
+            self.signal(sys::SIGKILL);
+            sleep(KILL_INTERVAL);
+        }
+        // Lookback may be gone, so this goes to its standard error directly.
+        for Process { pid, name, .. } in descendants() {
+            eprintln!(
+                "warning: process {pid} ({name:?}) of the service could not be killed, and still runs"
+            );
+        }
+        exit();
     }
-    for _ in 0..KILL_ROUNDS {
-        signal_all(sys::SIGKILL);
-        sleep(KILL_INTERVAL);
+
+    /// Waits for the members of the group that have another parent by now.
+    pub fn wait_for_group(self) {
+        while !self.has_all_descendants && sys::signal(-self.group, 0) {
+            sleep(POLL_INTERVAL);
+        }
     }
-    // Lookback may be gone, so this goes to its standard error directly.
-    for Process { pid, name, .. } in descendants() {
-        eprintln!(
-            "warning: process {pid} ({name:?}) of the service could not be killed, and still runs"
-        );
+
+    fn signal(self, signal: i32) {
+        let known = self.has_all_descendants.then(descendants);
+        // There may be no /proc.
+        match known.filter(|it| !it.is_empty()) {
+            Some(all) => all.iter().for_each(|it| _ = sys::signal(it.pid, signal)),
+            None => _ = sys::signal(-self.group, signal),
+        }
     }
-    exit();
 }
 
 pub(crate) fn exit() -> ! {
     match HAS_OUTLASTED_GRACE.load(Ordering::Relaxed) {
         true => std::process::exit(KILLED_AFTER_GRACE),
         false => std::process::exit(0),
-    }
-}
-
-fn signal_all(signal: i32) {
-    for process in descendants() {
-        sys::signal(process.pid, signal);
     }
 }
 

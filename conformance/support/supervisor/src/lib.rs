@@ -1,20 +1,21 @@
-//! The parent of a service that Lookback starts on Linux. It adopts the service's orphans, so that it can end every process,
-//! also a daemon.
+//! The parent of a service that Lookback starts. On Linux it adopts the service's orphans, so that it can end every process,
+//! also a daemon. Elsewhere, the service is the process group of its command.
 //!
 //! ```text
 //! supervisor run PROGRAM ARGUMENT...
+//! supervisor group PROGRAM ARGUMENT...                 does without what only Linux has
 //! supervisor trace OFFSET_FILE PROGRAM ARGUMENT...     also moves the wall clock of all these processes
 //! ```
 //!
 //! The service's output goes to standard output. When standard input closes, which happens however Lookback exits, the service
-//! is [stopped](descendants::stop). A line on it says how many seconds the service has after SIGTERM; with 0, it is killed at
+//! is [stopped](Service::stop). A line on it says how many seconds the service has after SIGTERM; with 0, it is killed at
 //! once. The service has ended when none of its processes is left, or when the first one fails.
 
-#![cfg(target_os = "linux")]
+#![cfg(unix)]
 
 mod descendants;
 mod sys;
-#[cfg(target_arch = "x86_64")]
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod tracer;
 
 use std::ffi::OsString;
@@ -24,6 +25,7 @@ use std::os::unix::process::CommandExt as _;
 use std::process::{Command, ExitStatus, Stdio};
 use std::time::Duration;
 
+use descendants::Service;
 use sys::Pid;
 
 /// How long a service has between SIGTERM and SIGKILL.
@@ -34,10 +36,13 @@ const GRACE: Duration = Duration::from_secs(5);
 pub fn main() {
     let arguments: Vec<OsString> = std::env::args_os().skip(1).collect();
     let outcome = match arguments.as_slice() {
-        [mode, program, arguments @ ..] if mode == "run" => run(program, arguments),
-        #[cfg(target_arch = "x86_64")]
+        [mode, program, arguments @ ..] if mode == "run" => {
+            run(program, arguments, cfg!(target_os = "linux"))
+        }
+        [mode, program, arguments @ ..] if mode == "group" => run(program, arguments, false),
+        #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
         [mode, offset_file, command @ ..] if mode == "trace" => tracer::run(offset_file, command),
-        #[cfg(target_arch = "x86_64")]
+        #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
         [mode, offset_file, program, arguments @ ..] if mode == tracer::TRACED => {
             Err(tracer::become_service(offset_file, program, arguments))
         }
@@ -50,10 +55,15 @@ pub fn main() {
     descendants::exit();
 }
 
-fn run(program: &OsString, arguments: &[OsString]) -> io::Result<()> {
-    let first = spawn(Command::new(program).args(arguments).stdin(Stdio::null()))
+fn run(program: &OsString, arguments: &[OsString], adopts_orphans: bool) -> io::Result<()> {
+    let mut command = Command::new(program);
+    let first = spawn(command.args(arguments).stdin(Stdio::null()), adopts_orphans)
         .map_err(|error| cannot_run(program, &error))?;
-    supervise(first.id().cast_signed(), |_, status| Some(status));
+    let service = Service {
+        group: first.id().cast_signed(),
+        has_all_descendants: adopts_orphans,
+    };
+    supervise(service, |_, status| Some(status));
     Ok(())
 }
 
@@ -62,23 +72,26 @@ fn cannot_run(program: &OsString, error: &io::Error) -> io::Error {
 }
 
 /// Starts the first process in a group of its own, so that its `kill 0` does not reach this one.
-fn spawn(command: &mut Command) -> io::Result<std::process::Child> {
-    sys::adopt_orphans()?;
+fn spawn(command: &mut Command, adopts_orphans: bool) -> io::Result<std::process::Child> {
+    if adopts_orphans {
+        #[cfg(target_os = "linux")]
+        sys::adopt_orphans()?;
+    }
     let output = io::stdout().as_fd().try_clone_to_owned()?;
     command.stderr(output).process_group(0).spawn()
 }
 
 /// Waits until no process is left. `on_status` resumes a traced thread that has stopped, and returns the status of one that has
 /// ended.
-fn supervise(first: Pid, mut on_status: impl FnMut(Pid, ExitStatus) -> Option<ExitStatus>) {
-    std::thread::spawn(|| {
+fn supervise(service: Service, mut on_status: impl FnMut(Pid, ExitStatus) -> Option<ExitStatus>) {
+    std::thread::spawn(move || {
         let grace_s = io::stdin()
             .lines()
             .next()
             .and_then(|it| it.ok()?.parse().ok());
-        descendants::stop(grace_s.map_or(GRACE, Duration::from_secs));
+        service.stop(grace_s.map_or(GRACE, Duration::from_secs));
     });
-    let mut first = Some(first);
+    let mut first = Some(service.group);
     while let Ok((pid, status)) = sys::wait(sys::ANY_CHILD) {
         if let Some(status) = on_status(pid, status)
             && first.take_if(|first| *first == pid).is_some()
@@ -88,8 +101,9 @@ fn supervise(first: Pid, mut on_status: impl FnMut(Pid, ExitStatus) -> Option<Ex
                 None => println!("({status})"),
             }
             if !status.success() {
-                std::thread::spawn(|| descendants::stop(GRACE));
+                std::thread::spawn(move || service.stop(GRACE));
             }
         }
     }
+    service.wait_for_group();
 }

@@ -2,7 +2,7 @@
 
 #![allow(unsafe_code)]
 
-use std::ffi::{c_int, c_long, c_ulong};
+use std::ffi::{c_int, c_long};
 use std::io;
 use std::os::unix::process::ExitStatusExt as _;
 use std::process::ExitStatus;
@@ -14,14 +14,16 @@ pub(crate) const ANY_CHILD: Pid = -1;
 pub(crate) const SIGKILL: c_int = 9;
 pub(crate) const SIGTERM: c_int = 15;
 /// `__WALL`: also wait for threads.
-const WAIT_FOR_ALL: c_int = 0x4000_0000;
-const PR_SET_CHILD_SUBREAPER: c_int = 36;
-/// An argument that a variadic function does not need. The kernel checks all its bits.
-const UNUSED: c_ulong = 0;
+const WAIT_FOR_ALL: c_int = if cfg!(target_os = "linux") {
+    0x4000_0000
+} else {
+    0
+};
 
 unsafe extern "C" {
     safe fn kill(pid: Pid, signal: c_int) -> c_int;
     safe fn waitpid(pid: Pid, status: &mut c_int, options: c_int) -> Pid;
+    #[cfg(target_os = "linux")]
     fn prctl(option: c_int, ...) -> c_int;
 }
 
@@ -32,9 +34,9 @@ fn checked(result: impl Into<c_long>) -> io::Result<()> {
     }
 }
 
-/// Sends a signal, if the process still exists and that is allowed.
-pub(crate) fn signal(pid: Pid, signal: c_int) {
-    kill(pid, signal);
+/// Sends a signal to a process, or to the group with the negated id. Returns whether any exists that may get it.
+pub(crate) fn signal(pid: Pid, signal: c_int) -> bool {
+    kill(pid, signal) == 0
 }
 
 /// Waits for a child or a traced thread to end or stop. Fails if there is none.
@@ -49,18 +51,22 @@ pub(crate) fn wait(pid: Pid) -> io::Result<(Pid, ExitStatus)> {
     }
 }
 
+#[cfg(target_os = "linux")]
 fn switch_on(option: c_int) -> io::Result<()> {
-    let on: c_ulong = 1;
+    // The kernel checks all bits of the arguments that it does not need.
+    let [on, unused]: [std::ffi::c_ulong; 2] = [1, 0];
     // SAFETY: the options of this file take no pointer.
-    checked(unsafe { prctl(option, on, UNUSED, UNUSED, UNUSED) })
+    checked(unsafe { prctl(option, on, unused, unused, unused) })
 }
 
 /// Makes this process the parent of each descendant whose own parent ends.
+#[cfg(target_os = "linux")]
 pub(crate) fn adopt_orphans() -> io::Result<()> {
+    const PR_SET_CHILD_SUBREAPER: c_int = 36;
     switch_on(PR_SET_CHILD_SUBREAPER)
 }
 
-#[cfg(target_arch = "x86_64")]
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub(crate) mod trace {
     use std::ffi::{c_int, c_long, c_ulong};
     use std::fs::File;

@@ -92,7 +92,7 @@ pub(crate) fn run(offset_file: &OsString, command: &[OsString]) -> io::Result<()
     };
     let mut traced = Command::new("/proc/self/exe");
     traced.arg(TRACED).arg(offset_file).args(command);
-    let mut first = crate::spawn(traced.stdin(Stdio::piped()))?;
+    let mut first = crate::spawn(traced.stdin(Stdio::piped()), true)?;
     let pid = first.id().cast_signed();
     if let Err(error) = trace::seize(pid) {
         first.kill().and_then(|()| first.wait())?;
@@ -103,7 +103,11 @@ pub(crate) fn run(offset_file: &OsString, command: &[OsString]) -> io::Result<()
     if let Some(mut input) = first.stdin.take() {
         input.write_all(b"\n")?;
     }
-    crate::supervise(pid, |pid, status| tracer.on_status(pid, status));
+    let service = crate::Service {
+        group: pid,
+        has_all_descendants: true,
+    };
+    crate::supervise(service, |pid, status| tracer.on_status(pid, status));
     Ok(())
 }
 

@@ -98,7 +98,8 @@ pub struct SoakArgs {
     pub clean_stops: bool,
     /// A shell command that kills the service and starts it again; it runs up to three times during the load
     ///
-    /// The command has --max-wait, or at least a minute, to exit with 0. The service then has another minute to respond.
+    /// The command has --max-wait, or at least a minute, to exit with 0. The service has to miss a request meanwhile, which
+    /// shows that it was restarted, and then has three minutes to come back.
     #[arg(long, value_name = "CMD", requires = "endpoint", conflicts_with_all = ["sql", "choices"], help_heading = RESTART_HEADING)]
     pub restart_cmd: Option<String>,
     /// What the service promises: dynamodb, dynamodb-observed, dynamodb-exclusive, snapshot, log-prefix, statement, postgresql,

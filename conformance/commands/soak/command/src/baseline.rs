@@ -70,7 +70,7 @@ impl Builds {
             match recording.run {
                 Ok(run) => {
                     let mut report = run.judge(contract, args.search_steps);
-                    is_interrupted |= report.recorded.interrupted && !report.has_crashed;
+                    is_interrupted |= report.recorded.interrupted && report.outage.is_none();
                     report.judge_remaining_paths(args.search_steps);
                     (report.shown(), Some(report))
                 }

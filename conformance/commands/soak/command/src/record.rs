@@ -1,11 +1,11 @@
 //! Starts a service, and records one run on it.
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use lookback_checker::Contract;
 use lookback_checker::history::{Header, VERSION};
 use lookback_command::{CommandError, Signals, counted, listen, print_diagnostic};
-use lookback_launch::started::Launcher;
+use lookback_launch::started::{Launcher, Outage};
 use lookback_service::aws::Location;
 use lookback_service::owned::{Completion, supervise};
 use lookback_soak::run::Progress;
@@ -43,7 +43,7 @@ pub struct Run {
     about: String,
     command: String,
     took_s: f64,
-    has_ended: bool,
+    outage: Option<Outage>,
 }
 
 impl Run {
@@ -51,7 +51,7 @@ impl Run {
         let mut report = Report::judge(self.recorded, contract, search_steps_max);
         (report.about, report.command) = (self.about, self.command);
         report.took_s = self.took_s;
-        report.has_crashed = self.has_ended && report.recorded.interrupted;
+        report.outage = self.outage;
         report
     }
 }
@@ -135,12 +135,12 @@ impl Started {
             None => Err(Unrecorded::Abandoned),
             Some((recorded, took_s)) => match inspect_service(&soak_target).await {
                 Err(why) => Err(Unrecorded::Clock(why)),
-                Ok(has_ended) => Ok(Run {
+                Ok(outage) => Ok(Run {
                     recorded: recorded?,
                     about: description(load, &soak_target),
                     command,
                     took_s,
-                    has_ended,
+                    outage,
                 }),
             },
         };
@@ -152,21 +152,13 @@ impl Started {
     }
 }
 
-/// Whether a started service has ended. The error says why its clock can no longer be trusted.
-async fn inspect_service(soak_target: &SoakTarget) -> Result<bool, String> {
+/// The outage of a started service, if it has had one. The error says why its clock can no longer be trusted.
+async fn inspect_service(soak_target: &SoakTarget) -> Result<Option<Outage>, String> {
     let Some(instance) = &soak_target.instance else {
-        return Ok(false);
+        return Ok(None);
     };
-    let has_ended = instance.has_ended();
-    if has_ended {
-        print_diagnostic(&format!(
-            "{} has ended. Its output ends with:\n{}",
-            soak_target.name,
-            instance.output_tail()
-        ));
-    }
-    let proved = instance.prove_clock_again().await;
-    proved.map(|_| has_ended).map_err(|why| why.to_string())
+    instance.prove_clock_again().await?;
+    Ok(instance.outage_behind_silence(0).await)
 }
 
 /// The run in one line.
@@ -197,21 +189,11 @@ async fn run_plan(
         .as_ref()
         .map(|(target, proxy)| (target.clone(), proxy));
     let credentials_expired = async { Some(soak_target.owned.as_ref()?.until_expired().await) };
-    // Unless the run restarts the service, nothing does.
-    let instance = soak_target
-        .instance
-        .as_ref()
-        .filter(|_| options.restarts.is_none() && plan.restart.is_none());
-    let service_ended = async {
-        while !instance?.has_ended() {
-            tokio::time::sleep(Duration::from_millis(200)).await;
-        }
-        Some(())
-    };
+    let service_ended = async { Some(soak_target.instance.as_ref()?.next_outage(0).await) };
     let stop = async {
         tokio::select! {
             () = signals.next() => {}
-            Some(()) = service_ended => {}
+            Some(_) = service_ended => {}
             Some(_) = credentials_expired => {}
         }
     };

@@ -106,8 +106,9 @@ pub fn text(report: &Report) -> String {
             &format!("{table}: gone, though it was never deleted"),
         );
     }
-    if report.has_crashed {
-        line("ended", "early: the service crashed");
+    if let Some(outage) = &report.outage {
+        line("ended", &format!("early: {}", outage.kind));
+        outage.output.iter().for_each(|it| line("printed", it));
     } else if report.recorded.interrupted {
         line("ended", "early: what came after is not known");
     }
@@ -172,7 +173,7 @@ pub fn json(report: &Report, profile: &Value, comparison: Option<&Comparison>) -
         "command": report.command,
         "took_s": report.took_s,
         "interrupted": report.recorded.interrupted,
-        "crashed": report.has_crashed,
+        "crashed": report.outage.is_some(),
         "profile": profile,
         "wrong_items": report.wrong_items(),
         "expected": report.expected(),

@@ -8,10 +8,11 @@ use lookback_gate::evidence::{Coverage, RESTARTS};
 use lookback_protocol::wire::Request;
 use lookback_traffic::artefact::Admin as _;
 
+use super::error::Cause;
 use super::{AdminClient, AdminError, Driver};
 use crate::caller::request_body;
 use crate::faults::draw::{Repetition, choose_repetition};
-use crate::faults::restart::{Restart, restart_and_wait};
+use crate::faults::restart::{Restart, restart_and_watch};
 
 #[derive(Default)]
 pub(super) struct Faults {
@@ -37,13 +38,23 @@ impl Driver {
                 return;
             }
             self.faults.restart_count.fetch_add(1, Ordering::Relaxed);
-            if let Err(outcome) = restart_and_wait(&self.caller, restart).await {
-                let why = format!("{option} failed: {outcome}");
-                self.record_inconclusive(why.clone());
-                return self
-                    .record_coverage(RESTARTS, Coverage::missing(why, "correct the command"));
+            match restart_and_watch(&self.caller, restart).await {
+                Ok(true) => self.record_coverage(RESTARTS, Coverage::Judged),
+                Ok(false) => {
+                    let cause = Cause::new("service", "does not come back");
+                    let what = "the service has not come back from a restart".to_owned();
+                    self.record_failure(Err(AdminError::Violation(cause, what)));
+                    return time.stop();
+                }
+                // Whoever has started the service reports its outage.
+                Err(_) if restart.has_met_outage() => return time.stop(),
+                Err(outcome) => {
+                    let why = format!("{option} failed: {outcome}");
+                    self.record_inconclusive(why.clone());
+                    let coverage = Coverage::missing(why, "correct the command");
+                    return self.record_coverage(RESTARTS, coverage);
+                }
             }
-            self.record_coverage(RESTARTS, Coverage::Judged);
         }
     }
 

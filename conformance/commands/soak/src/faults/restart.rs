@@ -5,7 +5,9 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use lookback_client::Target;
 use lookback_client::fault::Shutdown;
+use lookback_launch::serving::{START_TIMEOUT, comes_back, until_away};
 use lookback_launch::started::Instance;
 use tokio::process::Command;
 
@@ -17,8 +19,8 @@ pub use crate::compat::restart_within;
 
 /// How long the command may always take.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(60);
-/// How long the target may take to respond again.
-const STARTUP_TIMEOUT: Duration = Duration::from_secs(60);
+/// How long after its end the target may go away, if the command works in the background.
+const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A command that kills the target and starts it again.
 #[derive(Clone, Debug)]
@@ -59,14 +61,31 @@ impl Restart {
         }
     }
 
-    /// Runs the command. The error says how it failed, as a phrase that follows the command.
-    async fn run(&self) -> Result<(), String> {
+    pub(crate) fn has_met_outage(&self) -> bool {
+        self.instance.iter().any(|it| it.outage_after(0).is_some())
+    }
+
+    /// Restarts the target. The error says why that may not have happened, as a phrase that follows the command.
+    async fn run(&self, target: &dyn Target) -> Result<(), String> {
         if let Some(instance) = &self.instance {
             return instance
                 .crash_and_restart()
                 .await
                 .map_err(|error| format!("failed: {}", error.0));
         }
+        let mut away = std::pin::pin!(until_away(target));
+        let mut command = std::pin::pin!(self.run_command());
+        tokio::select! {
+            () = &mut away => command.await,
+            ended = &mut command => {
+                ended?;
+                let sign = tokio::time::timeout(STOP_TIMEOUT, &mut away).await;
+                sign.map_err(|_| "has ended, but the service was never away, so no restart took place".to_owned())
+            }
+        }
+    }
+
+    async fn run_command(&self) -> Result<(), String> {
         // No pipes: a server that the command starts in the background would keep them open.
         let child = Command::new("sh")
             .args(["-c", &self.command])
@@ -101,11 +120,16 @@ fn describe_exit(status: ExitStatus) -> String {
 /// # Errors
 /// The command did not succeed, so the target may not have been restarted. The text says how it ended.
 pub async fn restart_and_wait(caller: &Caller, restart: &Restart) -> Result<(), String> {
+    restart_and_watch(caller, restart).await.map(drop)
+}
+
+/// Like [`restart_and_wait`]. Returns whether the target is back.
+pub(crate) async fn restart_and_watch(caller: &Caller, restart: &Restart) -> Result<bool, String> {
     caller.away.store(true, Ordering::Relaxed);
     let command = &restart.command;
     // Recorded first, because calls fail from now on, and the run may be killed before the command ends.
     caller.recorder.fault("restart-begun", None, None);
-    let result = restart.run().await;
+    let result = restart.run(caller.target.as_ref()).await;
     let result = result.map_err(|failure| format!("`{command}` {failure}"));
     // A failed command is a fault too: it may have killed the target.
     let (kind, note) = match &result {
@@ -113,17 +137,17 @@ pub async fn restart_and_wait(caller: &Caller, restart: &Restart) -> Result<(), 
         Err(failure) => ("restart-failed", failure),
     };
     caller.recorder.fault(kind, None, Some(note.clone()));
-    let recovered = tokio::time::timeout(STARTUP_TIMEOUT, async {
-        let body = serde_json::json!({ "Limit": 1 });
-        while caller.call_unrecorded("ListTables", &body).await.is_err() {}
-    });
-    if recovered.await.is_err() {
+    let is_back = match &restart.instance {
+        Some(instance) => !instance.has_ended(),
+        None => comes_back(caller.target.as_ref()).await,
+    };
+    if !is_back {
         let note = format!(
             "no response within {} s of the restart",
-            STARTUP_TIMEOUT.as_secs()
+            START_TIMEOUT.as_secs()
         );
         caller.recorder.fault("unreachable", None, Some(note));
     }
     caller.away.store(false, Ordering::Relaxed);
-    result
+    result.map(|()| is_back)
 }

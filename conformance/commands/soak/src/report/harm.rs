@@ -52,9 +52,12 @@ impl Report {
         self.worst_outside_history().or_else(of_history)
     }
 
-    /// A lost table, or else the most frequent failure of a backup, restore, export or read, unless the history shows wrong
+    /// An outage or a lost table, or else the most frequent failure of a backup, restore, export or read, unless the history shows wrong
     /// data. A failure is at least noticed.
     pub(super) fn worst_outside_history(&self) -> Option<String> {
+        if let Some(outage) = &self.outage {
+            return Some(format!("The run ended early: {}", outage.kind));
+        }
         if let Some(table) = self.recorded.lost.first() {
             return Some(format!(
                 "The table {table} is gone, though it was never deleted"

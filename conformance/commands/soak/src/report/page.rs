@@ -63,7 +63,7 @@ pub(super) fn render(
                     (figure("Faults", faults, "injected", false))
                 }
             }
-            @if report.has_crashed { p { "The service crashed, and the run ended early." } }
+            @if let Some(outage) = &report.outage { p { "The run ended early: " (outage.kind) "." } pre { (outage.output.join("\n")) } }
             @if !wrong_items.is_empty() {
                 h2 { "Wrong items" }
                 ul {

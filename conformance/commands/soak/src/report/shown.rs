@@ -251,9 +251,9 @@ impl Report {
             };
             shown.add(not_offered(feature), lack);
         }
-        if self.has_crashed {
+        if let Some(outage) = &self.outage {
             let crash = Defect {
-                example: "its process ended".to_owned(),
+                example: outage.kind.to_string(),
                 is_grave: true,
                 is_crash: true,
                 ..Defect::default()

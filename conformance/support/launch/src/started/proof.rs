@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::fmt::rfc2822::DateTimeParser;
+use lookback_client::fault::Shutdown;
 use lookback_client::ledger::Ledger;
 use lookback_client::retry::Backoff;
 use lookback_client::wait::{Wait, is_active};
@@ -223,17 +224,36 @@ pub(super) async fn second_instance(
         }
     };
     let mut of_second = Tables::new(second.as_ref());
-    let why = match (earlier, of_second.create("of-second").await) {
-        (Some(table), _) if of_second.has(&table).await => Some("they share their tables"),
-        (_, Some(table)) if of_first.has(&table).await => Some("they share their tables"),
-        (Some(table), _) if !of_first.has(&table).await => {
+    let why = match (&earlier, &of_second.create("of-second").await) {
+        (Some(table), _) if of_second.has(table).await => Some("they share their tables"),
+        (_, Some(table)) if of_first.has(table).await => Some("they share their tables"),
+        (Some(table), _) if !of_first.has(table).await => {
             Some("a second one makes the first lose its tables")
         }
         (Some(_), None) => Some("a second one creates no table"),
+        // A service may write its files only when it stops.
+        (Some(earlier), Some(later))
+            if first.may_be_restarted()
+                && restart_together([first, &second]).await
+                && (of_first.has(later).await || of_second.has(earlier).await) =>
+        {
+            Some("after a restart, one has the tables of the other")
+        }
         _ => None,
     };
-    futures::join!(of_first.delete(), of_second.delete());
+    let tables = [(of_first, first), (of_second, &second)].into_iter();
+    let deletions = tables
+        .filter(|it| !it.1.has_ended())
+        .map(|it| it.0.delete());
+    futures::future::join_all(deletions).await;
     let Some(why) = why else { return Ok(second) };
     second.stop().await;
     Err(why.to_owned())
+}
+
+/// Stops both before either starts again. Returns whether they are back; if not, a later restart shows that defect.
+async fn restart_together(instances: [&Instance; 2]) -> bool {
+    futures::future::join_all(instances.map(|it| it.stop_by(Shutdown::Clean))).await;
+    let started = futures::future::join_all(instances.map(|it| it.start_again(false))).await;
+    started.iter().all(Result::is_ok)
 }

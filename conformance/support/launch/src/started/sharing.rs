@@ -36,7 +36,7 @@ impl Launcher {
              its files. The reason: {why}",
             first.describe().name
         );
-        first.restart().await?;
+        first.restart_by(first.shutdown()).await?;
         Ok(None)
     }
 }

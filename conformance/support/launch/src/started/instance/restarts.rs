@@ -3,7 +3,7 @@
 //!
 //! The latter happens before a restore or an export, before a read of backups, tags, or the settings of recovery and time to live, and before
 //! the first read of items in a case and after an import: only if something has changed since the last start, and never while the
-//! service reports work in progress.
+//! service reports work in progress. A case that has restarts of its own gets no other, which would blur their before and after.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -11,10 +11,8 @@ use std::time::Duration;
 use lookback_client::fault::Shutdown;
 use lookback_client::{Request, Target as _, Unreachable};
 use lookback_command::CommandError;
-use tokio::io::AsyncReadExt as _;
-use tokio::net::TcpStream;
 
-use super::{Instance, PORT_CLOSING_TIMEOUT, lock};
+use super::{Instance, lock};
 
 /// The operations that return backups, history or settings.
 const RECALLS: [&str; 8] = [
@@ -35,9 +33,6 @@ const READS_OF_ITEMS: [&str; 5] = [
     "TransactGetItems",
 ];
 const READS: [&str; 5] = ["Describe", "Get", "List", "Query", "Scan"];
-
-/// How long a service has to save its state after SIGTERM.
-const CLEAN_STOP_S_MAX: u64 = 60;
 
 /// What the user says that a service survives, and who restarts it.
 #[derive(Clone, Copy, Debug, Default)]
@@ -81,7 +76,16 @@ impl Instance {
         lock(&self.first_restart).is_some()
     }
 
-    /// Restarts it by its [`Self::shutdown`], with the proof that the process which served the requests has ended: it has closed a connection.
+    /// Says whether the next case restarts it by itself.
+    pub fn set_own_restarts(&self, has_any: bool) {
+        self.has_own_restarts.store(has_any, Ordering::Relaxed);
+    }
+
+    pub(in crate::started) fn may_be_restarted(&self) -> bool {
+        lock(&self.durability).shutdown.is_some()
+    }
+
+    /// Restarts it by its [`Self::shutdown`].
     ///
     /// # Errors
     /// The service has outlived its command, as a container outlives its client, or it does not start.
@@ -90,7 +94,10 @@ impl Instance {
         self.restart_by(self.shutdown()).await
     }
 
-    pub(super) async fn restart_by(&self, shutdown: Shutdown) -> Result<(), CommandError> {
+    pub(in crate::started) async fn restart_by(
+        &self,
+        shutdown: Shutdown,
+    ) -> Result<(), CommandError> {
         let broken = |error: Unreachable| CommandError(error.to_string());
         let before_s = self.now().await.map_err(broken)?;
         self.replace_process(shutdown).await?;
@@ -100,34 +107,6 @@ impl Instance {
             self.endpoint.wait(lost).await.map_err(broken)?;
         }
         Ok(())
-    }
-
-    async fn replace_process(&self, shutdown: Shutdown) -> Result<(), CommandError> {
-        let witness = TcpStream::connect(("127.0.0.1", self.recipe.port)).await;
-        let grace_s = match shutdown {
-            Shutdown::Clean => CLEAN_STOP_S_MAX,
-            Shutdown::Kill => 0,
-        };
-        let restarted = match self.restart_within(grace_s).await {
-            Ok(false) if shutdown == Shutdown::Clean => Err(CommandError(format!(
-                "{} did not stop within {grace_s} s of SIGTERM and was killed, so this was no clean stop",
-                self.description.name
-            ))),
-            restarted => restarted.map(drop),
-        };
-        let is_closed = async {
-            if let Ok(mut connection) = witness {
-                drop(connection.read_to_end(&mut Vec::new()).await);
-            }
-        };
-        match tokio::time::timeout(PORT_CLOSING_TIMEOUT, is_closed).await {
-            Ok(()) => restarted,
-            Err(_) => Err(CommandError(format!(
-                "--persistent: {} has kept serving after its command was stopped, so no restart took place. Let --start-cmd run the \
-                 service itself, or begin it with what kills a container, such as `docker rm -f db-{{port}};`",
-                self.description.name
-            ))),
-        }
     }
 
     fn is_restart_due(&self, operation: &str) -> bool {
