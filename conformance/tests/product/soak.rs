@@ -360,7 +360,7 @@ async fn a_failed_restart_is_recorded_and_makes_the_run_inconclusive() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_restart_is_recorded_at_its_start_and_its_end() {
+async fn a_restart_command_that_restarts_nothing_makes_the_run_inconclusive() {
     let running = serve(ClockKind::Real, service(Choices::exact())).await;
     let plan = Plan {
         seconds: 10.0,
@@ -368,11 +368,12 @@ async fn a_restart_is_recorded_at_its_start_and_its_end() {
         ..plan(9)
     };
     let recorded = record(&plan, &running).await;
+    let failure = "`true` has ended, but the service was never away, so no restart took place";
     assert_eq!(
         faults_of(&recorded),
-        [("restart-begun", None), ("restarted", Some("true"))]
+        [("restart-begun", None), ("restart-failed", Some(failure))]
     );
-    assert_eq!(recorded.notes.oddities, BTreeMap::new());
+    assert_eq!(recorded.notes.oddities.len(), 1);
 }
 
 /// The kind and the note of each fault in the history.

@@ -4,6 +4,7 @@
 mod clock;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod go;
+pub mod outages;
 mod repair;
 pub mod service;
 mod sharing;
@@ -255,7 +256,7 @@ fn a_soak_ends_when_its_service_does() {
         &service::command("dies-of=PutItem"),
         "--seed 1 --clients 2 --seconds 1000000",
     );
-    assert_eq!(ran.status, Some(3), "{}{}", ran.out, ran.err);
+    assert_eq!(ran.status, Some(1), "{}{}", ran.out, ran.err);
     assert!(ran.err.contains("has ended"), "{}", ran.err);
     assert!(ran.out.contains("the service crashed"), "{}", ran.out);
     assert!(!ran.out.contains("interrupted"), "{}", ran.out);

@@ -21,6 +21,7 @@ use lookback_cases::corpus::Source;
 use lookback_command::{CommandError, EXIT_ERROR, INTERRUPTED, Signals, listen, print};
 use lookback_gate::causes;
 use lookback_gate::causes::Gate;
+use lookback_launch::started::Monotonic;
 use lookback_service::aws::Location;
 use lookback_service::connection::At;
 use lookback_service::owned::supervise;
@@ -75,7 +76,7 @@ pub async fn run(args: &ExploreArgs, table_of_paths: TableOfPaths) -> Result<u8,
         .transpose()?
         .unwrap_or_default();
     // Only unexpected differences that are at least as severe as `--tier` fail the run.
-    let matchers = matchers.with_gate(expectations.gate(args.tier));
+    let matchers = matchers.with_gate(args.gate(&expectations));
     let mut session = Session {
         args,
         corpus_source,
@@ -185,11 +186,15 @@ impl Session<'_> {
     }
 
     /// The progress and the limits of the item programs.
-    fn control(&self, settings: &Settings) -> Arc<CampaignControl> {
+    fn control(&self, settings: &Settings, target: &Service) -> Arc<CampaignControl> {
         let budget = self.args.budget_of_time();
+        let mut instances = target.setup.started.iter().map(|it| &it.1);
         Arc::new(CampaignControl {
             wait_max: Some(Duration::from_secs(settings.wait_s_max)),
             searches_until: budget.map(|it| self.started + it.for_search),
+            confirms: self.args.stands_alone() && !self.args.aws.aws,
+            has_unmoved_timers: instances
+                .any(|it| it.has_moved_clock() && it.monotonic() != Monotonic::Moved),
             ..CampaignControl::default()
         })
     }
@@ -250,7 +255,7 @@ impl Session<'_> {
         } else {
             target.explorer(args, settings.clone())
         };
-        let control = self.control(&settings);
+        let control = self.control(&settings, target);
         let shared = vec![Arc::clone(&settings.shared)];
         let mut monitor = Monitor::new(signals, &control, shared, settings.ends_at);
 

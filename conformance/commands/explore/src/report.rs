@@ -31,7 +31,16 @@ impl Report {
     pub(crate) fn details(&self, known: &KnownCauses) -> String {
         let mut text = String::new();
         let counts = self.seen();
-        self.write_heading(&mut text, self.causes.len() - self.unjudged().count());
+        let open_count = self.without_evidence().count();
+        let classified_count = self.causes.len() - self.unjudged().count() - open_count;
+        self.write_heading(&mut text, classified_count);
+        if open_count > 0 {
+            let _ = writeln!(
+                text,
+                "differences from the model: {} without a clause or a record; only --strict counts them",
+                counted(open_count, "further cause")
+            );
+        }
         for cause_report in self.unjudged().take(CAUSES_SHOWN_MAX) {
             cause_report.write(&mut text);
         }

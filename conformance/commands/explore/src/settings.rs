@@ -100,6 +100,12 @@ pub struct CampaignControl {
     /// No program starts after this time (`--minutes`).
     #[doc(hidden)]
     pub searches_until: Option<Instant>,
+    /// Whether the program of a new difference runs again before that counts.
+    #[doc(hidden)]
+    pub confirms: bool,
+    /// Whether the service's monotonic clock stays behind when its wall clock is advanced.
+    #[doc(hidden)]
+    pub has_unmoved_timers: bool,
 }
 
 impl CampaignControl {
@@ -126,6 +132,8 @@ pub struct Gate {
     pub(crate) ends_at_live_read: bool,
     /// Whether the file lists defects without those that probes find, which would otherwise look new.
     pub(crate) omits_probes: bool,
+    /// Whether a difference from the model fails a run only if a clause or a record supports the model.
+    pub(crate) needs_evidence: bool,
 }
 
 impl Gate {

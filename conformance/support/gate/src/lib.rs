@@ -1,6 +1,6 @@
 //! What makes `check`, `explore`, `soak` and `bench` gates in CI.
 //!
-//! `evidence` decides every exit status from what was asked for, judged and found.
+//! `confirmation` decides which differences are failures, and `evidence` decides every exit status from what was asked for, judged and found.
 //!
 //! `baseline` decides and reports whether a change is worse than the build that it started from.
 //!
@@ -16,6 +16,8 @@ pub mod actions;
 pub mod baseline;
 #[doc(hidden)]
 pub mod causes;
+#[doc(hidden)]
+pub mod confirmation;
 #[doc(hidden)]
 pub mod evidence;
 #[doc(hidden)]

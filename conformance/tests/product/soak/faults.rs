@@ -1,6 +1,6 @@
 //! What only repeated recovery calls and restarts show.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use lookback_conformance::soak::{Options as SoakOptions, soak_with};
 use lookback_reference::Answer;
@@ -72,10 +72,15 @@ async fn a_restore_that_is_accepted_twice_fails_unless_the_run_has_expectations(
     }
 }
 
+/// Whether the service is away, as it is for one request after each restart of [`restarting`].
+fn is_away(call: &Call<'_>, file: &Path) -> bool {
+    call.operation == "ListTables" && std::fs::remove_file(file.with_extension("away")).is_ok()
+}
+
 /// A plan whose restart creates the returned file.
 fn restarting(folder: &tempfile::TempDir, deeds: AdminOperationKind) -> (Plan, PathBuf) {
     let file = folder.path().join("restarted");
-    let restart = Some(format!("touch '{}'", file.display()));
+    let restart = Some(format!("touch '{0}' '{0}.away'", file.display()));
     (
         Plan {
             restart,
@@ -98,10 +103,16 @@ async fn an_index_may_lag_after_a_restart_but_not_stay_empty() {
             count += usize::from(call.operation == "Scan" && is_global);
             match call.operation == "Scan" && is_global && count <= wrong_count && file.exists() {
                 true => response(200, &json!({ "Items": [], "Count": 0, "ScannedCount": 0 })),
+                false if is_away(&call, &file) => response(503, &json!({})),
                 false => call.forward(),
             }
         };
         let recorded = record_on(&plan, (false, false), loses_entries).await;
+        let kinds = Vec::from_iter(faults_of(&recorded).into_iter().map(|it| it.0));
+        assert!(
+            kinds.starts_with(&["restart-begun", "restarted"]),
+            "{kinds:?}"
+        );
         let causes = Vec::from_iter(recorded.notes.causes.values().flatten());
         assert_eq!(
             causes,
@@ -126,6 +137,7 @@ async fn a_restore_that_a_restart_has_interrupted_may_be_absent() {
                 response(400, &json!({ "__type": "x#ResourceNotFoundException" }))
             }
             true => response(200, &json!({ "Table": { "TableStatus": "CREATING" } })),
+            false if is_away(&call, &file) => response(503, &json!({})),
             false => call.forward(),
         }
     };

@@ -2,11 +2,12 @@
 //! of its own. It is this test program, started again; the variable `TRAITS` lists its further traits.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use axum::body::{Body, Bytes};
-use axum::extract::{Request, State};
+use axum::extract::{ConnectInfo, Request, State};
 use axum::http::{Response, request::Parts};
 use axum::serve::ListenerExt as _;
 use jiff::Timestamp;
@@ -73,8 +74,9 @@ async fn serve() {
     }
     println!("process {}", std::process::id());
     let router = axum::Router::new()
-        .fallback(answer)
-        .with_state(Arc::new(front));
+        .fallback(accept)
+        .with_state(Arc::new(front))
+        .into_make_service_with_connect_info::<SocketAddr>();
     if let Ok(port) = std::env::var("S3_PORT") {
         let s3 = TcpListener::bind(format!("127.0.0.1:{port}"))
             .await
@@ -85,9 +87,45 @@ async fn serve() {
     axum::serve(listener, router).await.unwrap();
 }
 
-async fn answer(State(front): State<Arc<Front>>, request: Request) -> Response<Body> {
-    let (mut head, body) = request.into_parts();
-    let mut body = axum::body::to_bytes(body, usize::MAX).await.unwrap();
+async fn accept(
+    State(front): State<Arc<Front>>,
+    ConnectInfo(client): ConnectInfo<SocketAddr>,
+    request: Request,
+) -> Response<Body> {
+    let (head, body) = request.into_parts();
+    let Ok(body) = axum::body::to_bytes(body, usize::MAX).await else {
+        if front.traits.contains("dies-of-half") {
+            tokio::time::sleep(Duration::from_millis(150)).await;
+            println!("cannot bear half a request");
+            std::process::exit(7);
+        }
+        return Response::default();
+    };
+    let is_api = head.headers.contains_key("x-amz-target");
+    if is_api && front.traits.contains("loads") && front.started.1.elapsed() < WORK {
+        return Response::builder().status(500).body(Body::empty()).unwrap();
+    }
+    if !front.traits.contains("slow-connections") {
+        return answer(front, head, body).await;
+    }
+    let earlier = (front.jobs.lock().unwrap()).insert(client.to_string(), Instant::now());
+    // The task goes on if its client leaves.
+    let task = tokio::spawn(async move {
+        if earlier.is_none() {
+            tokio::time::sleep(WORK / 5).await;
+        }
+        answer(front, head, body).await
+    });
+    task.await.unwrap()
+}
+
+async fn answer(front: Arc<Front>, mut head: Parts, mut body: Bytes) -> Response<Body> {
+    if let Some(signature) = head.headers.get_mut("authorization")
+        && front.traits.contains("other-account")
+    {
+        let text = signature.to_str().unwrap();
+        *signature = (text.replace("111122223333", "000000000000").parse()).unwrap();
+    }
     // Only on Linux can Lookback move the clock of a service that offers none.
     let offers_clock = front.traits.contains("protocol") || !cfg!(target_os = "linux");
     if head.uri.path().starts_with("/_lookback") && !offers_clock {
@@ -288,6 +326,35 @@ impl Front {
                 let copies = self.copies.lock().unwrap();
                 let copy = copies.get(&input["BackupArn"].to_string()).cloned();
                 return copy.flatten().map(|it| input["BackupArn"] = it).is_some();
+            }
+            // The model forgets a token by the wall clock, so a repetition is made harmless here.
+            "TransactWriteItems" if self.traits.contains("monotonic-tokens") => {
+                let Some(token) = input.as_object_mut().unwrap().remove("ClientRequestToken")
+                else {
+                    return false;
+                };
+                let (mut jobs, name) = (self.jobs.lock().unwrap(), format!("{token} {input}"));
+                if jobs
+                    .get(&name)
+                    .is_some_and(|it| it.elapsed().as_secs() < 600)
+                {
+                    let action = input["TransactItems"][0]
+                        .as_object()
+                        .unwrap()
+                        .values()
+                        .next();
+                    let action = action.unwrap();
+                    let check = json!({
+                        "TableName": action["TableName"],
+                        "Key": action["Key"],
+                        "ConditionExpression": "attribute_not_exists(absent)",
+                    });
+                    *input = json!({ "TransactItems": [{ "ConditionCheck": check }] });
+                } else {
+                    jobs.insert(name, Instant::now());
+                    input["ClientRequestToken"] = token;
+                }
+                return true;
             }
             "Scan" if self.traits.contains("empty-restores") => {
                 input["FilterExpression"] = json!("attribute_exists(absent)");

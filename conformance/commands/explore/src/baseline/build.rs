@@ -169,6 +169,7 @@ impl Build {
         static NEXT_ID: AtomicU64 = AtomicU64::new(0);
         let name = format!("b{:07}", NEXT_ID.fetch_add(1, Ordering::Relaxed));
         let lease = self.explorer.instances.lease().await;
+        let lease = lease.map_err(|it| self.error(it))?;
         let pair = Pair {
             target: lease.factory(),
             ..self.pair.clone()

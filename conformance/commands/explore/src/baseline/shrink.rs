@@ -138,7 +138,7 @@ impl Builds<'_> {
         let loss = &suspect.loss;
         if let Sample::Items { program, .. } = suspect.sample() {
             let whole = Shrunk::up_to(loss.difference.clone()?, program.clone(), 0);
-            let lease = self.change.explorer.instances.lease().await;
+            let lease = self.change.explorer.instances.lease().await.ok()?;
             let pair = Pair {
                 target: lease.factory(),
                 ..self.change.pair.clone()

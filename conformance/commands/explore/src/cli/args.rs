@@ -18,6 +18,7 @@ use lookback_service::baseline::BaselineArgs;
 use lookback_service::connection::At;
 use lookback_service::values::start_command;
 
+use crate::judge::expectations::Expectations;
 use crate::save;
 use crate::settings;
 
@@ -187,6 +188,9 @@ pub struct ExploreArgs {
     /// The lowest severity to check: data (the highest), behaviour or wording
     #[arg(long, value_name = "NAME", default_value = "wording", help_heading = KNOWN)]
     pub tier: Tier,
+    /// Also fail for differences from the model that no clause or record supports
+    #[arg(long, help_heading = KNOWN)]
+    pub(crate) strict: bool,
     /// A feature or operation that the service does not offer, such as system-backups (docs/reports.md); may be repeated
     #[arg(long, value_name = "NAME", value_delimiter = ',', help_heading = RECOVERY)]
     pub lacks: Vec<String>,
@@ -306,6 +310,19 @@ impl ExploreArgs {
     /// The endpoint, unless it names the in-process model.
     fn url(&self) -> Option<&str> {
         self.at.endpoint.as_deref().filter(|it| *it != MODEL)
+    }
+
+    /// Whether the run judges the service by itself, and not by another service, another build or an earlier run.
+    pub(super) fn stands_alone(&self) -> bool {
+        self.against == MODEL && self.expectations.is_none() && self.baseline.name().is_none()
+    }
+
+    /// Which differences of item programs fail the run.
+    pub(super) fn gate(&self, expectations: &Expectations) -> settings::Gate {
+        settings::Gate {
+            needs_evidence: self.stands_alone() && !self.strict,
+            ..expectations.gate(self.tier)
+        }
     }
 
     pub(super) fn keeps_going(&self) -> bool {
@@ -447,6 +464,7 @@ impl ExploreArgs {
             (self.keep_going || self.update_expectations, " --keep-going"),
             (self.small_data, " --small-data"),
             (self.sdk, " --sdk"),
+            (self.strict, " --strict"),
             (self.faults, " --faults"),
         ];
         let flags: String = flags

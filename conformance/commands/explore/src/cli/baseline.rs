@@ -96,7 +96,7 @@ impl Session<'_> {
         let (changed, of_change) = build("the change", change)?;
         let (unchanged, of_baseline) = build("the baseline", baseline)?;
         let settings = self.recovery_settings(seed, change)?;
-        let control = self.control(&settings);
+        let control = self.control(&settings, change);
         let mut monitor = Monitor::new(
             signals,
             &control,

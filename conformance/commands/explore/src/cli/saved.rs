@@ -65,7 +65,7 @@ pub fn print_event(args: &ExploreArgs, event: Event<'_>) {
         ),
         Event::NotReproduced { cause, program } => {
             format!(
-                "\nprogram {program} does not show this again: {}\n",
+                "\nflaky, since program {program} does not show it again: {}\n",
                 cause.heading()
             )
         }

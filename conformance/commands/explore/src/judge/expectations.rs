@@ -80,6 +80,7 @@ impl Expectations {
     /// A filter that fails the run on any unexpected difference of severity `tier` or higher.
     pub fn gate(&self, tier: Tier) -> Gate {
         Gate {
+            needs_evidence: false,
             tier,
             expected: self
                 .recovery

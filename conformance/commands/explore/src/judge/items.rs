@@ -3,6 +3,7 @@
 pub mod coverage;
 pub mod difference;
 mod essential;
+mod evidence;
 pub mod execute;
 pub mod known;
 pub mod message;

@@ -24,6 +24,9 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 pub(crate) struct Instances {
     first: TargetFactory,
     launcher: Option<Launcher>,
+    first_instance: Option<Arc<Instance>>,
+    are_independent: tokio::sync::OnceCell<bool>,
+    failed_start: OnceLock<CommandError>,
     /// How many programs may have a process to themselves; `None` if all share the first.
     pub count_max: Option<usize>,
     state: Mutex<State>,
@@ -40,7 +43,7 @@ struct State {
     idle: Vec<Option<Arc<Instance>>>,
     /// One for each process that is lent, or is starting.
     lent: Vec<Arc<Silence>>,
-    /// Whether a further process has failed to start, as one does that needs a fixed port or file.
+    /// Whether a further process would share the store of the first, or has failed to start.
     is_single: bool,
 }
 
@@ -130,6 +133,9 @@ impl Instances {
             count_max: first().describe().movable_clock.then_some(1),
             first,
             launcher: None,
+            first_instance: None,
+            are_independent: Default::default(),
+            failed_start: OnceLock::new(),
             state: Mutex::new(State {
                 idle: vec![None],
                 ..State::default()
@@ -143,11 +149,11 @@ impl Instances {
 
     /// A service that Lookback has started. `count_max` is by default four for each core, up to 16.
     pub fn started(launcher: Launcher, first: Arc<Instance>, count_max: Option<usize>) -> Self {
-        let idle = vec![Some(first.clone())];
+        let first_instance = Some(first.clone());
         let is_restarted = Target::stop_and_start(&*first, Shutdown::Clean).is_some();
         let mut instances = Self::of_target(Arc::new(move || first.clone()));
-        instances.state().idle = idle;
-        instances.launcher = Some(launcher);
+        instances.state().idle = vec![first_instance.clone()];
+        (instances.launcher, instances.first_instance) = (Some(launcher), first_instance);
         if is_restarted || instances.count_max.is_some() {
             instances.count_max = Some(count_max.unwrap_or((4 * cores()).min(16)));
         }
@@ -159,14 +165,39 @@ impl Instances {
         let Some(launcher) = &self.launcher else {
             return Ok(self.clone());
         };
+        let lease = self.lease().await?;
+        if let Some(instance) = lease.process.clone().flatten()
+            && !self.are_independent(launcher, &instance).await
+        {
+            return Ok(self.clone());
+        }
+        drop(lease);
         let instance = Box::pin(launcher.start()).await?;
         instance.keep_running();
         let count_max = if is_single { Some(1) } else { self.count_max };
-        Ok(Arc::new(Self::started(
-            launcher.clone(),
-            instance,
-            count_max,
-        )))
+        let renewed = Self::started(launcher.clone(), instance, count_max);
+        let _ = renewed.are_independent.set(true);
+        Ok(Arc::new(renewed))
+    }
+
+    /// Whether each process has a store of its own. No program may be running on `instance`.
+    async fn are_independent(&self, launcher: &Launcher, instance: &Instance) -> bool {
+        let find_out = async || {
+            let second = Box::pin(launcher.start_second(instance)).await;
+            let (second, mut state) = (second.ok().flatten(), self.state());
+            state.is_single = second.is_none();
+            if let Some(second) = second.filter(|_| self.count_max > Some(1)) {
+                second.keep_running();
+                state.idle.insert(0, Some(second));
+            }
+            !state.is_single
+        };
+        *self.are_independent.get_or_init(find_out).await
+    }
+
+    /// Why no further program can run, if a process that has not come back from a restart cannot be replaced either.
+    pub fn failed_start(&self) -> Option<&CommandError> {
+        self.failed_start.get()
     }
 
     /// How many requests programs have sent to DynamoDB's API.
@@ -179,39 +210,48 @@ impl Instances {
     }
 
     /// Waits until a program can run.
-    pub async fn lease(&self) -> Lease<'_> {
+    pub async fn lease(&self) -> Result<Lease<'_>, CommandError> {
         let Some(count_max) = self.count_max else {
-            return Lease {
+            return Ok(Lease {
                 owner: self,
                 silence: Arc::default(),
                 process: None,
-            };
+            });
         };
+        let Some((launcher, first)) = self.launcher.as_ref().zip(self.first_instance.as_ref())
+        else {
+            return Ok(self.reserve(count_max).await);
+        };
+        if count_max > 1 {
+            self.are_independent(launcher, first).await;
+        }
         loop {
             let mut lease = self.reserve(count_max).await;
-            let Some(launcher) = &self.launcher else {
-                return lease;
-            };
-            let current = lease.process.clone().flatten();
-            if current.as_ref().is_some_and(|it| !it.is_too_far_ahead()) {
-                return lease;
+            if let Some(why) = self.failed_start() {
+                return Err(CommandError(why.0.clone()));
             }
-            let started = match self.state().is_single {
-                true => None,
-                false => Some(Box::pin(launcher.start())),
+            let current = lease.process.clone().flatten();
+            let is_up = match &current {
+                Some(instance) => Box::pin(instance.revive()).await,
+                None => false,
             };
-            match futures::future::OptionFuture::from(started).await {
-                Some(Ok(instance)) => {
+            if let Some(instance) = current.as_ref().filter(|_| is_up) {
+                let is_spent = instance.is_too_far_ahead() && !self.state().is_single;
+                if !is_spent || !self.are_independent(launcher, instance).await {
+                    return Ok(lease);
+                }
+            }
+            match Box::pin(launcher.start()).await {
+                Ok(instance) => {
                     instance.keep_running();
                     lease.process = Some(Some(instance));
                     if let Some(replaced) = current {
                         self.prove_clock(&replaced).await;
                     }
+                    return Ok(lease);
                 }
-                _ => self.state().is_single = true,
-            }
-            if lease.process.is_some() {
-                return lease;
+                Err(why) if current.is_some() && !is_up => drop(self.failed_start.set(why)),
+                Err(_) => self.state().is_single = true,
             }
         }
     }

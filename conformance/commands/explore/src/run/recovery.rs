@@ -122,7 +122,11 @@ impl Explorer {
         if cases.is_empty() {
             return Ok(Vec::new());
         }
-        let lease = self.instances.lease().await;
+        let lease = self
+            .instances
+            .lease()
+            .await
+            .map_err(|it| TargetLost(it.0))?;
         let (factory, cases, jobs) = (lease.factory(), cases.to_vec(), self.settings.jobs);
         let (sender, mut finished) = tokio::sync::mpsc::unbounded_channel();
         // In the caller's task, comparing the items of one program would hold up all others. Dropping the set ends the task.

@@ -45,7 +45,8 @@ impl Entry {
 impl Drafts {
     pub(crate) async fn add_items(&self, pair: &Pair, unshrunk: &Shrunk) {
         let cause = &unshrunk.difference.cause;
-        if cause.is_documented() && self.name_of(&cause.to_string()).is_none() {
+        let has_evidence = cause.evidence(&unshrunk.difference.request).is_some();
+        if has_evidence && self.name_of(&cause.to_string()).is_none() {
             let failing = Box::pin(failing_case(pair, unshrunk, &self.command, false)).await;
             self.add(
                 failing.and_then(|it| Entry::new(case_file::name(&self.target, unshrunk), it)),

@@ -144,14 +144,14 @@ impl<'a> Saver<'a> {
     /// The number of new causes that a larger `findings_max` would select too.
     #[doc(hidden)]
     pub fn unselected_count(&self) -> usize {
-        self.others.len()
+        self.others.iter().filter(|it| it.fails_run()).count()
     }
 
     /// The number of those that have no case.
     pub(crate) fn unsaved_count(&self) -> usize {
         self.others
             .iter()
-            .filter(|it| self.drafts.name_of(&it.cause()).is_none())
+            .filter(|it| it.fails_run() && self.drafts.name_of(&it.cause()).is_none())
             .count()
     }
 

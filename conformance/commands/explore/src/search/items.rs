@@ -7,6 +7,7 @@ use lookback_command::Shard;
 use lookback_traffic::program::program;
 use lookback_traffic::program::tree::ValueTree as _;
 
+use super::confirm;
 use crate::judge::items::Pair;
 use crate::judge::items::results::CampaignResult;
 use crate::run::joined;
@@ -58,10 +59,20 @@ pub async fn explore_saving(
         // Results arrive in program order, so that every run with this seed reports the same first difference.
         .buffered(plan.jobs.max(1));
     while result.steps < shard.share(plan.steps) && !control.is_late() {
-        let Some((number, program_result)) = programs.next().await else {
+        let Some((number, mut program_result)) = programs.next().await else {
             result.interrupted = true;
             break;
         };
+        // If a supervisor restarts a crashed service, the campaign continues.
+        if program_result.lost.is_some() && pair.reconnects().await {
+            program_result.lost = None;
+            result.deaths += 1;
+        }
+        if control.confirms && !program_result.differences.is_empty() {
+            let program = program(plan.programs, plan.seed, number).current();
+            let differences = &mut program_result.differences;
+            confirm::items(pair, control, (number, &program), differences, &mut result).await;
+        }
         result.add(pair, number, program_result);
         if let Some(drafts) = drafts {
             let new = result.unjudged().map(|(_, it)| it);
@@ -75,11 +86,6 @@ pub async fn explore_saving(
             }
         }
         control.steps.store(result.steps, Ordering::Relaxed);
-        // If a supervisor restarts a crashed service, the campaign continues.
-        if result.lost.is_some() && pair.reconnects().await {
-            result.lost = None;
-            result.deaths += 1;
-        }
         let has_new_difference = result.unjudged().next().is_some();
         if result.lost.is_some()
             || result.timed_out.is_some()

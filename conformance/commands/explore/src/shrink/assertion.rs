@@ -1,6 +1,4 @@
 //! Converts an item program into a case that asserts the model's response where the service has differed from it.
-//!
-//! Clauses determine the returned items and the outcome of a condition. In any other difference, the model may be the one that is wrong.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -22,20 +20,8 @@ use crate::judge::items::execute::{READ_BACK_PREFIX, is_write, read_backs};
 use crate::judge::items::{Pair, normalise};
 use crate::run::side::{Outcome, Side};
 
-const CONDITION_FAILED: &str = "ConditionalCheckFailedException";
 /// How long an eventually consistent read may lag, in seconds.
 const LAG_S: u32 = 5;
-
-impl Cause {
-    /// Whether a clause says which of the two responses is right.
-    pub(crate) fn is_documented(&self) -> bool {
-        let is_of_condition = [&self.expected, &self.found]
-            .iter()
-            .any(|it| it.starts_with(CONDITION_FAILED));
-        self.tier() == Tier::Data
-            || (is_of_condition && matches!(self.kind, Kind::Accepted | Kind::Refused))
-    }
-}
 
 impl Pair {
     /// Runs a case on the target.
@@ -62,7 +48,10 @@ impl Pair {
 /// The text of a case that passes on the model and fails on the target. `None` if no clause supports the assertion, or
 /// if running the case does not give those two results.
 pub async fn asserting_case(pair: &Pair, shrunk: &Shrunk, command: &str) -> Option<String> {
-    shrunk.difference.cause.is_documented().then_some(())?;
+    shrunk
+        .difference
+        .cause
+        .evidence(&shrunk.difference.request)?;
     Some(case_text(
         &failing_case(pair, shrunk, command, true).await?.0.source,
     ))
@@ -79,9 +68,14 @@ pub(crate) async fn failing_case(
     let (mut steps, checks) = steps(shrunk, may_wait).await?;
     let first_check = steps.len();
     steps.extend(checks);
+    let clause = cause.evidence(&difference.request).map(|cited| {
+        // The id of a record is a number.
+        let clause = cited.iter().find(|it| it.starts_with(char::is_alphabetic));
+        clause.map_or(requirement_id(&cause.operation), String::as_str)
+    });
     let file = json!({
         "title": format!("{} differs from the reference model", cause.operation),
-        "clauses": Vec::from_iter(cause.is_documented().then(|| requirement_id(&cause.operation))),
+        "clauses": Vec::from_iter(clause),
         "why": format!("Found by `{command}`: expected {}, got {}", difference.expected, difference.found),
         FOUND: Found { heading: Some(cause.heading()), ..Found::new(cause.to_string(), cause.tier()) },
         "steps": with_case_prefix(&steps.into()),

@@ -36,6 +36,7 @@ impl Launcher {
              its files. The reason: {why}",
             first.describe().name
         );
+        first.revive().await;
         first.restart_by(first.shutdown()).await?;
         Ok(None)
     }

@@ -11,6 +11,7 @@
 
 use std::collections::BTreeMap;
 
+use lookback_gate::confirmation::Difference;
 use regex::Regex;
 use serde::{Deserialize, Serialize};
 
@@ -21,6 +22,9 @@ use lookback_cases::corpus::{CorpusError, Source};
 // Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::{Judged, Known, Measured};
+
+/// In place of the index of a classification: the response differs from the model's, and nothing says that it is wrong.
+pub(crate) const WITHOUT_EVIDENCE: usize = 1_000_000;
 
 /// The kind of evidence that shows who is right where a target and the model differ.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -145,8 +149,8 @@ impl KnownCauses {
             let name = path
                 .trim_start_matches("exploration/")
                 .trim_end_matches(".json");
-            // `messages.json` lists equivalent error messages, and belongs to no target.
-            if name != "messages" {
+            // These belong to no target.
+            if !["evidence", "messages"].contains(&name) {
                 all.extend(Self::load(source, name)?);
             }
         }
@@ -231,7 +235,7 @@ impl Matchers {
     }
 
     /// The index of the first classification that matches. If none does: `None` if the difference fails the run, and otherwise
-    /// the index after the last classification (see [`Self::with_gate`]).
+    /// the index after the last classification (see [`Self::with_gate`]), or 1,000,000 if it only lacks evidence.
     pub fn find(&self, cause: &Cause, request: &str) -> Option<usize> {
         let is_match = |pattern: &Option<Regex>, text: &str| {
             pattern
@@ -250,8 +254,15 @@ impl Matchers {
                     && is_match(&matcher.request, request)
             })
             .or_else(|| {
-                (!self.0.gate.fails(cause.tier(), &cause.to_string()))
-                    .then_some(self.0.patterns.len())
+                let (gate, count) = (&self.0.gate, self.0.patterns.len());
+                if !gate.fails(cause.tier(), &cause.to_string()) {
+                    return Some(count);
+                }
+                let difference = Difference {
+                    has_evidence: gate.needs_evidence && cause.evidence(request).is_some(),
+                    ..Difference::default()
+                };
+                (!difference.rule(!gate.needs_evidence).is_failure()).then_some(WITHOUT_EVIDENCE)
             })
     }
 }

@@ -8,7 +8,7 @@ use super::Pair;
 use super::coverage::Coverage;
 use super::difference::Cause;
 use super::execute::{Difference, ProgramResult};
-use super::known::Matchers;
+use super::known::{Matchers, WITHOUT_EVIDENCE};
 
 /// The version of the JSON report.
 pub const VERSION: u32 = 2;
@@ -57,6 +57,9 @@ pub struct CampaignResult {
     /// Why the run ended early without a judgement, if a wait ran out.
     #[doc(hidden)]
     pub timed_out: Option<String>,
+    /// Why some differences are not among the causes: they did not come again.
+    #[doc(hidden)]
+    pub unconfirmed: BTreeSet<String>,
 }
 
 impl CampaignResult {
@@ -143,6 +146,7 @@ pub struct CauseReport {
     pub cause: Cause,
     /// The index of the matching entry in the target's file of known differences; `None` if the difference is new. The index
     /// after the last entry means that none matches, but the difference is in `--expectations` or less severe than `--tier`.
+    /// 1,000,000 means that no clause or record says who is right.
     pub judged: Option<usize>,
     /// The reference service's response to the first request.
     pub expected: String,
@@ -171,10 +175,11 @@ impl Report {
     /// Builds the report from the results of all programs of a run.
     pub fn new(info: RunInfo<'_>, result: CampaignResult) -> Self {
         // After a time-out nearly everything is a gap, and only the reason matters.
-        let gaps = match result.timed_out {
+        let mut gaps = match result.timed_out {
             Some(why) => vec![why],
             None => result.coverage.gaps(&result.missing),
         };
+        gaps.extend(result.unconfirmed);
         let causes = sort_causes(result.causes.into_iter().map(to_cause_report).collect());
         Self {
             version: VERSION,
@@ -232,11 +237,16 @@ impl Report {
             .filter(|cause_report| cause_report.judged.is_none())
     }
 
+    /// The classes of differences that would be new if they had evidence.
+    pub(crate) fn without_evidence(&self) -> impl Iterator<Item = &CauseReport> {
+        (self.causes.iter()).filter(|it| it.judged == Some(WITHOUT_EVIDENCE))
+    }
+
     /// The number of occurrences for each classification, by its index.
     pub fn seen(&self) -> BTreeMap<usize, u64> {
         let mut counts = BTreeMap::new();
         for cause_report in &self.causes {
-            if let Some(index) = cause_report.judged {
+            if let Some(index) = cause_report.judged.filter(|it| *it != WITHOUT_EVIDENCE) {
                 *counts.entry(index).or_default() += cause_report.count();
             }
         }
@@ -248,6 +258,10 @@ impl CauseReport {
     /// The number of requests that showed this difference.
     pub fn count(&self) -> u64 {
         self.examples.len() as u64
+    }
+
+    pub(crate) fn has_evidence(&self) -> bool {
+        self.cause.evidence(self.first().1).is_some()
     }
 
     /// The number of the first program that showed this difference, and the request that did.

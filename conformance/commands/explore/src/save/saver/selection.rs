@@ -49,8 +49,12 @@ impl Open<'_> {
         }
     }
 
+    pub fn fails_run(self) -> bool {
+        !matches!(self, Self::Items(it) if it.judged.is_some())
+    }
+
     pub fn is_documented(self) -> bool {
-        !matches!(self, Self::Items(it) if !it.cause.is_documented())
+        !matches!(self, Self::Items(it) if !it.has_evidence())
     }
 }
 
@@ -94,6 +98,7 @@ pub(super) fn select<'a>(
     let mut items = Vec::from_iter(
         run.items
             .unjudged()
+            .chain(run.items.without_evidence())
             .map(Open::Items)
             .filter(|it| is_open(it.cause(), true)),
     );

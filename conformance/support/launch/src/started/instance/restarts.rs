@@ -99,6 +99,10 @@ impl Instance {
         shutdown: Shutdown,
     ) -> Result<(), CommandError> {
         let broken = |error: Unreachable| CommandError(error.to_string());
+        // A restart would hide the crash.
+        if self.has_ended() {
+            return Err(CommandError(format!("{} has ended", self.description.name)));
+        }
         let before_s = self.now().await.map_err(broken)?;
         self.replace_process(shutdown).await?;
         // A clock of the service's own may begin again.

@@ -1,0 +1,49 @@
+//! A service that crashes, or does not come back from a restart, fails every command.
+
+use lookback_conformance::server::clock::ClockKind;
+use lookback_conformance::server::{Config, Running, Server};
+
+use super::{run, service};
+use crate::program::CommandOutput;
+
+const SOAK: &str = "--seed 1 --seconds 5 --clients 1 --lacks pitr";
+
+/// The command of a durable service, and the server that stands for its disk.
+pub async fn durable(traits: &str) -> (String, Running) {
+    let config = Config {
+        clock: ClockKind::Manual,
+        ..Config::default()
+    };
+    let disk = Server::start(config).await.unwrap();
+    let command = service::command(&format!("protocol {traits}"));
+    (format!("MODEL_URL={} {command}", disk.url()), disk)
+}
+
+/// A command that starts `count` times on each port, and never again.
+fn worn_out(command: &str, folder: &tempfile::TempDir, count: usize) -> String {
+    let file = folder.path().join("{port}").display().to_string();
+    format!(
+        "echo >> {file}; [ $(wc -l < {file}) -le {count} ] || {{ echo store is corrupt; exit 1; }}; {command}"
+    )
+}
+
+#[track_caller]
+fn assert_fails_with(ran: &CommandOutput, texts: [&str; 2]) {
+    let is_shown = texts.iter().all(|it| ran.out.contains(it));
+    assert!(ran.status == Some(1) && is_shown, "{}{}", ran.out, ran.err);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn soak_fails_a_crash_and_a_restart_that_does_not_end() {
+    let (command, _disk) = durable("dies-of=CreateBackup").await;
+    let ran = run("soak", &command, SOAK);
+    assert_fails_with(&ran, ["the service crashed", "cannot bear CreateBackup"]);
+
+    let ((command, _disk), folder) = (durable("").await, tempfile::tempdir().unwrap());
+    let options = format!("{SOAK} --faults --persistent");
+    let ran = run("soak", &worn_out(&command, &folder, 1), &options);
+    assert_fails_with(
+        &ran,
+        ["after a restart, the service ended", "store is corrupt"],
+    );
+}
