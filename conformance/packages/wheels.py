@@ -63,6 +63,8 @@ def build(programs: Path, folder: Path, tag: str | None) -> None:
     """Add a wheel with these programs to the folder. Without a tag, it gets auditwheel's."""
     with tempfile.TemporaryDirectory() as staged:
         environment = {**os.environ, "LOOKBACK_PROGRAMS": str(programs.resolve())}
+        if not (programs / "lookback-simulate").exists():
+            environment["LOOKBACK_WITHOUT_SIMULATION"] = "1"
         run("hatchling", "build", "--target", "wheel", "--directory", staged, cwd=PACKAGE, env=environment)
         [wheel] = Path(staged).glob("*.whl")
         run("wheel", "tags", "--remove", "--platform-tag", tag or audited_tag(wheel), wheel)

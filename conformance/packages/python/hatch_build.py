@@ -29,15 +29,33 @@ def build(checkout: Path) -> Path:
     return next(Path(message["executable"]).parent for message in messages if message.get("executable"))
 
 
+def simulation(checkout: Path, folder: Path) -> Path:
+    """Return the simulation that belongs to a folder of programs. Cargo's own folder has none before its first use."""
+    program = folder / "lookback-simulate"
+    if folder.parent == checkout / "target" and shutil.which("cargo"):
+        # There, `lookback` compiles the simulation if that is missing or out of date.
+        subprocess.run([folder / "lookback", "simulate", "--help"], check=True, stdout=subprocess.DEVNULL)
+    if not program.exists():
+        raise RuntimeError(
+            f"{program} is missing: copy it there from `cargo build --bin lookback-simulate`, "
+            "or set LOOKBACK_WITHOUT_SIMULATION=1 for a package without `lookback simulate`"
+        )
+    return program
+
+
 class Programs(BuildHookInterface[Any]):
     """Installs the programs side by side, where `lookback simulate` looks for the simulation."""
 
     def initialize(self, version: str, build_data: dict[str, Any]) -> None:
         """Add the programs, and mark the wheel as one for this platform and any Python."""
         ready = os.environ.get("LOOKBACK_PROGRAMS")
-        folder = Path(ready) if ready else build(Path(self.root).parents[2])
+        checkout = Path(self.root).resolve().parents[2]
+        folder = (Path(ready) if ready else build(checkout)).resolve()
+        programs = [folder / PROGRAMS[0]]
         # The wheel for an older C library has no simulation.
-        for name in [PROGRAMS[0], *(name for name in PROGRAMS[1:] if (folder / name).exists())]:
-            build_data["shared_scripts"][str((folder / name).resolve(strict=True))] = name
+        if len(PROGRAMS) > 1 and not os.environ.get("LOOKBACK_WITHOUT_SIMULATION"):
+            programs.append(simulation(checkout, folder) if ready else folder / PROGRAMS[1])
+        for program in programs:
+            build_data["shared_scripts"][str(program.resolve(strict=True))] = program.name
         platform = next(tag for tag in platform_tags() if not tag.startswith(("manylinux", "musllinux")))
         build_data.update(pure_python=False, tag=f"py3-none-{platform}")

@@ -6,12 +6,16 @@ use std::ffi::{OsStr, OsString};
 use std::io;
 use std::path::Path;
 use std::process::Command;
+use std::sync::mpsc;
+use std::time::Duration;
 
 use clap::Args;
-use lookback_command::CommandError;
+use lookback_command::{CommandError, print_diagnostic};
 
 /// The name of the executable to delegate to.
 const PROGRAM: &str = "lookback-simulate";
+/// Cargo finds out in less time that there is nothing to compile.
+const SILENT_BUILD_MAX: Duration = Duration::from_secs(2);
 
 /// Arguments that are forwarded unchanged, including `--help`.
 #[derive(Clone, Debug, Args)]
@@ -31,6 +35,9 @@ pub struct Words {
 /// The program is missing or does not start.
 pub fn run(command: &str, arguments: &[OsString]) -> Result<u8, CommandError> {
     let current_exe_path = current_exe().unwrap_or_default();
+    if let Some(mut cargo) = cargo_build(&current_exe_path) {
+        compile(&mut cargo)?;
+    }
     let mut process = program(&current_exe_path);
     process.arg(command).args(arguments);
     let error = match exec(&mut process) {
@@ -48,20 +55,8 @@ pub fn run(command: &str, arguments: &[OsString]) -> Result<u8, CommandError> {
     }))
 }
 
-/// Looks for the program in the checkout that has built this executable, then next to it, then on the PATH.
+/// Looks for the program next to this executable, then on the PATH.
 fn program(current_exe_path: &Path) -> Command {
-    // Cargo's folder may hold the program of an earlier build.
-    let target = current_exe_path.ancestors().nth(2);
-    let checkout = target
-        .filter(|it| it.ends_with("target"))
-        .and_then(Path::parent);
-    if let Some(root) = checkout.filter(|it| it.join("sim/command/Cargo.toml").is_file()) {
-        let folder = current_exe_path.parent().and_then(Path::file_name);
-        return cargo_run(
-            root,
-            folder.filter(|it| *it != "debug").unwrap_or("dev".as_ref()),
-        );
-    }
     let name = format!("{PROGRAM}{EXE_SUFFIX}");
     let sibling_path = current_exe_path.with_file_name(&name);
     match sibling_path.is_file() {
@@ -84,19 +79,45 @@ fn with_original_argv0(process: Command) -> Command {
     process
 }
 
-/// Runs the program through Cargo, which rebuilds it if necessary.
-fn cargo_run(root: &Path, profile: &OsStr) -> Command {
+/// The command that builds the program beside this executable, if that lies in a checkout. There the program may be missing, or
+/// of an earlier build.
+fn cargo_build(current_exe_path: &Path) -> Option<Command> {
+    let folder = current_exe_path.parent()?;
+    let target = folder.parent().filter(|it| it.ends_with("target"))?;
+    let root = target.parent()?;
+    if !root.join("sim/command/Cargo.toml").is_file() {
+        return None;
+    }
+    let profile = folder.file_name().filter(|it| *it != "debug");
     let mut cargo = Command::new("cargo");
     cargo
-        .args(["run", "--quiet", "--bin", PROGRAM])
-        .arg("--profile")
-        .arg(profile)
-        .arg("--manifest-path")
-        .arg(root.join("Cargo.toml"))
-        .arg("--")
-        // Outside the checkout, Cargo does not read its configuration.
+        .current_dir(root)
+        .args(["build", "--quiet", "--bin", PROGRAM, "--profile"])
+        .arg(profile.unwrap_or(OsStr::new("dev")))
+        .arg("--target-dir")
+        .arg(target)
+        // The checkout's configuration has this flag, but the user's own flags would replace it.
         .env("RUSTFLAGS", "--cfg madsim");
-    cargo
+    Some(cargo)
+}
+
+/// Runs Cargo, and explains the wait if there is one.
+fn compile(cargo: &mut Command) -> Result<(), CommandError> {
+    let (is_running, has_ended) = mpsc::channel::<()>();
+    std::thread::spawn(move || {
+        if has_ended.recv_timeout(SILENT_BUILD_MAX) == Err(mpsc::RecvTimeoutError::Timeout) {
+            print_diagnostic("compiling the simulation, which takes about a minute the first time");
+        }
+    });
+    let status = cargo.status();
+    drop(is_running);
+    match status {
+        Ok(status) if status.success() => Ok(()),
+        Ok(_) => Err(CommandError(format!("Cargo could not build {PROGRAM}"))),
+        Err(error) => Err(CommandError(format!(
+            "cannot start cargo, which builds {PROGRAM} in a checkout: {error}"
+        ))),
+    }
 }
 
 /// Replaces this process, so that signals and the exit status need no forwarding.
