@@ -48,6 +48,7 @@ mod output_files;
 mod ownership;
 mod partial_features;
 mod program;
+mod promises;
 mod recorded_session;
 mod records;
 mod redirects;

@@ -4,6 +4,7 @@
 mod expectation_file;
 #[cfg(feature = "embedded")]
 mod parallel;
+mod promises;
 mod recount;
 mod selection;
 mod smoke;
@@ -17,6 +18,8 @@ pub use lookback_cases::baseline::{Examined, table_probe};
 pub use parallel::judge_on_two_servers;
 #[cfg(feature = "embedded")]
 pub use parallel::run_on_two_servers;
+#[doc(hidden)]
+pub use promises::{Promise, Sampled};
 #[doc(hidden)]
 pub use recount::{RECOUNTS, needs_recount, varies_by_chance};
 pub use selection::{

@@ -7,6 +7,7 @@
 //! - [`Report`]: the data, and `Judged` the same with its findings; [`figures`]: counts; [`outcome`]: the overall result;
 //! - [`terminal`], [`json`], [`junit`], [`page`] (HTML) and [`actions`] (GitHub Actions): output formats;
 //! - [`levels`]: conformance levels; [`causes`]: failures by cause; [`paths`]: results by kind of backup, export or import;
+//! - `promises`: which of DynamoDB's promises are kept;
 //! - [`changes`]: changes between two runs of one target; [`table`]: tables of several targets.
 
 pub mod actions;
@@ -26,6 +27,8 @@ pub mod levels;
 pub mod outcome;
 pub mod page;
 pub mod paths;
+#[doc(hidden)]
+pub mod promises;
 mod released;
 pub mod table;
 pub mod terminal;

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use wildmatch::WildMatch;
 
-use super::SmokeProfile;
+use super::{Promise, SmokeProfile};
 use crate::case::{Case, load};
 use crate::corpus::{Corpus, CorpusError};
 use crate::expectations::OWN;
@@ -71,6 +71,9 @@ pub struct Selection {
     /// If set, the case must belong to the profile for pull requests that follows from this one.
     #[doc(hidden)]
     pub gate: Option<SmokeProfile>,
+    /// Whether the case must belong to the sample of a promise.
+    #[doc(hidden)]
+    pub is_of_promises: bool,
 }
 
 impl Selection {
@@ -104,6 +107,7 @@ impl Selection {
             })
             && self.smoke.as_ref().is_none_or(|it| it.includes(case))
             && self.gate.as_ref().is_none_or(|it| it.gate_includes(case))
+            && (!self.is_of_promises || Promise::is_sampled(&case.id))
             && Tier::of_case(case) <= self.tier
             && self.passes_filters(&case.id)
     }

@@ -15,7 +15,7 @@ use crate::tier::Tier;
 
 pub const CHECK_EXAMPLES: &str = "\
 Examples:
-  lookback check --start-cmd 'moto_server -p {port}' --profile smoke
+  lookback check --start-cmd 'moto_server -p {port}' --profile promises
   lookback check --baseline-cmd 'main/emulator --port {port}' \\
     --start-cmd './emulator --port {port}' --profile gate
   lookback check --endpoint http://127.0.0.1:8000 --profile quick
@@ -29,7 +29,7 @@ is missing, or nothing was judged.";
 
 pub const MORE_CHECK_EXAMPLES: &str = "\
 Examples:
-  lookback check --start-cmd 'moto_server -p {port}' --profile smoke
+  lookback check --start-cmd 'moto_server -p {port}' --profile promises
   lookback check --baseline-cmd 'main/emulator --port {port}' \\
     --start-cmd './emulator --port {port}' --profile gate
   lookback check --endpoint http://127.0.0.1:8000 --profile quick
@@ -91,19 +91,21 @@ pub struct CheckArgs {
     /// Run the cases whose id matches a pattern with * and ?, or contains a word; may be repeated
     #[arg(long = "filter", value_name = "GLOB")]
     pub filters: Vec<String>,
-    /// Whether `--profile` is `smoke`. This comes before `profile`, whose parser removes the value.
+    /// Whether `--profile` is `full`. This comes before `smoke`, which takes the parsed value.
     #[command(flatten)]
-    pub smoke: Smoke,
-    /// smoke shows which recovery paths bring back the right data; gate is a cheap part of quick, for pull requests; quick leaves out
-    /// the largest datasets, and on a real clock cases that wait more than a minute; full runs all [default: full]
+    pub profile: Profile,
+    /// promises shows which of DynamoDB's promises are kept; smoke, which recovery paths bring back the right data; gate is a cheap
+    /// part of quick, for pull requests; quick leaves out the largest datasets, and on a real clock long waits; full runs all [default: full]
     #[arg(
-        long,
+        id = "profile",
+        long = "profile",
+        value_name = "PROFILE",
         value_parser = profile_parser(),
         default_value = "full",
         hide_default_value = true,
         hide_possible_values = true
     )]
-    pub profile: Profile,
+    pub smoke: Smoke,
     /// Without a baseline: fail only where a verdict differs from those in this file (docs/ci.md)
     #[arg(long, value_name = "FILE")]
     pub expectations: Option<PathBuf>,
@@ -162,7 +164,7 @@ pub struct CheckArgs {
     #[arg(long, value_name = "NAME", value_delimiter = ',', help_heading = CASES)]
     pub lacks: Vec<String>,
     /// The longest real wait of a case, in seconds; a movable clock skips waits, but not work that the service is still doing
-    /// [default: 90; 7200 with --aws, 1800 with --resume too; with --profile quick or smoke 61, and 15 for a response that shows no progress]
+    /// [default: 90; 7200 with --aws, 1800 with --resume too; with --profile promises 180, with quick, gate or smoke 61, and with those 15 for a response that shows no progress]
     #[arg(long, value_name = "S", value_parser = seconds, help_heading = CASES)]
     pub max_wait: Option<Seconds>,
     /// Spread cases that wait longer than --max-wait over several runs: FILE keeps their state, and the same command, run

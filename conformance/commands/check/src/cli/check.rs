@@ -182,7 +182,9 @@ impl<'a> Check<'a> {
         let runs = invocation::with_earlier_results(store, Vec::new());
         let update_message = self.update_expectations(&runs, &Options::new());
         let report = self.report_of(&runs, None, 0.0);
-        let evidence = self.args.evidence(self.corpus, &report, &runs);
+        let evidence = self
+            .args
+            .evidence(self.selection, self.corpus, &report, &runs);
         let outcome = self.output.outcome(&report, evidence);
         self.output.print(&report, &outcome, self.corpus);
         print(update_message.as_deref().unwrap_or_default());
@@ -223,6 +225,7 @@ impl<'a> Check<'a> {
     fn replacements(&self) -> BTreeMap<String, Vec<String>> {
         let may_leave_out = self.args.profile == Profile::Quick
             && self.selection.ids.is_empty()
+            && !self.selection.is_of_promises
             && self.args.record.is_none();
         let file = self.expectation_file.expectations();
         let is_costly = |id: &String| {
@@ -351,14 +354,17 @@ impl<'a> Check<'a> {
         // A full run also checks that the recorded histories in the corpus still get their known verdicts.
         let is_full_run = !self.selection.is_by_name()
             && self.selection.level.is_none()
-            && self.selection.smoke.is_none();
+            && self.selection.smoke.is_none()
+            && !self.selection.is_of_promises;
         let history_verdicts = is_full_run
             .then(|| traces::replay(self.corpus_source))
             .transpose();
         let replay_status = history_verdicts.as_ref().map_or(EXIT_ERROR, |it| {
             u8::from(!traces::all_as_before(it.as_deref().unwrap_or_default()))
         });
-        let mut evidence = self.args.evidence(self.corpus, &report, &results.runs);
+        let mut evidence = self
+            .args
+            .evidence(self.selection, self.corpus, &report, &results.runs);
         let refusals = results.options.shared.lacks().partial_refusals();
         evidence.add_found(evidence::partial_refusals(refusals, &report));
         let outcome = self
@@ -397,7 +403,9 @@ impl<'a> Check<'a> {
                 "unsteady    {id}: its known loss varies from run to run\n"
             ));
         }
-        self.print_hints(&report, &results);
+        if !self.output.answers_promises {
+            self.print_hints(&report, &results);
+        }
         print(update_message.as_deref().unwrap_or_default());
         self.output.write(&report, &outcome, self.corpus)?;
         update_message?;

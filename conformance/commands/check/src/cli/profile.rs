@@ -1,6 +1,6 @@
 //! `--profile`: which cases a run has time for, and how long they may wait.
 
-use clap::builder::{PossibleValuesParser, TypedValueParser};
+use clap::builder::{EnumValueParser, TypedValueParser};
 use clap::{ArgMatches, Args, Command, FromArgMatches, ValueEnum};
 use lookback_command::counted;
 
@@ -15,10 +15,8 @@ const QUICK_WAITS_S: f64 = 61.0;
 /// The quick profile's time limit for polling a status, in seconds.
 const QUICK_POLLS_S: f64 = 15.0;
 
-const SMOKE: &str = "smoke";
-const GATE: &str = "gate";
-const QUICK: &str = "quick";
-const FULL: &str = "full";
+/// The longest total wait of a case in the profile of the promises, in seconds: a minute on either side of a backup, and some.
+const PROMISES_WAITS_S: f64 = 180.0;
 
 /// The set of cases to run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
@@ -30,24 +28,33 @@ pub enum Profile {
     Full,
 }
 
-/// Parses `--profile`. The profiles smoke and gate are parts of the quick one, with the same time limits.
-pub(super) fn profile_parser() -> impl TypedValueParser<Value = Profile> {
-    PossibleValuesParser::new([SMOKE, GATE, QUICK, FULL]).map(|name| match name.as_str() {
-        FULL => Profile::Full,
-        _ => Profile::Quick,
-    })
+/// A value of `--profile`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
+pub(super) enum Name {
+    Promises,
+    Smoke,
+    Gate,
+    Quick,
+    #[default]
+    Full,
 }
 
-/// Whether `--profile` is `smoke` or `gate`, which the released enum [`Profile`] cannot say. It adds no option of its own.
+/// Holds a [`Name`] in a public field, which was released with this type.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Smoke(Option<&'static str>);
+pub struct Smoke(Name);
 
-impl FromArgMatches for Smoke {
+pub(super) fn profile_parser() -> impl TypedValueParser<Value = Smoke> {
+    EnumValueParser::new().map(Smoke)
+}
+
+/// The released view of the parsed [`Name`]. It adds no option of its own.
+#[doc(hidden)]
+impl FromArgMatches for Profile {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
-        let mut names = matches.get_raw("profile").into_iter().flatten();
-        Ok(Self(names.find_map(|name| {
-            [SMOKE, GATE].into_iter().find(|it| name == *it)
-        })))
+        Ok(match matches.get_one("profile") {
+            None | Some(Smoke(Name::Full)) => Self::Full,
+            Some(_) => Self::Quick,
+        })
     }
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
@@ -56,7 +63,8 @@ impl FromArgMatches for Smoke {
     }
 }
 
-impl Args for Smoke {
+#[doc(hidden)]
+impl Args for Profile {
     fn augment_args(command: Command) -> Command {
         command
     }
@@ -67,19 +75,27 @@ impl Args for Smoke {
 }
 
 impl CheckArgs {
-    pub(super) fn is_smoke(&self) -> bool {
-        self.smoke.0 == Some(SMOKE)
+    /// The profile of the run. A program chooses between quick and full by the released field.
+    pub(super) fn profile(&self) -> Name {
+        match (self.smoke.0, self.profile) {
+            (Name::Quick | Name::Full, Profile::Quick) => Name::Quick,
+            (Name::Quick | Name::Full, Profile::Full) => Name::Full,
+            (name, _) => name,
+        }
     }
 
-    pub(super) fn is_gate_profile(&self) -> bool {
-        self.smoke.0 == Some(GATE)
+    pub(super) fn is_smoke(&self) -> bool {
+        self.profile() == Name::Smoke
     }
 
     pub(super) fn profile_name(&self) -> &'static str {
-        self.smoke.0.unwrap_or(match self.profile {
-            Profile::Quick => QUICK,
-            Profile::Full => FULL,
-        })
+        match self.profile() {
+            Name::Promises => crate::report::promises::PROFILE,
+            Name::Smoke => "smoke",
+            Name::Gate => "gate",
+            Name::Quick => "quick",
+            Name::Full => "full",
+        }
     }
 
     /// Whether `--profile` includes a case. With a movable clock waits are free: at `--endpoint` all cases are included, and
@@ -91,6 +107,8 @@ impl CheckArgs {
             false => case.waits_s_without_lag(),
         };
         match self.profile {
+            // The runner says why it leaves out a case that waits too long.
+            _ if self.profile() == Name::Promises => true,
             Profile::Full => true,
             Profile::Quick if has_movable_clock && self.start_cmd.is_none() => true,
             Profile::Quick if waits_s <= QUICK_WAITS_S => !case.is_slow(),
@@ -108,6 +126,7 @@ impl CheckArgs {
             _ if self.aws.aws && self.resume.is_none() => 7200.0,
             // On AWS a restore takes minutes, and up to half an hour under load.
             _ if self.aws.aws => 1800.0,
+            _ if self.profile() == Name::Promises => PROMISES_WAITS_S,
             Profile::Quick => QUICK_WAITS_S,
             Profile::Full => 90.0,
         };

@@ -6,9 +6,9 @@ use super::args::TableArgs;
 use super::load_corpus;
 use crate::expectations::Expectations;
 use crate::report::file::ReportFile;
-use crate::report::paths;
 use crate::report::paths::Row;
 use crate::report::table::{Column, MARKS, markdown, replace_section, totals};
+use crate::report::{paths, promises};
 
 /// Tabulates the given reports or, without any, the known results of every service in the corpus. The tables are printed,
 /// or with `--into` replace the marked sections of a file.
@@ -18,11 +18,16 @@ use crate::report::table::{Column, MARKS, markdown, replace_section, totals};
 pub fn run(args: &TableArgs) -> Result<(), CommandError> {
     let (corpus_source, corpus) = load_corpus(args.corpus.as_deref())?;
     let (mut result_columns, mut recovery_rows) = (Vec::new(), Vec::new());
+    let mut of_promises = Vec::new();
     for path in &args.reports {
         let report = ReportFile::read(path)?.judged_if_complete();
         result_columns.push(Column::from(&*report));
         recovery_rows.push(Row::of_judged(&corpus, &report));
+        if report.profile == promises::PROFILE {
+            of_promises.push(report.with_promises(&corpus));
+        }
     }
+    let promises_table = (!of_promises.is_empty()).then(|| promises::markdown(&of_promises));
     if args.reports.is_empty() {
         for name in Expectations::names(&corpus_source)? {
             if let Some(expectations) = Expectations::load(&corpus_source, &name)? {
@@ -42,19 +47,26 @@ pub fn run(args: &TableArgs) -> Result<(), CommandError> {
         print(&if args.totals {
             results_table
         } else {
-            format!("{results_table}\n{recovery_table}")
+            let promises_table = promises_table.map(|it| it + "\n").unwrap_or_default();
+            format!("{promises_table}{results_table}\n{recovery_table}")
         });
         return Ok(());
     };
     let to_error = |reason: String| CommandError(format!("{}: {reason}", path.display()));
     let text = lookback_command::read(path).map_err(|error| to_error(error.to_string()))?;
-    let with_results_table = replace_section(&text, MARKS, &results_table);
-    let with_recovery_table = replace_section(
-        with_results_table.as_ref().unwrap_or(&text),
-        paths::MARKS,
-        &recovery_table,
-    );
-    let text = with_recovery_table.or(with_results_table).ok_or_else(|| {
+    let tables = [
+        (MARKS, Some(results_table)),
+        (paths::MARKS, Some(recovery_table)),
+        (promises::MARKS, promises_table),
+    ];
+    let mut updated = None;
+    for (marks, table) in tables {
+        let current = updated.as_ref().unwrap_or(&text);
+        updated = table
+            .and_then(|it| replace_section(current, marks, &it))
+            .or(updated);
+    }
+    let text = updated.ok_or_else(|| {
         to_error("has no place for a table; put <!-- table:begin --> and <!-- table:end --> on lines of their own".to_owned())
     })?;
     lookback_command::write(path, &text)

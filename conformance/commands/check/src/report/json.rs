@@ -27,6 +27,9 @@ struct Document<'a> {
     /// With `--baseline-cmd` or `--baseline-endpoint`: what got worse.
     #[serde(skip_serializing_if = "Option::is_none")]
     against_baseline: Option<&'a Comparison>,
+    /// With `--profile promises`: which of them the service keeps.
+    #[serde(default, skip_serializing_if = "<[_]>::is_empty")]
+    promises: &'a [super::promises::Row],
     /// The failures by cause, in the order in which to fix them.
     #[serde(default)]
     causes: Vec<Cause>,
@@ -50,6 +53,7 @@ pub fn render(
         account,
         against_baseline,
         outcome: Some(outcome),
+        promises: &report.promises,
         causes: causes::of(&report.cases),
         found: report.found(),
     };

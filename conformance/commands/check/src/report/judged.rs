@@ -45,6 +45,8 @@ pub struct JudgedCase {
 pub struct Judged {
     view: Report,
     pub cases: Vec<JudgedCase>,
+    /// Only a run of `--profile promises` has them.
+    pub promises: Vec<super::promises::Row>,
 }
 
 impl Deref for JudgedCase {
@@ -82,7 +84,11 @@ impl Judged {
             None => case.into(),
         });
         let cases = cases.collect();
-        Self { view, cases }
+        Self {
+            view,
+            cases,
+            promises: Vec::new(),
+        }
     }
 
     /// What the failing cases have found, by id.
@@ -95,7 +101,17 @@ impl Judged {
     pub fn edited(self, edit: impl FnOnce(&mut Report)) -> Self {
         let (found, mut view) = (self.found(), self.view);
         edit(&mut view);
-        Self::new(view, found)
+        Self {
+            promises: self.promises,
+            ..Self::new(view, found)
+        }
+    }
+
+    /// Adds the rows of the promises.
+    #[must_use]
+    pub fn with_promises(mut self, corpus: &crate::corpus::Corpus) -> Self {
+        self.promises = super::promises::rows(corpus, &self);
+        self
     }
 
     pub fn into_view(self) -> Report {

@@ -3,7 +3,7 @@
 use lookback_gate::junit::{self, Status, Test};
 
 pub use super::released::junit::{text, with_outcome};
-use super::{Judged, JudgedCase, Outcome, terminal};
+use super::{Judged, JudgedCase, Outcome, promises, terminal};
 use crate::expectations::Standing;
 use crate::run::Verdict;
 
@@ -17,7 +17,10 @@ pub fn render(report: &Judged, outcome: &Outcome) -> Result<String, quick_junit:
         let cases = report.cases.iter();
         cases.filter(|case| case.capability() == capability.name)
     });
-    let (tests, outcome) = (cases.map(test).collect(), (outcome.status, &*outcome.text));
+    // A case may fail without breaking a promise, which must not turn a green run red.
+    let cases = cases.filter(|_| !outcome.is_of_promises).map(test);
+    let tests = promises::junit_tests(report, outcome.is_of_promises).chain(cases);
+    let (tests, outcome) = (tests.collect(), (outcome.status, &*outcome.text));
     junit::render(&report.target.name, report.took_s, tests, outcome)
 }
 

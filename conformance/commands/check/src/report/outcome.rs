@@ -34,6 +34,9 @@ pub struct Outcome {
     /// Whether cases wait for a later invocation with `--resume`.
     #[serde(skip)]
     is_pending: bool,
+    /// Whether the promises decide it, and not the cases.
+    #[serde(skip)]
+    pub(crate) is_of_promises: bool,
     /// What the status rests on.
     #[serde(skip)]
     evidence: Evidence,
@@ -129,6 +132,20 @@ impl Outcome {
         Self::decided(evidence, &format!("the level {name} is reached"))
     }
 
+    /// The outcome of a run that is about the promises.
+    pub(super) fn of_promises(mut evidence: Evidence, success: &str, is_pending: bool) -> Self {
+        evidence.set_pending(is_pending);
+        let success = match is_pending {
+            true => format!("{PENDING}: so far, {success}"),
+            false => success.to_owned(),
+        };
+        Self {
+            is_pending,
+            is_of_promises: true,
+            ..Self::decided(evidence, &success)
+        }
+    }
+
     /// `success` is the text of status 0.
     pub(super) fn decided(evidence: Evidence, success: &str) -> Self {
         let decision = evidence.decide();
@@ -139,13 +156,17 @@ impl Outcome {
                 _ => decision.reasons().join("; "),
             },
             is_pending: false,
+            is_of_promises: false,
             evidence,
         }
     }
 
     /// See [`Evidence::last_lines`].
     pub(crate) fn last_lines(&self, columns: Option<usize>) -> String {
-        self.evidence.last_lines(columns)
+        match self.is_of_promises {
+            true => String::new(),
+            false => self.evidence.last_lines(columns),
+        }
     }
 
     /// Merges in the exit status and message of another phase of the run, such as its soak test. Status 0 changes nothing; of

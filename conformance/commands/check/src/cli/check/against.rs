@@ -288,7 +288,7 @@ impl Check<'_> {
         let setup = Some(&builds.change.setup);
         let reports = (results.each_ref()).map(|it| self.report_of(it, setup, took_s));
         let evidence = |report: &Judged| {
-            let mut evidence = args.evidence(self.corpus, report, &results[1]);
+            let mut evidence = args.evidence(self.selection, self.corpus, report, &results[1]);
             let mut verdicts = report.cases.iter().map(|it| it.verdict);
             evidence.add_judged(
                 "cases",

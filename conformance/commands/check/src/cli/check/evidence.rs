@@ -2,6 +2,7 @@
 
 use lookback_gate::evidence::{Coverage, Evidence, RESTARTS};
 
+use crate::check::Selection;
 use crate::cli::args::CheckArgs;
 use crate::corpus::Corpus;
 use crate::report::Judged;
@@ -19,6 +20,7 @@ impl CheckArgs {
     /// The paths and the restarts. A level that alone decides the status names its cases itself.
     pub(super) fn evidence(
         &self,
+        selection: &Selection,
         corpus: &Corpus,
         report: &Judged,
         runs: &[CaseResult],
@@ -29,7 +31,7 @@ impl CheckArgs {
             false if self.replay.is_some() => "the recording",
             false => "--profile on a real clock",
         };
-        if !self.gate_on_level {
+        if !self.gate_on_level && !self.answers_promises(selection) {
             add_paths(&mut evidence, corpus, report, narrowed_by);
         }
         if self.persistent {

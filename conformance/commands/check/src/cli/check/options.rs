@@ -48,6 +48,13 @@ impl CheckArgs {
         self.at.endpoint.is_some() || self.aws.aws || self.start_cmd.is_some()
     }
 
+    /// Whether the promises decide the exit status. A gate and a level are about every case.
+    pub(super) fn answers_promises(&self, selection: &Selection) -> bool {
+        let has_expectations = self.expectations.is_some() || self.target.is_some();
+        let is_gate = has_expectations || self.against.name().is_some();
+        selection.is_of_promises && !is_gate && self.level.is_none()
+    }
+
     pub(super) fn job_count(&self, has_movable_clock: bool) -> usize {
         let default = if has_movable_clock { INSTANCES } else { JOBS };
         self.jobs.map_or(default, usize::from)
@@ -79,6 +86,8 @@ impl CheckArgs {
             case_files: case_files.to_vec(),
             level: self.level,
             gates_on_level: self.gate_on_level,
+            has_promises: selection.is_of_promises,
+            answers_promises: self.answers_promises(selection),
             has_expectations: self.expectations.is_some() || self.target.is_some(),
             location: self.aws.aws.then(|| Location::new(&self.at.region, "")),
             json: self.json.clone(),

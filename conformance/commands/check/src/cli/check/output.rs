@@ -15,7 +15,7 @@ use crate::expectations::Policy;
 use crate::report::levels::Level;
 use crate::report::terminal::Layout;
 use crate::report::{
-    Judged, Outcome, RunInfo, actions, changes, json, junit, levels, page, terminal,
+    Judged, Outcome, RunInfo, actions, changes, json, junit, levels, page, promises, terminal,
 };
 use crate::run::CaseResult;
 
@@ -32,6 +32,10 @@ pub struct Output {
     pub level: Option<Level>,
     /// Whether that level alone decides the exit status.
     pub gates_on_level: bool,
+    /// Whether the reports have a row for each promise.
+    pub has_promises: bool,
+    /// Whether those rows decide the exit status.
+    pub answers_promises: bool,
     /// Whether the verdicts are compared with an expectation file.
     pub has_expectations: bool,
     /// Set with `--aws`.
@@ -64,6 +68,9 @@ impl Output {
             report =
                 Judged::of_results(corpus, &own_runs, policy, info).edited(|it| it.levels = levels);
         }
+        if self.has_promises {
+            report = report.with_promises(corpus);
+        }
         report.edited(|it| super::rerun::add_case_file_options(&command, &self.case_files, it))
     }
 
@@ -71,6 +78,7 @@ impl Output {
     pub fn outcome(&self, report: &Judged, evidence: Evidence) -> Outcome {
         match self.level.filter(|_| self.gates_on_level) {
             Some(level) => Outcome::of_level(report, level, evidence),
+            None if self.answers_promises => promises::outcome(report, evidence),
             None => Outcome::of_cases(report, evidence),
         }
     }
@@ -97,6 +105,14 @@ impl Output {
     pub fn print(&self, report: &Judged, outcome: &Outcome, corpus: &Corpus) {
         if let Some(earlier) = &self.failed {
             print(&super::failed::text(earlier, report));
+        }
+        if self.has_promises {
+            let is_all = self.answers_promises && !self.verbose;
+            let outcome = is_all.then_some(outcome);
+            print_verbatim(&promises::text(&self.located(report), outcome, columns()));
+            if is_all {
+                return;
+            }
         }
         let layout = Layout {
             verbose: self.verbose,

@@ -95,7 +95,7 @@ pub async fn run(
             .filter(|level| level.soak)
             .map(|_| "the level needs a soak, which is not recorded".to_owned()),
     ];
-    let mut evidence = args.evidence(corpus, &report, &replay.results);
+    let mut evidence = args.evidence(selection, corpus, &report, &replay.results);
     evidence.add_inconclusive(inconclusive_reasons.into_iter().flatten());
     let outcome = output.outcome(&report, evidence);
     output.print(&report, &outcome, corpus);

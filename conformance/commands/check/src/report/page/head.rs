@@ -52,7 +52,7 @@ pub fn header(
                 @if let Some(url) = &target.url { ", " (url) }
                 ", " (report.tool)
             }
-            (what_comes_back(report, paths))
+            @if report.promises.is_empty() { (what_comes_back(report, paths)) } @else { (crate::report::promises::section(report)) }
             dl.figures {
                 div {
                     dt { "Result" }

@@ -1,0 +1,79 @@
+//! DynamoDB's promises, and the cases of `--profile promises`.
+//!
+//! The cases are a sample. Each is there for a defect that no other case of its promise shows, on a movable clock or on a real
+//! one; `conformance/tests/promises` has those defects.
+
+use std::sync::LazyLock;
+
+use serde::Deserialize;
+
+use crate::finding::RecoveryPath;
+
+/// One promise of `corpus/promises.json`.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Promise {
+    pub id: String,
+    pub text: String,
+    /// The clauses that make up the promise.
+    pub clauses: Vec<String>,
+    /// The path whose items it is about. The rate limits have none.
+    pub path: Option<RecoveryPath>,
+    /// Its cases, the plainest first.
+    pub sample: Vec<Sampled>,
+}
+
+/// A case that tests one side of a promise.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Sampled {
+    pub case: String,
+    /// What is not tested if the case is left out.
+    pub about: String,
+    /// Whether the promise can be called kept if the service does not offer what the case needs, or the run has no time for it.
+    #[serde(default)]
+    pub is_optional: bool,
+}
+
+impl Promise {
+    /// Every promise, in the order of the report.
+    pub fn all() -> &'static [Self] {
+        #[derive(Deserialize)]
+        struct File {
+            promises: Vec<Promise>,
+        }
+        static ALL: LazyLock<Vec<Promise>> = LazyLock::new(|| {
+            let file = serde_json::from_str(include_str!("../../../../../corpus/promises.json"));
+            file.map_or_else(|_| Vec::new(), |it: File| it.promises)
+        });
+        &ALL
+    }
+
+    /// Whether the case with this id belongs to the sample of some promise.
+    pub fn is_sampled(id: &str) -> bool {
+        let mut cases = Self::all().iter().flat_map(|it| &it.sample);
+        cases.any(|it| it.case == id)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_case_of_a_promise_cites_one_of_its_clauses() {
+        let corpus = crate::corpus::shared().unwrap();
+        assert_eq!(Promise::all().len(), 6);
+        for promise in Promise::all() {
+            for clause in &promise.clauses {
+                assert!(corpus.clauses.contains_key(clause), "{clause}");
+            }
+            assert!(promise.sample.iter().any(|it| !it.is_optional));
+            for Sampled { case: id, .. } in &promise.sample {
+                let case = corpus.cases.iter().find(|it| it.id == *id).expect(id);
+                let is_cited = promise.clauses.iter().any(|it| case.clauses.contains(it));
+                assert!(is_cited, "{id} is not about {}", promise.id);
+            }
+        }
+    }
+}

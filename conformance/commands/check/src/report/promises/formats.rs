@@ -1,0 +1,124 @@
+//! The rows of the promises for a terminal, a page, JUnit and Markdown.
+
+use lookback_command::{counted, sanitised};
+use lookback_gate::junit::{Status, Test};
+use lookback_gate::lines::Lines;
+use maud::{Markup, html};
+
+use super::{Answer, PROFILE, Row};
+use crate::report::table::title;
+use crate::report::{Judged, Outcome};
+
+/// The opening and closing markers around the generated table in a Markdown file.
+pub const MARKS: (&str, &str) = ("<!-- promises:begin -->\n", "<!-- promises:end -->");
+
+/// A narrower terminal would leave an answer only a few words on each line.
+const COLUMNS_MIN: usize = 100;
+
+impl Row {
+    fn in_words(&self) -> String {
+        match &self.reason {
+            Some(reason) => format!("{}: {reason}", self.answer.word()),
+            None => self.answer.word().to_owned(),
+        }
+    }
+
+    /// The command that shows its failure.
+    fn repeat<'a>(&self, report: &'a Judged) -> Option<&'a str> {
+        let case = report.cases.iter().find(|it| Some(&*it.id) == self.case)?;
+        Some(&case.repeat)
+    }
+}
+
+fn name(report: &Judged) -> String {
+    title(&report.target.name, &report.target.versions)
+}
+
+/// The report for a terminal. It ends with the `outcome`, unless a report of the cases follows.
+pub fn text(report: &Judged, outcome: Option<&Outcome>, columns: Option<usize>) -> String {
+    let rows = &report.promises;
+    let width = rows.iter().map(|it| it.text.len()).max().unwrap_or(0);
+    let mut table = Lines::new(2, width + 1, columns.map(|it| it.max(COLUMNS_MIN)));
+    for row in rows {
+        table.line(row.text, &row.in_words());
+    }
+    let mut foot = Lines::new(0, 9, columns);
+    let left_out = Vec::from_iter(rows.iter().flat_map(|it| it.left_out.clone()));
+    foot.line("left out", &left_out.join("; "));
+    if let Some(outcome) = outcome {
+        let mut label = "details";
+        for command in rows.iter().filter_map(|it| it.repeat(report)) {
+            foot.command(std::mem::take(&mut label), command);
+        }
+        let cases = counted(report.cases.len(), "case");
+        let sample = format!("a sample of {cases}, {:.1} s", report.took_s);
+        foot.line("result", &format!("{} ({sample})", outcome.text));
+    }
+    let clock = match report.target.movable_clock {
+        true => "with a clock that Lookback moves",
+        false => "in real time",
+    };
+    let head = sanitised(&format!("{}, {clock}", name(report)));
+    format!("{head}\n\n{}\n{}", table.text(), foot.text())
+}
+
+/// The table of a page.
+pub fn section(report: &Judged) -> Markup {
+    let style = |row: &Row| match row.answer {
+        Answer::Kept => "good",
+        Answer::Broken => "bad",
+        Answer::NotOffered | Answer::NotJudged => "quiet",
+    };
+    html! {
+        h2 { "Promises" }
+        table.paths {
+            @for row in &report.promises {
+                tr {
+                    th scope="row" { (row.text) }
+                    td class=(style(row)) {
+                        @match row.case {
+                            Some(id) => a href={ "#" (id) } { (row.in_words()) },
+                            None => (row.in_words()),
+                        }
+                        @if !row.left_out.is_empty() { "; left out: " (row.left_out.join("; ")) }
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// A test for each promise. Unless the promises `decide` the outcome, none fails.
+pub fn junit_tests(report: &Judged, decide: bool) -> impl Iterator<Item = Test> {
+    report.promises.iter().map(move |row| Test {
+        suite: PROFILE.to_owned(),
+        class: row.id.to_owned(),
+        name: row.text.to_owned(),
+        status: match (row.answer, row.case) {
+            (Answer::Kept, _) => Status::Passed,
+            (Answer::Broken, _) if decide => Status::Unexpected,
+            (Answer::NotJudged, Some(_)) if decide => Status::NotJudged,
+            _ => Status::Expected,
+        },
+        kind: row.answer.word().to_owned(),
+        message: row.in_words(),
+        details: row.repeat(report).unwrap_or_default().to_owned(),
+        took_s: 0.0,
+    })
+}
+
+/// A table with a row for each promise and a column for each report.
+pub fn markdown(reports: &[Judged]) -> String {
+    let line = |first: &str, cell: &dyn Fn(&Judged) -> String| {
+        let cells = Vec::from_iter(reports.iter().map(cell));
+        format!("| {first} | {} |\n", cells.join(" | "))
+    };
+    let mut table = line("promise", &name) + &line("---", &|_| "---".to_owned());
+    for (index, promise) in crate::check::Promise::all().iter().enumerate() {
+        table += &line(&promise.text, &|report| match report.promises.get(index) {
+            Some(row) if row.answer == Answer::Broken => "**broken**".to_owned(),
+            row => row.map_or("", |it| it.answer.word()).to_owned(),
+        });
+    }
+    table
+}
