@@ -20,6 +20,8 @@ from manual.pages import shows
 from manual.shell import environment
 
 SHORTER = {"--minutes": "0.01", "--seconds": "2", "--seeds": "1", "--steps": "20"}
+SAMPLES = ["promises", "smoke"]
+FIRST = ["lookback", "check", "--profile", "promises"]
 UNDECIDED = 3
 REAL_CLOCK = ["--lacks", "movable-clock"]
 
@@ -32,7 +34,7 @@ def export(server: Server) -> str:
 def abridged(words: list[str]) -> list[str]:
     """Return the same command with less work."""
     shorter = [SHORTER.get(option, word) for option, word in zip(["", *words], words, strict=False)]
-    is_whole_catalogue = words[1:2] == ["check"] and not {"--case", "--filter", "--level", "smoke"} & set(words)
+    is_whole_catalogue = words[1:2] == ["check"] and not {"--case", "--filter", "--level", *SAMPLES} & set(words)
     return [*shorter, "--filter", "backup-create/copies-*"] if is_whole_catalogue else shorter
 
 
@@ -54,7 +56,9 @@ def run(words: list[str], folder: str, moto: str) -> bool:
     may_be_undecided = words[1:2] in (["soak"], ["history"]) and "--sql" not in words
     succeeded = ended.returncode == 0 or (ended.returncode == UNDECIDED and may_be_undecided)
     if shows_defect:
-        succeeded = ended.returncode == 1 and shows(ended.stdout, readers.readme_first_result().text)
+        succeeded = ended.returncode == 1 and shows(ended.stdout, readers.readme_promises("moto").text)
+    elif words == FIRST:
+        succeeded = succeeded and shows(ended.stdout, readers.readme_promises("model").text)
     if not succeeded:
         print(ended.stdout, ended.stderr)
     return succeeded
@@ -73,7 +77,7 @@ def main() -> int:
     parser.add_argument("--unabridged", action="store_true")
     parser.add_argument("--moto", required=True, help="the path of moto_server")
     options = parser.parse_args()
-    lines = [*(it.text for it in readers.readme_commands()), *readers.readme_inline_commands()]
+    lines = [shlex.join(FIRST), *(it.text for it in readers.readme_commands()), *readers.readme_inline_commands()]
     commands = [words if options.unabridged else abridged(words) for words in map(shlex.split, lines)]
     with_clock = [it for it in commands if it[1] in ("check", "explore") and "--start-cmd" in it]
     # On a real clock, the commands mostly wait.

@@ -27,9 +27,9 @@ def readme_inline_commands() -> list[str]:
     return re.findall(r"`(lookback [\w-]+ [^`]+)`", source(PAGES["README"]))
 
 
-def readme_first_result() -> Block:
-    """Return the output that the README shows for its first check of moto."""
-    return block("README", "FAIL  pitr-restore/")
+def readme_promises(service: str) -> Block:
+    """Return what the README shows of the promises of `model` or of `moto`."""
+    return block("README", "all 6 promises are kept" if service == "model" else "    broken: ")
 
 
 def recovery_guide() -> Iterator[Block]:
@@ -59,7 +59,7 @@ def claims() -> Iterator[tuple[Part, str]]:
     applied = [it for it in _parts(blocks("server")) if re.match("HTTP_PROXY=.* tofu apply", it.text)]
     for test, reading, parts in [
         ("conformance/packages/readme.py", "readers.readme_commands()", list(readme_commands())),
-        ("conformance/packages/readme.py", "readers.readme_first_result()", _parts([readme_first_result()])),
+        ("conformance/packages/readme.py", "readers.readme_promises(", _parts(map(readme_promises, ["model", "moto"]))),
         ("conformance/packages/guide.py", "readers.recovery_guide()", _parts(recovery_guide())),
         ("conformance/tests/clients/gate_guide.py", "readers.ci_guide()", _parts(followed)),
         (

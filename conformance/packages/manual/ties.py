@@ -12,10 +12,9 @@ RUST_TEST = "conformance/rehearsal/tests/rehearsal/disaster.rs"
 OWN_STORE = "sim/examples/own_store/store.rs"
 # For a command: a file, and the text by which that file does the same.
 SAME = {
-    "cargo build --locked --bins": (".ci/run", "cargo build --locked --profile ci --bins"),
+    "cargo run --locked -- check --profile promises": (".ci/run", "cargo run --locked -- check --profile promises &&"),
     USE_BUILD: (".github/workflows/ci.yml", USE_BUILD),
-    "cargo run": (".ci/run", "cargo run --locked &&"),
-    "cargo test": (".ci/run", "cargo test --locked --no-fail-fast"),
+    "cargo test --locked": (".ci/run", "cargo test --locked --profile ci --features slow"),
     "cargo run --release --example own_store": ("sim/Cargo.toml", '[[example]]\nname = "own_store"\ntest = true'),
     "python3 -m venv .venv && . .venv/bin/activate": (PACKAGES, "-m venv"),
 }
@@ -32,7 +31,7 @@ def installation(requirements: list[str], part: Part) -> str:
     for name in requirements:
         if name in (WHEEL, f"{WHEEL}[boto3]"):
             _has(f"{WHEEL}/pyproject.toml", "\nboto3 = [", part)
-            tests.add(_has(PACKAGES, "s/^LOOKBACK_PROGRAMS=[^ ]* pip install ", part))
+            tests.add(_has(PACKAGES, "s/.*LOOKBACK_PROGRAMS=[^ ]* pip install ", part))
         elif name == "pytest":
             tests.add(_has(PACKAGES, " pytest ", part))
         else:

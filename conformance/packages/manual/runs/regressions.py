@@ -59,12 +59,3 @@ def defects_under_faults(shell: Shell, ministack: Part, dynalite: Part, roto: Pa
         ]
         require(titles, f"{command}\nhas no row")
         shell.run(command, 1, *titles, options=f"--seed {seed} --regressions {name}")
-
-
-@example("README", "takes effect twice")
-def forgotten_token(shell: Shell, output: Part) -> None:
-    """The README shows one row of that table."""
-    shell.link("conformance")
-    service = f'--start-cmd "$({PEER} command ministack --persistent)" --persistent --clean-stops'
-    options = "--seed 8 --steps 60 --small-data --lacks backups,pitr,imports,ttl"
-    shell.compare(shell.run(f"lookback explore {service} {options}", 1), output)

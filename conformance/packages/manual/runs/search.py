@@ -13,11 +13,11 @@ SHORT_EXPLORE = "--seed 7 --steps 100 --focus items --jobs 1"
 SHORT_SOAK = "--seed 7 --seconds 200 --clients 1"
 
 
-@example("README", "lookback explore", "shrunk to 2 calls")
-def saved_test(shell: Shell, explore: Part, sample: Part) -> None:
+@example("README", "lookback explore")
+def saved_test(shell: Shell, explore: Part) -> None:
     """The written test and its case fail on moto, and pass on the model."""
     shell.peer("moto", "moto_server")
-    shell.compare(shell.run(explore, 1), sample)
+    shell.run(explore, 1, "shrunk to 2 calls: UpdateItem", 'ReturnValues="UPDATED_NEW"')
     shell.pytest("pytest.ini", "")
     moto = start_moto(shell)
     shell.run(f"DYNAMODB_ENDPOINT={moto} pytest found", 1, "1 failed")

@@ -21,13 +21,11 @@ def slow_restore(shell: Shell, gate: Part, sample: Part) -> None:
     shell.compare(shell.run(gate, 1, options=RESTORES), sample, rf"(?!1 defect| 1 defect| 10 %){FIGURES}")
 
 
-@example("README", "lookback bench", " operation ")
-def beside_the_reference(shell: Shell, bench: Part, sample: Part) -> None:
-    """The sample's figures are those of the published measurement."""
+@example("README", "lookback bench")
+def beside_the_reference(shell: Shell, bench: Part) -> None:
+    """The two services are those of the README."""
     shell.peer("moto", "moto_server")
     shell.run(bench, 0, "operation…connections…moto…GetItem", options="--minutes 0.01")
-    shell.link("docs")
-    shell.compare(shell.run("lookback bench --report docs/data/benchmarks.json", 0), sample)
 
 
 @example("results", "--peers")
