@@ -67,10 +67,10 @@ jobs:
       - uses: Swatinem/rust-cache@v2
         with: { cache-on-failure: true }
       - run: |
-          cargo build --locked --bins
+          cargo run --locked -- check --profile promises
           export PATH="$PWD/target/debug:$PATH"
-          lookback check --filter 'data-*/story-short'
-      - run: cargo test --locked --no-fail-fast
+          lookback simulate --system reference --seeds 8
+      - run: cargo test --locked --features slow --no-fail-fast
   container:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04

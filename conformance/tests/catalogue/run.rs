@@ -1,5 +1,4 @@
-//! Runs every JSON test case in `corpus/cases` on the in-process reference model, as one test per case, named by its
-//! id.
+//! Runs JSON test cases of `corpus/cases` on the in-process reference model, as one test per case, named by its id.
 //!
 //! Cases that need HTTP are skipped here; `lookback check` and `tests/product/reference.rs` run them.
 #![allow(
@@ -20,7 +19,7 @@ use lookback_conformance::run::{Options, Verdict, run_case};
 use lookback_conformance::target::model::Model;
 use lookback_reference::Settings;
 
-fn main() {
+pub fn on_the_model(is_chosen: fn(&Case) -> bool) {
     let arguments = Arguments::from_args();
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../corpus");
     let corpus = Corpus::load(&Source::Folder(folder)).unwrap_or_else(|error| panic!("{error:?}"));
@@ -35,6 +34,7 @@ fn main() {
         .cases
         .into_iter()
         .enumerate()
+        .filter(|(_, case)| is_chosen(case))
         .map(|(case_index, case)| {
             let handle = runtime.handle().clone();
             Trial::test(case.id.clone(), move || {

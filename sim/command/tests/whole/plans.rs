@@ -35,23 +35,24 @@ fn plans_round_trip_through_json() {
 /// The files are in the format of the first release (commit 81a9360).
 #[test]
 fn plans_and_results_of_the_first_release_round_trip() {
-    let plan = include_str!("../../../conformance/tests/compatibility/plan.json");
+    let plan = include_str!("../../../../conformance/tests/compatibility/plan.json");
     assert_eq!(Plan::from_json(plan).unwrap().to_json(), plan);
-    let results = include_str!("../../../conformance/tests/compatibility/campaign.json");
+    let results = include_str!("../../../../conformance/tests/compatibility/campaign.json");
     assert_eq!(Campaign::from_json(results).unwrap().to_json(), results);
 }
 
 #[test]
 fn plans_and_results_of_commit_5d9ecff_round_trip() {
-    let plan = include_str!("../../../conformance/tests/compatibility/5d9ecff/plan.json");
+    let plan = include_str!("../../../../conformance/tests/compatibility/5d9ecff/plan.json");
     assert_eq!(Plan::from_json(plan).unwrap().to_json(), plan);
-    let results = include_str!("../../../conformance/tests/compatibility/5d9ecff/campaign.json");
+    let results = include_str!("../../../../conformance/tests/compatibility/5d9ecff/campaign.json");
     assert_eq!(Campaign::from_json(results).unwrap().to_json(), results);
 }
 
 #[test]
 fn the_results_of_a_shard_of_commit_08a0cc1c_round_trip() {
-    let results = include_str!("../../../conformance/tests/compatibility/08a0cc1c/campaign.json");
+    let results =
+        include_str!("../../../../conformance/tests/compatibility/08a0cc1c/campaign.json");
     assert_eq!(ResultFile::from_json(results).unwrap().to_json(), results);
 }
 

@@ -1,0 +1,7 @@
+//! The cases of the catalogue that have many or large items, on the model.
+
+mod run;
+
+fn main() {
+    run::on_the_model(lookback_conformance::case::Case::has_bulk_data);
+}

@@ -1,0 +1,24 @@
+//! A few seeds of both simulations, from end to end. The slow tier has the campaigns and the planted bugs.
+#![cfg(madsim)]
+#![allow(clippy::unwrap_used)]
+
+use std::process::Command;
+
+fn assert_passes(options: &[&str]) {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_lookback-simulate"));
+    command.current_dir(env!("CARGO_TARGET_TMPDIR"));
+    let output = command.arg("simulate").args(options).output().unwrap();
+    let [out, err] = [&output.stdout, &output.stderr].map(|it| String::from_utf8_lossy(it));
+    assert!(output.status.success(), "{out}{err}");
+    assert!(out.contains("to within a minute"), "{out}");
+}
+
+#[test]
+fn the_reference_model_keeps_its_promises() {
+    assert_passes(&["--system", "reference", "--seeds", "4"]);
+}
+
+#[test]
+fn the_raft_store_keeps_its_promises() {
+    assert_passes(&["--seeds", "2"]);
+}
