@@ -5,6 +5,7 @@
 
 use std::process::ExitCode;
 
+use lookback_cases::case::fault::Fault;
 use lookback_machine::{Feature, Plan, Program, stories};
 use serde_json::Value;
 
@@ -47,6 +48,9 @@ fn print_checksums() {
     for (seed, number) in (0..4).flat_map(|seed| (0..48).map(move |it| (seed, it))) {
         let plan = Plan::new(seed, number, seed > 0);
         print(&format!("seed {seed}, program {number}"), plan.draw());
+let faults = [&Fault::OF_NETWORK[..], &[Fault::CleanStop, Fault::Kill]].concat();
+let disturbed = plan.clone().with_one_of(&faults).draw();
+print(&format!("seed {seed}, program {number}, faults"), disturbed);
         print(
             &format!("seed {seed}, program {number}, real clock"),
             plan.on_real_clock(75).draw(),
