@@ -8,7 +8,8 @@ use std::sync::Arc;
 
 use libtest_mimic::Trial;
 use lookback_cases::case::fault::Fault;
-use lookback_cases::run::{CaseResult, judge_case};
+use lookback_cases::program::Program;
+use lookback_cases::run::{CaseResult, judge_program};
 use lookback_conformance::case::{Case, load};
 use lookback_conformance::corpus::Corpus;
 use lookback_conformance::explore::recovery::{Explorer, Settings, Summary};
@@ -196,9 +197,9 @@ fn run<T>(work: impl Future<Output = T>) -> T {
     runtime.unwrap().block_on(work)
 }
 
-async fn judge(defect: Defect, choices: Choices, case: Case) -> CaseResult {
+async fn judge(defect: Defect, choices: Choices, case: Program) -> CaseResult {
     let target = service::target(defect, choices);
-    judge_case(&*target, &case, 0, &Options::new())
+    judge_program(&*target, &case, 0, &Options::new())
         .await
         .unwrap()
 }
@@ -214,7 +215,7 @@ impl Row {
 
     async fn shrunk(&self) -> Reproduction {
         let (case, service) = (self.case(), |case| judge(self.1, Choices::typical(), case));
-        let findings = service(case.clone())
+        let findings = service(case.program())
             .await
             .failure
             .expect("the case passes");
@@ -236,7 +237,7 @@ impl Row {
             (Defect::None, Choices::adversarial(3)),
             (Defect::DropsRunningJobs, Choices::typical()),
         ] {
-            let result = judge(defect, choices, self.case()).await;
+            let result = judge(defect, choices, self.case().program()).await;
             assert_eq!(result.verdict, Verdict::Pass, "{defect:?}: {result:?}");
         }
         let shrunk = self.shrunk().await;

@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use libtest_mimic::Trial;
+use lookback_cases::program::Program;
 use lookback_conformance::case::{Case, load};
-use lookback_conformance::run::{CaseResult, Options, Verdict, judge_case};
+use lookback_conformance::run::{CaseResult, Options, Verdict, judge_program};
 use lookback_conformance::target::Target;
 use lookback_conformance::target::model::Model as ModelTarget;
 use lookback_machine::Plan;
@@ -364,12 +365,12 @@ fn target_of(defect: &Mutant) -> Arc<dyn Target> {
     }
 }
 
-async fn judge(target: Arc<dyn Target>, case: Case) -> CaseResult {
+async fn judge(target: Arc<dyn Target>, case: Program) -> CaseResult {
     let options = Options {
         compares_fields_of: Some(ID),
         ..Options::new()
     };
-    Box::pin(judge_case(&*target, &case, 0, &options))
+    Box::pin(judge_program(&*target, &case, 0, &options))
         .await
         .unwrap()
 }
@@ -395,7 +396,7 @@ fn wrong_fields(result: &CaseResult) -> Vec<(&str, &Finding)> {
 
 async fn is_found_and_checked(defect: Mutant, title: &str) {
     let case = program();
-    let result = judge(target_of(&defect), case.clone()).await;
+    let result = judge(target_of(&defect), case.program()).await;
     let mut found = wrong_fields(&result);
     // An edit of a file leaves its checksum behind.
     let is_of_files = matches!(defect.layer, Layer::ExportFiles(_));
@@ -408,7 +409,7 @@ async fn is_found_and_checked(defect: Mutant, title: &str) {
     file["title"] = title.into();
     let case = load::parse("saved/case", "saved/case", &file.to_string()).unwrap();
     assert_eq!(
-        judge(target_of(&defect), case.clone()).await.verdict,
+        judge(target_of(&defect), case.program()).await.verdict,
         Verdict::Fail
     );
     let limits = Limits {
@@ -445,7 +446,7 @@ async fn any_legal_service_passes() {
             choices,
             ..Settings::default()
         };
-        let result = judge(Arc::new(ModelTarget::new(settings)), case).await;
+        let result = judge(Arc::new(ModelTarget::new(settings)), case.program()).await;
         assert_eq!(wrong_fields(&result), []);
     }
 }
@@ -471,7 +472,7 @@ async fn an_unusual_service_passes() {
         }
     });
     assert_eq!(
-        wrong_fields(&judge(target_of(&unusual), program()).await),
+        wrong_fields(&judge(target_of(&unusual), program().program()).await),
         []
     );
 }

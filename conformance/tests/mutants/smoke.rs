@@ -72,7 +72,8 @@ fn quick() -> CheckArgs {
 
 /// Whether a case may be in the profile: it is quick, and waits for no real timer, or may end where one would be needed.
 fn is_eligible(case: &Case) -> bool {
-    let needs_timer = case.waits_for_expiry() && case.dimension() != Some(Dimension::TimeToLive);
+    let needs_timer =
+        case.program().waits_for_expiry() && case.dimension() != Some(Dimension::TimeToLive);
     quick().has_time_for(case, true) && !needs_timer && case.unspecified.is_none()
 }
 

@@ -20,9 +20,8 @@ use std::path::{Path, PathBuf};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use serde_json::{Map, Value};
 
-use crate::bind::mentions;
-use crate::case::paths::flattened;
 use crate::case::step::OtherCaller;
+use crate::case::step::flattened;
 use crate::case::{Case, Step, TableSpec};
 use crate::check::{SelectionError, add_case_file, case_file_id, find_case};
 use crate::corpus::Corpus;
@@ -109,7 +108,7 @@ fn script_of_case_in(
         }
     }
     let default = quote(endpoint.unwrap_or("http://127.0.0.1:8000"));
-    let faults = case.faults();
+    let faults = Vec::from_iter(case.program().faults());
     if case.has_generated_data() || !faults.is_empty() {
         let why = match faults.is_empty() {
             true => "The generated data of this case is too large for the AWS CLI",
@@ -119,8 +118,7 @@ fn script_of_case_in(
             "{why}, so this script runs Lookback.\n\
              If the case fails, give the script `--pytest DIR`, which writes a short standalone test. Its steps:"
         ));
-        let steps = case.source.get("steps").and_then(Value::as_array);
-        for step in steps.into_iter().flatten() {
+        for step in case.written_steps() {
             script.comment(&format!("  {step}"));
         }
         write_generated_objects(&mut script, case, is_verbose);
@@ -159,7 +157,8 @@ fn without_generated_data(case: &Case, is_own: bool) -> Option<Case> {
     // The bulk data of the catalogue is always too large.
     (case.has_generated_data() && (is_own || !case.has_bulk_data())).then_some(())?;
     let plain = lookback_reproduce::spelled_out(case)?;
-    (!case.has_bulk_data() || plain.source.to_string().len() <= BULK_BYTES_MAX).then_some(())?;
+    (!case.has_bulk_data() || plain.program().file().to_string().len() <= BULK_BYTES_MAX)
+        .then_some(())?;
     let fits = |step: &Step| match step {
         Step::Call(call) => call.input.to_string().len() <= REQUEST_BYTES_MAX,
         Step::Put(put) => {
@@ -197,7 +196,8 @@ fn write_generated_objects(script: &mut Script, case: &Case, is_verbose: bool) {
 fn body(case: &Case) -> String {
     let mut script = Script::default();
     write_cleanup(&mut script, case);
-    let needs_transient_status = relies_on_transient_status(&case.steps);
+    let program = case.program();
+    let needs_transient_status = relies_on_transient_status(&program.steps);
     if needs_transient_status {
         script.print_note(TRANSIENT_STATUS_NOTE);
         script.line("");
@@ -209,7 +209,7 @@ fn body(case: &Case) -> String {
         ));
         write_table(&mut script, case, name, spec);
     }
-    if mentions(&case.source, "account") || mentions(&case.source, "partition") {
+    if program.mentions("account") || program.mentions("partition") {
         write_account(&mut script, case);
     }
     for name in &case.buckets {
@@ -267,7 +267,7 @@ fn write_table(script: &mut Script, case: &Case, name: &str, spec: &TableSpec) {
         ("created", "/Table/CreationDateTime"),
     ] {
         let binding = format!("{name}.{field}");
-        if mentions(&case.source, &binding) {
+        if case.program().mentions(&binding) {
             script.bind(&binding, pointer);
         }
     }

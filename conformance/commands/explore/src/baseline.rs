@@ -159,7 +159,7 @@ impl<'a> Builds<'a> {
     /// # Errors
     /// A build cannot be reached.
     pub async fn replay(&self, cases: &[Case], summary: &mut Summary) -> Result<(), CommandError> {
-        let samples = Vec::from_iter(cases.iter().map(|it| Sample::saved(it.clone())));
+        let samples = Vec::from_iter(cases.iter().map(|it| Sample::saved(it.program())));
         let runs = self.change.run(&samples).await?;
         summary.replayed += runs.len() as u64;
         let runs = samples.into_iter().zip(runs).map(|(sample, run)| {
@@ -311,7 +311,11 @@ impl<'a> Builds<'a> {
             state.compared_calls + state.compared_recoveries > 0
         };
         let is_needed = !has_compared && !self.control.ended.load(Ordering::Relaxed);
-        let samples = Vec::from_iter(table_probe().filter(|_| is_needed).map(Sample::saved));
+        let samples = Vec::from_iter(
+            table_probe()
+                .filter(|_| is_needed)
+                .map(|it| Sample::saved(it.program())),
+        );
         Ok(match self.baseline.run(&samples).await?.pop() {
             Some(Run::Case(it)) if !it.run.trail.has_created_table() => Some(it.run),
             _ => None,

@@ -6,13 +6,14 @@ use std::sync::Arc;
 
 use lookback_cases::case::{Case, load};
 use lookback_cases::finding::RecoveryPath as Path;
-use lookback_machine::{Feature, Origin, Program};
-use lookback_traffic::recovery::{self as frozen, Script, situation};
+use lookback_cases::program::Program;
+use lookback_machine::{Feature, Origin, Script};
+use lookback_traffic::recovery::{self as frozen, situation};
 
 /// A recovery program.
 #[derive(Clone, Debug)]
 pub(crate) enum Drawn {
-    Machine(Arc<Program>),
+    Machine(Arc<Script>),
     /// Only `--expectations` takes these.
     Frozen(Arc<Frozen>),
 }
@@ -20,7 +21,7 @@ pub(crate) enum Drawn {
 #[derive(Debug)]
 pub(crate) struct Frozen {
     pub program: frozen::Program,
-    pub script: Script,
+    pub script: frozen::Script,
     origins: Vec<Origin>,
 }
 
@@ -62,14 +63,14 @@ impl Drawn {
 
     /// The operation that a step of its case comes from, and what the step checks.
     pub fn origin(&self, step: usize) -> Option<&Origin> {
-        match self {
-            Self::Machine(it) => it.steps.get(step).map(|it| &it.1),
-            Self::Frozen(it) => it.origins.get(step),
-        }
+        self.origins().nth(step)
     }
 
-    pub fn origins(&self) -> impl Iterator<Item = &Origin> {
-        (0..).map_while(|step| self.origin(step))
+    pub fn origins(&self) -> std::slice::Iter<'_, Origin> {
+        match self {
+            Self::Machine(it) => it.origins.iter(),
+            Self::Frozen(it) => it.origins.iter(),
+        }
     }
 
     pub fn operation_count(&self) -> u64 {
@@ -95,21 +96,21 @@ impl Drawn {
         }
     }
 
-    /// Its case, if it has this position in its batch.
-    pub fn case(&self, position: usize) -> Case {
+    /// What the runner takes, if it has this position in its batch.
+    pub fn runnable(&self, position: usize) -> Program {
         match self {
-            Self::Machine(it) => it.case(id_at(position)),
-            Self::Frozen(_) => (self.parsed(position))
-                .unwrap_or_else(|why| unreachable!("a generated case is invalid: {why}")),
+            Self::Machine(it) => it.named(id_at(position)),
+            Self::Frozen(_) => match self.parsed(position) {
+                Ok(case) => case.program(),
+                Err(why) => unreachable!("a generated case is invalid: {why}"),
+            },
         }
     }
 
-    /// Like [`Self::case`], for a program that was cut, and so may no longer be a valid case.
+    /// Its case. A program that was cut may no longer have a valid one.
     pub fn parsed(&self, position: usize) -> Result<Case, String> {
-        let (id, text) = (
-            id_at(position),
-            self.case_file("A recovery program", "", ""),
-        );
+        let text = self.case_file("A recovery program", "", "");
+        let id = id_at(position);
         load::parse(&id, &id, &text).map_err(|it| it.to_string())
     }
 }
@@ -148,7 +149,7 @@ impl From<frozen::Program> for Planned {
 
 impl Planned {
     pub fn of_machine(
-        draw: impl Fn() -> Program + Send + Sync + 'static,
+        draw: impl Fn() -> Script + Send + Sync + 'static,
         probed: Option<Feature>,
         steps: u64,
     ) -> Self {

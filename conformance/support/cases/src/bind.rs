@@ -56,6 +56,10 @@ impl Bindings {
         self.values.insert(name.into(), value.into());
     }
 
+    pub(crate) fn values(&self) -> &BTreeMap<String, Value> {
+        &self.values
+    }
+
     pub(crate) fn take(&mut self, name: &str) -> Option<Value> {
         self.values.remove(name)
     }

@@ -22,11 +22,11 @@ pub(crate) mod trace;
 
 use serde_json::Value;
 
-use crate::case::{Case, Step};
 use crate::finding::{Blamed, Finding, Findings, Insight, Kind, Place, RecoveryPath};
 use crate::finding::{StepId, StepKind, Tier};
 use crate::judge::wrong::Compared;
 use crate::pattern::item::{are_equal, differing_names, equal};
+use crate::program::{Action, Program};
 use crate::transcript::{State, Transcript};
 
 /// The blame for an item that is wrong in a table whose writes are the cause.
@@ -81,9 +81,9 @@ pub(crate) fn findings(
 
 /// Names the path by which the items of a step came, within the top-level step `index`, in the findings that are that path's
 /// fault. Where they came by none, there is nothing to choose between.
-pub(crate) fn name_path(case: &Case, index: usize, step: &Step, findings: &mut Findings) {
+pub(crate) fn name_path(program: &Program, index: usize, step: &Action, findings: &mut Findings) {
     let is_data = findings.tier() == Tier::Data;
-    let path = RecoveryPath::of_compared_items(case, index, step);
+    let path = RecoveryPath::of_compared_items(program, index, step);
     for finding in &mut findings.0 {
         finding.blamed = match (finding.blamed, path) {
             (Blamed::Step, Some(path)) if is_data => Blamed::Path(path),

@@ -40,10 +40,11 @@ use serde::Deserialize;
 
 pub use expectation::{Crc, Expectation, OneOrMany, Quantity};
 pub use files::{ExportStep, ObjectStep, ObjectsStep, PutStep};
-pub(crate) use step::kinds;
+
 pub use step::{CallStep, EachStep, ItemsStep, LetStep, PagesStep, Raw, Step, TableStep, WaitStep};
+pub(crate) use stories::{DETOURS, is_story_id};
 #[doc(hidden)]
-pub use stories::{DETOURS, ITSELF, MEANWHILE, TOGETHER, ion_line};
+pub use stories::{ITSELF, ion_line};
 pub use table::TableSpec;
 
 /// A test of one behaviour: a title, the clauses that it checks, and the steps.
@@ -110,21 +111,18 @@ impl Case {
 
     /// The sum of the case's `wait_s` steps, in seconds.
     pub fn waits_s(&self) -> f64 {
-        waits_s(&self.steps, LAG_WAIT_S)
+        waits_s(&self.steps)
     }
 
-    /// Like [`Self::waits_s`], on a service whose latest restorable time does not lag.
+    /// Its steps as they are written in its file.
     #[doc(hidden)]
-    pub fn waits_s_without_lag(&self) -> f64 {
-        waits_s(&self.steps, NO_LAG_WAIT_S)
+    pub fn written_steps(&self) -> &[serde_json::Value] {
+        crate::json::Json::list(&self.source, "steps")
     }
 
-    /// Whether the case sets a time to live, and lets enough time pass for items to be deleted.
-    #[doc(hidden)]
-    pub fn waits_for_expiry(&self) -> bool {
-        let text = self.source.to_string();
-        text.contains("UpdateTimeToLive")
-            && (self.waits_s() >= EXPIRY_WAIT_S_MIN || text.contains("every_s"))
+    /// A field that the format has gained since this type was released.
+    fn later_field<'c, T: Deserialize<'c>>(&'c self, name: &str) -> Option<T> {
+        T::deserialize(self.source.get(name)?).ok()
     }
 }
 
@@ -142,18 +140,22 @@ impl WaitStep {
     pub(crate) fn is_for_lag(&self) -> bool {
         matches!(&self.wait_s, Quantity::Binding(name) if name == "lag")
     }
+
+    /// A length that is only known at run time counts as 0.
+    #[doc(hidden)]
+    pub fn length_s(&self, lag_s: f64) -> f64 {
+        let unknown_s = if self.is_for_lag() { lag_s } else { 0.0 };
+        self.wait_s.number().unwrap_or(unknown_s)
+    }
 }
 
-fn waits_s(steps: &[Step], lag_s: f64) -> f64 {
-    steps
-        .iter()
-        .map(|step| match step {
-            Step::Wait(wait) if wait.is_for_lag() => lag_s,
-            Step::Wait(wait) => wait.wait_s.number().unwrap_or(0.0),
-            Step::Each(each) => each.rounds() as f64 * waits_s(&each.steps, lag_s),
-            _ => 0.0,
-        })
-        .sum()
+fn waits_s(steps: &[Step]) -> f64 {
+    let lengths = steps.iter().map(|step| match step {
+        Step::Wait(wait) => wait.length_s(LAG_WAIT_S),
+        Step::Each(each) => each.rounds() as f64 * waits_s(&each.steps),
+        _ => 0.0,
+    });
+    lengths.sum()
 }
 
 pub use lookback_client::Need;

@@ -12,7 +12,7 @@
 //! | `writes` | what follows from the writes: the times of export records, and the count of a backup |
 //!
 //! A difference fails no case and ends none. It is one of the further findings of the trail, with an [`Assertion`] from which the
-//! shrinker makes an ordinary check.
+//! shrinker makes an ordinary check. A comparison that could not be made is never taken for an equal one: the trail has its reason.
 
 mod classes;
 mod compare;
@@ -26,7 +26,18 @@ mod writes;
 pub(crate) use files::times_of;
 pub(crate) use shadow::Shadow;
 
-use crate::finding::{Assertion, FROM_MODEL, Source};
+use crate::finding::{Assertion, FROM_MODEL, Finding, Source};
+use crate::verdict::trail::NotCompared;
+
+pub(crate) enum Comparison {
+    Equal,
+    /// With the differences that are new to the program.
+    Different(Vec<Finding>),
+    NotMade(NotCompared),
+}
+
+/// The differences of one comparison, or why it was not made.
+type Differences = Result<Vec<Finding>, NotCompared>;
 
 fn table_name(name_or_arn: &str) -> &str {
     name_or_arn.rsplit('/').next().unwrap_or(name_or_arn)

@@ -17,7 +17,7 @@ use serde_json::Value;
 use crate::finding::{Findings, StepId};
 use crate::transcript::evidence::Evidence;
 use crate::verdict::Observed;
-use crate::verdict::trail::{Exchange, Subject};
+use crate::verdict::trail::{Exchange, NotCompared, Subject};
 use mismatches::Mismatches;
 
 #[derive(Debug, Default)]
@@ -39,6 +39,7 @@ pub enum Fact {
     Observed(String),
     /// The last failure has kept the case from comparing items.
     NotCompared(Gap),
+    FieldsNotCompared(NotCompared),
     /// The files of an export could not be read, so its format is not judged.
     UnreadExport,
     /// A variable has no value because its step has failed. Requests that need it are not sent.

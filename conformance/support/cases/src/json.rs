@@ -1,11 +1,23 @@
 //! Reads JSON that may have any shape: a case, a request, or the response of a service with defects.
 
+use std::borrow::BorrowMut;
+
 use lookback_client::{Answer, Request};
 use serde_json::Value;
 
-/// Each `path` is the name of a field, or a JSON pointer.
+/// Each `path` is the name of a field, or a JSON pointer, of which the empty one is the whole value.
 pub trait Json {
     fn field(&self, path: &str) -> Option<&Value>;
+
+    /// Null if it is absent.
+    fn at(&self, path: &str) -> &Value {
+        self.field(path).unwrap_or(&Value::Null)
+    }
+
+    /// Whether it is there, and not null.
+    fn has(&self, path: &str) -> bool {
+        !self.at(path).is_null()
+    }
 
     fn text(&self, path: &str) -> Option<&str> {
         self.field(path)?.as_str()
@@ -17,13 +29,44 @@ pub trait Json {
 
     /// Empty if there is no list.
     fn list(&self, path: &str) -> &[Value] {
-        self.field(path).map_or(&[], elements)
+        elements(self.at(path))
+    }
+
+    fn fields(&self, path: &str) -> impl Iterator<Item = (&String, &Value)> {
+        self.at(path).as_object().into_iter().flatten()
+    }
+
+    /// Sets a field of an object. Null becomes one.
+    fn set(&mut self, name: &str, value: impl Into<Value>)
+    where
+        Self: BorrowMut<Value>,
+    {
+        match self.borrow_mut() {
+            Value::Object(fields) => drop(fields.insert(name.to_owned(), value.into())),
+            null @ Value::Null => *null = Value::from_iter([(name, value.into())]),
+            _ => {}
+        }
+    }
+
+    /// Removes a field or an element, and returns it.
+    fn unset(&mut self, path: &str) -> Option<Value>
+    where
+        Self: BorrowMut<Value>,
+    {
+        let (parent, name) = path.rsplit_once('/').unwrap_or(("", path));
+        match self.borrow_mut().pointer_mut(parent)? {
+            Value::Array(list) => {
+                let index = name.parse().ok().filter(|it| *it < list.len())?;
+                Some(list.remove(index))
+            }
+            other => other.as_object_mut()?.remove(&unescaped(name)),
+        }
     }
 }
 
 impl Json for Value {
     fn field(&self, path: &str) -> Option<&Value> {
-        match path.starts_with('/') {
+        match path.is_empty() || path.starts_with('/') {
             true => self.pointer(path),
             false => self.get(path),
         }
@@ -56,11 +99,9 @@ pub fn anywhere(value: &Value, test: &impl Fn(&Value) -> bool) -> bool {
         }
 }
 
-/// Sets a field, if the value is an object.
-pub fn set_field(object: &mut Value, name: &str, value: impl Into<Value>) {
-    if let Value::Object(fields) = object {
-        fields.insert(name.to_owned(), value.into());
-    }
+/// The name that a segment of a JSON pointer stands for.
+pub fn unescaped(segment: &str) -> String {
+    segment.replace("~1", "/").replace("~0", "~")
 }
 
 /// An error within a value: the JSON pointer, and what is wrong there.

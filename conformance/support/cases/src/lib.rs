@@ -8,9 +8,9 @@
 //!
 //! | stage | modules |
 //! | --- | --- |
-//! | helpers | `json`: reads JSON of any shape; `sync`: locks |
+//! | helpers | `json`: reads and edits JSON of any shape; `sync`: locks |
 //! | finding | `finding`: what a case has found, as data; `words`: the same for people; `verdict`: the result of a case, and the checks that it rests on |
-//! | case | [`case`]: the file format; [`bind`]: `${...}` and computed values; [`pattern`]: what a response must match; [`corpus`]: clauses, records and cases |
+//! | case | [`case`]: the file format; `program`: what a case does, as the runner takes it; [`bind`]: `${...}` and computed values; [`pattern`]: what a response must match; [`corpus`]: clauses, records and cases |
 //! | judge | `judge`: compares responses and items with a case; `released`: findings in the form of the released API |
 //! | blame | `transcript`: what a case has done to its tables, and what they showed; `blame`: whose fault a wrong item is |
 //! | journal | `journal`: what has happened in a run of a case, from which its result, its transcript and its recording follow |
@@ -18,6 +18,10 @@
 //! | service | [`target`]: what is checked; [`recording`] and [`resume`]: what a run writes down |
 //! | run | [`run`]: sends the steps, and passes what it observes through the stages above |
 //! | kinds of run | [`aws`]: runs that cost money; the replay of a recording, and the invocations of a run that takes days |
+//!
+//! A case goes on past a finding unless later steps depend on it. The tier of a finding and its identity in expectations follow from
+//! its fields, so `words` may change freely. Pages and exports of generated items are parsed straight into the protocol's types. Listed
+//! items, controls and wrong items stay JSON: they may be malformed, and expectations and recordings depend on their spelling.
 
 pub mod aws;
 #[doc(hidden)]
@@ -34,9 +38,12 @@ mod fields;
 #[doc(hidden)]
 pub mod finding;
 mod journal;
-mod json;
+#[doc(hidden)]
+pub mod json;
 mod judge;
 pub mod pattern;
+#[doc(hidden)]
+pub mod program;
 #[cfg_attr(
     not(feature = "embedded"),
     allow(dead_code, reason = "a replay needs the model")

@@ -30,14 +30,14 @@ pub use observe::refusals::PartialRefusal;
 pub use observe::transient::relies_on_transient_status;
 #[cfg(feature = "embedded")]
 pub(crate) use schedule::attempt::run_alone;
-#[doc(hidden)]
-pub use schedule::case::judge_case;
 pub use schedule::case::run_case;
 #[doc(hidden)]
-pub use schedule::instances::{PathQuestion, run_on_instances};
+pub use schedule::case::{judge_case, judge_program};
 #[doc(hidden)]
-pub use schedule::many::judge_many;
+pub use schedule::instances::{PathQuestion, run_on_instances};
 pub use schedule::many::{TargetLost, run_many};
+#[doc(hidden)]
+pub use schedule::many::{judge_many, judge_programs};
 #[doc(hidden)]
 pub use steps::call::CALL_WITHIN_S;
 #[doc(hidden)]
@@ -104,6 +104,9 @@ pub struct Options {
     /// In the cases whose ids begin with this, every field of a recovery is [compared](crate::fields) with the reference model's.
     #[doc(hidden)]
     pub compares_fields_of: Option<&'static str>,
+    /// Whether the trail of a program that comes to its end has its variables.
+    #[doc(hidden)]
+    pub keeps_variables: bool,
 }
 
 /// State that all cases of a run share.
@@ -243,6 +246,7 @@ impl Options {
             spares_blame: false,
             stops_at: None,
             compares_fields_of: None,
+            keeps_variables: false,
         }
     }
 

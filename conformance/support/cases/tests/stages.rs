@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 const STAGES: [&[&str]; 11] = [
     &["finding", "json", "sync", "verdict", "words"],
-    &["bind", "case", "corpus", "pattern", "tier"],
+    &["bind", "case", "corpus", "pattern", "program", "tier"],
     &["judge", "released"],
     &["transcript"],
     &["blame", "journal"],
@@ -46,7 +46,9 @@ fn sources(path: &Path) -> Vec<PathBuf> {
     match path.read_dir() {
         _ if path.file_stem().unwrap() == "tests" => Vec::new(),
         Ok(entries) => Vec::from_iter(entries.flat_map(|it| sources(&it.unwrap().path()))),
-        Err(_) => Vec::from_iter((path.extension().unwrap() == "rs").then(|| path.to_owned())),
+        Err(_) => {
+            Vec::from_iter((path.extension() == Some("rs".as_ref())).then(|| path.to_owned()))
+        }
     }
 }
 
@@ -94,4 +96,39 @@ fn no_type_of_the_runner_is_implemented_in_more_than_five_files() {
         }
     }
     assert!(files.values().all(|it| it.len() <= 5), "{files:#?}");
+}
+
+/// Whatever searches the JSON of a case also finds the texts of its items and notes. Everything else asks its program.
+#[test]
+fn only_loading_saving_and_checksums_read_the_json_of_a_case() {
+    const ALLOWED: [&str; 10] = [
+        "cases/src/case.rs",
+        "cases/src/case/load.rs",
+        "cases/src/case/names.rs",
+        "cases/src/program/file.rs",
+        "cases/src/expectations/ran.rs",
+        "cases/src/resume/state.rs",
+        "explore/src/save/drafts.rs",
+        "explore/src/save/entry.rs",
+        "explore/src/save/findings.rs",
+        "reproduce/src/literal.rs",
+    ];
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+    let reads = regex::Regex::new(
+        r"(?s)\b(case|plain)\s*\.source\b|impl (super::)?Case \{.*self\s*\.source\b",
+    )
+    .unwrap();
+    let crates = ["support", "commands"].map(|it| root.join(it).read_dir().unwrap());
+    let mut readers = Vec::from_iter(
+        crates
+            .into_iter()
+            .flatten()
+            .flat_map(|it| sources(&it.unwrap().path().join("src"))),
+    );
+    readers.retain(|path| {
+        let text = std::fs::read_to_string(path).unwrap();
+        reads.is_match(text.split("#[cfg(test)]\nmod tests {").next().unwrap())
+            && !ALLOWED.iter().any(|it| path.ends_with(it))
+    });
+    assert_eq!(readers, [] as [PathBuf; 0]);
 }

@@ -13,8 +13,7 @@ mod settings;
 mod tables;
 mod writes;
 
-use lookback_cases::case::fault::Fault;
-use lookback_cases::case::{CallStep, Quantity, Step};
+use lookback_cases::program::{Action, Call, build};
 use lookback_traffic::rng::SeededRng;
 use serde_json::json;
 
@@ -22,7 +21,7 @@ pub(super) use faults::Disturbance;
 
 use crate::operation::{Files, Name, Number, Operation, Scope, Source};
 use crate::state::{BAND_S, INSTANT_S, Job, LAG_S, NO_LAG_S};
-use crate::step::{self, Checks, call, define, status, variable};
+use crate::step::{call, define, status, variable};
 use crate::{Machine, Origin, Path};
 
 /// By how much the runner extends a wait of about [`LAG_S`] for a service that lags more.
@@ -158,34 +157,27 @@ impl Machine {
         (self.origin.path, self.origin.is_needed_for_recovery) = (Some(path), true);
     }
 
-    pub(super) fn push(&mut self, step: Step) {
-        self.push_with(step, None);
-    }
-
-    fn push_with(&mut self, step: Step, fault: Option<Fault>) {
-        let origin = Origin {
-            fault,
-            ..self.origin.clone()
-        };
-        self.program.steps.push((step, origin));
+    pub(super) fn push(&mut self, step: Action) {
+        self.program.steps.push(step);
+        self.origins.push(self.origin.clone());
         self.state.now.s_max += REQUEST_S;
     }
 
-    pub(super) fn send(&mut self, step: CallStep) {
-        let fault = self.fault_of(&step);
-        self.push_with(Step::Call(Box::new(step)), fault);
+    pub(super) fn send(&mut self, mut step: Call) {
+        step.fault = self.fault_of(&step);
+        self.push(Action::Call(step));
     }
 
     /// Sends the request of an operation, with what other clients write beside it.
-    fn request(&mut self, step: CallStep) {
+    fn request(&mut self, step: Call) {
         self.send(step);
         self.write_beside(None);
     }
 
     /// Sends a request that has to be rejected. The catalogue checks which error that is.
-    fn reject(&mut self, step: CallStep, subject: &str, clause: &'static str) {
+    fn reject(&mut self, step: Call, subject: &str, clause: &'static str) {
         self.about(subject, clause);
-        self.send(call(&step.call, step.input).expect(status(400)));
+        self.send(call(&step.plain.call, step.plain.input).expect(status(400)));
     }
 
     pub(super) fn next_number(&mut self) -> usize {
@@ -201,7 +193,7 @@ impl Machine {
         // A copy that is ACTIVE too early would fill up unseen.
         self.await_jobs();
         self.about("wait", "");
-        self.push(step::wait(step::seconds(seconds)));
+        self.push(build::wait(seconds as f64));
         self.state.spend(seconds);
         self.state.pass(
             seconds,
@@ -240,7 +232,7 @@ impl Machine {
     fn await_restorable(&mut self) {
         self.await_jobs();
         self.about("wait", "");
-        self.push(step::wait(Quantity::Binding("lag".to_owned())));
+        self.push(build::wait_for_lag());
         self.state.restorable_s = Some(self.state.now.s_min);
         self.state.spend(self.state.lag_s());
         // On a real clock, the runner ends this wait early if the service reports no lag.

@@ -3,11 +3,11 @@
 //! Any response will do for most of these steps, because `explore` compares every field of it with the reference model. It sees the other
 //! responses anyway.
 
-use lookback_cases::case::Step;
+use lookback_cases::program::Action;
 use serde_json::{Value, json};
 
 use crate::Machine;
-use crate::step::{Checks, body, call, full_name, variable};
+use crate::step::{body, call, full_name, variable};
 
 /// How many of the oldest backups are described, and how many of the newest.
 const BACKUPS_MAX: usize = 2;
@@ -56,8 +56,7 @@ impl Machine {
                 json!({ "BackupArn": variable("backup", *it) }),
             )
         }));
-        let is_import = |it: &Step| matches!(it, Step::Call(it) if it.call == "ImportTable");
-        let has_imports = self.program.steps.iter().any(|it| is_import(&it.0));
+        let has_imports = self.program.has_call("ImportTable");
         reads.extend(has_imports.then(|| ("ListImports", json!({ "PageSize": 25 }))));
         for (name, position) in &self.state.names {
             let (table, arn) = (full_name(name), variable("arn", *position));
@@ -86,7 +85,7 @@ impl Machine {
         }
         self.about("description", "");
         for (operation, input) in reads {
-            self.push(Step::Call(Box::new(call(operation, input).observed())));
+            self.push(Action::Call(call(operation, input).observed()));
         }
     }
 }

@@ -27,7 +27,7 @@ pub(super) use values::{large_text, plain};
 
 use super::operation::{Name, Operation};
 use super::state::{DAY_S, HOUR_S, RETENTION_DAYS, State};
-use super::{Feature, Machine, Program};
+use super::{Feature, Machine, Script};
 use lookback_traffic::rng::SeededRng;
 
 /// What is known of a random program before it is drawn.
@@ -121,7 +121,8 @@ impl Plan {
     }
 
     /// The program: the same on every machine.
-    pub fn draw(&self) -> Program {
+    #[doc(hidden)]
+    pub fn script(&self) -> Script {
         let mut rng = SeededRng::new(self.seed, self.number);
         let mut draw = Draw {
             world: World::new(&mut rng, self),
@@ -138,7 +139,7 @@ impl Plan {
         draw.machine.program.takes_detours = true;
         if let Some(faults) = self.faults {
             draw.amid_faults(faults);
-            return draw.machine.program;
+            return draw.machine.script();
         }
         if self.burst.is_some() {
             // A provisioned table would throttle it.
@@ -174,7 +175,7 @@ impl Plan {
             Some(Burst::Writes) => draw.check_after_a_year(),
             Some(_) => None,
         };
-        draw.machine.program
+        draw.machine.script()
     }
 }
 

@@ -3,7 +3,8 @@
 //! It follows from the state alone, so no list of operations can forget what an event might have damaged. Every table and every
 //! backup is checked. Instants and the files of exports pile up, so each check takes the latest and a sample of the others.
 
-use lookback_cases::case::{ExportStep, Step};
+use lookback_cases::case::ExportStep;
+use lookback_cases::program::Action;
 use lookback_traffic::rng::SeededRng;
 use serde_json::json;
 
@@ -127,12 +128,8 @@ impl Machine {
             "/LastEvaluatedBackupArn",
             "ExclusiveStartBackupArn",
         ];
-        self.push(pages(
-            "ListBackups",
-            input,
-            paging,
-            json!({ "$contains": listed }),
-        ));
+        let pattern = json!({ "$contains": listed });
+        self.push(pages("ListBackups", input, paging, Some(pattern)));
         Some(())
     }
 
@@ -242,10 +239,10 @@ impl Machine {
         self.push(define("joined", number, json!({ "$compose": parts })));
         let changes = Some(variable("joined", number).into());
         self.compare(
-            Step::Export(Box::new(ExportStep {
+            Action::Export(ExportStep {
                 changes,
                 ..files_of(number)
-            })),
+            }),
             false,
         );
         true

@@ -10,12 +10,15 @@
 //! | `describe` | the calls that ask what the service says about them |
 //! | `stories`, `probes` | the fixed lists: those for the catalogue, and one for each [`Feature`] |
 //! | `draw` | the random ones |
-//! | `program`, `step` | the result: the runner's own steps, each with what it checks |
+//! | `script`, `step` | the result: the runner's own program, and what each of its steps checks |
 //!
-//! A [`Program`] is an ordinary case, which the runner judges and blames like any other. No operation depends on a response.
+//! The runner judges and blames the program of a [`Script`] like that of any case. No operation depends on a response, and applying
+//! one cannot fail. On a real clock, the state includes the time that is left for waits.
 //!
-//! Nothing that is released depends on what this crate writes: the catalogue stores its stories as data. So it is free to change,
-//! and no part of the API. It is as pure as `model/`, and panics if its own state is inconsistent, because a guess could accuse a
+//! No expectation depends on what this crate writes: the catalogue stores its stories as data. So that is free to change, and `compat`
+//! keeps the released types. Expectations do depend on the exact steps of the two generators in `lookback_traffic::frozen`.
+//!
+//! The crate is as pure as `model/`, and panics if its own state is inconsistent, because a guess could accuse a
 //! correct service.
 //!
 //! `proptest-state-machine` does not fit: it applies and shrinks one transition at a time against a synchronous system, whereas
@@ -24,6 +27,7 @@
 #![doc(hidden)]
 
 mod apply;
+mod compat;
 mod definition;
 mod describe;
 mod draw;
@@ -35,7 +39,7 @@ mod operation;
 mod options;
 mod precondition;
 mod probes;
-mod program;
+mod script;
 mod state;
 mod step;
 mod stories;
@@ -46,11 +50,16 @@ mod write;
 pub use draw::Plan;
 pub use feature::Feature;
 use lookback_cases::finding::RecoveryPath as Path;
+
+pub use compat::{Program, stories};
 use operation::Operation;
 pub use probes::QUICK_PROBE_S;
-pub use program::{Origin, Program};
+pub use script::Origin;
+#[doc(hidden)]
+pub use script::Script;
 use state::State;
-pub use stories::stories;
+#[doc(hidden)]
+pub use stories::story_scripts;
 
 /// The usual attribute of the time to live.
 const EXPIRES: &str = "expires_s";
@@ -63,7 +72,8 @@ struct Machine {
     state: State,
     /// Whether a rejected setting ends the case as unsupported.
     is_probe: bool,
-    program: Program,
+    program: lookback_cases::program::Program,
+    origins: Vec<Origin>,
     /// What the next steps check.
     origin: Origin,
     /// What other clients send beside the request of the current operation.
@@ -83,7 +93,8 @@ impl Machine {
         Self {
             state,
             is_probe: false,
-            program: Program::default(),
+            program: Default::default(),
+            origins: Vec::new(),
             origin: Origin::default(),
             beside: None,
             disturbance: None,
@@ -112,12 +123,21 @@ impl Machine {
     }
 
     /// The program of a fixed list, all of whose preconditions have to hold.
-    fn run(mut self, operations: impl IntoIterator<Item = Operation>) -> Program {
+    fn run(mut self, operations: impl IntoIterator<Item = Operation>) -> Script {
         for operation in operations {
             let is_allowed = self.advance(&operation);
             assert!(is_allowed, "{operation:?} is not possible");
         }
-        self.program
+        self.script()
+    }
+
+    fn script(self) -> Script {
+        let (program, origins) = (self.program, self.origins);
+        Script { program, origins }
+    }
+
+    fn use_bucket(&mut self) {
+        self.program.buckets = vec!["files".to_owned()];
     }
 
     fn has(&self, feature: Feature) -> bool {

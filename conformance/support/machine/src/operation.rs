@@ -89,13 +89,16 @@ pub(super) enum Cause {
     MissingTable,
 }
 
+/// Makes the load on a table of this name.
+pub(crate) type Writer = fn(String) -> lookback_cases::case::fault::Load;
+
 #[derive(Clone, Debug)]
 pub(super) struct Restart {
     pub fault: Fault,
     /// Whether all descriptions have to stay the same, for which they first get time to settle.
     pub compares: bool,
     /// The operation by which clients write until the service stops, and the table that they fill.
-    pub load: Option<(&'static str, Definition)>,
+    pub load: Option<(Writer, Definition)>,
 }
 
 #[derive(Clone, Debug)]

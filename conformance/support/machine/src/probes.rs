@@ -2,7 +2,7 @@
 
 use lookback_cases::case::files::Compress;
 use lookback_cases::case::step::OtherCaller;
-use lookback_cases::case::{CallStep, Step};
+use lookback_cases::program::{self, Call};
 use serde_json::json;
 
 use crate::definition::{Attribute, Definition, Index};
@@ -14,23 +14,25 @@ use crate::operation::{Export, Overrides, Scope, Setting, Source};
 use crate::options::{Filter, Options};
 use crate::state::expiry::Spelling;
 use crate::state::{BAND_S, EXPIRY_WAIT_S, INSTANT_S, PERIOD_S_MIN, State};
-use crate::step::{BUCKET, Checks, body, call, full_name, merged, variable};
+use crate::step::{BUCKET, body, call, full_name, merged, variable};
 use crate::stories::{CHECK, KEYS, TABLE, import, item, kept_by, key, put};
 use crate::write::{Action, Edit, Route, Write};
-use crate::{EXPIRES, Feature, Machine, Origin, Path, Program};
+use crate::{EXPIRES, Feature, Machine, Origin, Path, Script};
 
 /// The longest that a probe waits on a real clock.
 pub const QUICK_PROBE_S: u64 = 3 * INSTANT_S as u64;
 
 impl Feature {
     /// If the service `has_backups`, a change of a table has to spare one that was taken before.
-    pub fn probe(self, has_backups: bool) -> Program {
+    #[doc(hidden)]
+    pub fn script(self, has_backups: bool) -> Script {
         let program = self.machine(None).run(self.operations(has_backups));
         with_question(program, self.last_question())
     }
 
     /// The probe for a real clock. It leaves out the long waits, so it may show only that the service offers the feature.
-    pub fn quick_probe(self) -> Program {
+    #[doc(hidden)]
+    pub fn quick_script(self) -> Script {
         let is_about_waits = matches!(self, Self::NoLag | Self::RecentRestores);
         let mut machine = self.machine(Some(if is_about_waits {
             QUICK_PROBE_S as i64
@@ -44,12 +46,15 @@ impl Feature {
         for operation in operations {
             machine.advance(&operation);
         }
-        machine.program.has_bucket |= matches!(self, Self::IncrementalExports | Self::OpenPeriods);
-        with_question(machine.program, self.quick_question())
+        if matches!(self, Self::IncrementalExports | Self::OpenPeriods) {
+            machine.use_bucket();
+        }
+        with_question(machine.script(), self.quick_question())
     }
 
     /// The probe of a path on a real clock, with as many of its waits as fit. It may use the `others` to wait less.
-    pub fn probe_within(self, wait_s_max: u64, others: impl IntoIterator<Item = Self>) -> Program {
+    #[doc(hidden)]
+    pub fn script_within(self, wait_s_max: u64, others: impl IntoIterator<Item = Self>) -> Script {
         let mut machine = self.machine(Some(wait_s_max.cast_signed()));
         machine.state = State {
             wait_s_left: machine.state.wait_s_left,
@@ -58,7 +63,7 @@ impl Feature {
         for operation in self.operations(false) {
             machine.advance(&operation);
         }
-        machine.program
+        machine.script()
     }
 
     fn machine(self, wait_s_left: Option<i64>) -> Machine {
@@ -74,7 +79,7 @@ impl Feature {
     }
 
     /// The step that shows a feature to be missing, if no request for it is rejected.
-    fn last_question(self) -> Option<CallStep> {
+    fn last_question(self) -> Option<Call> {
         let (step, expectation, reason) = match self {
             Self::SystemIndexes => (
                 call("DescribeTable", json!({ "TableName": full_name(TABLE) })),
@@ -89,7 +94,7 @@ impl Feature {
     }
 
     /// A request that would need a long wait to be valid. Any response but "not implemented" shows that the feature is offered.
-    fn quick_question(self) -> Option<CallStep> {
+    fn quick_question(self) -> Option<Call> {
         let step = match self {
             Self::PointInTime => {
                 let input = json!({ "SourceTableName": full_name(TABLE), "TargetTableName": full_name("copy"), "UseLatestRestorableTime": true });
@@ -311,13 +316,15 @@ impl Feature {
     }
 }
 
-fn with_question(mut program: Program, question: Option<CallStep>) -> Program {
+fn with_question(mut script: Script, question: Option<Call>) -> Script {
     let origin = Origin {
-        operation: program.steps.last().map_or(0, |it| it.1.operation + 1),
+        operation: script.origins.last().map_or(0, |it| it.operation + 1),
         ..Origin::default()
     };
-    program
+    script.origins.extend(question.is_some().then_some(origin));
+    script
+        .program
         .steps
-        .extend(question.map(|it| (Step::Call(Box::new(it)), origin)));
-    program
+        .extend(question.map(program::Action::Call));
+    script
 }

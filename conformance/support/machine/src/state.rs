@@ -8,7 +8,7 @@ mod writes;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lookback_cases::case::CallStep;
+use lookback_cases::program::Call;
 use serde_json::Value;
 
 use super::definition::{Attribute, Definition};
@@ -136,7 +136,7 @@ pub(super) enum Job {
     Export(Number),
     Restore(NewTable, Snapshot),
     /// With the steps that wait for its end.
-    Import(NewTable, Contents, Vec<CallStep>),
+    Import(NewTable, Contents, Vec<Call>),
 }
 
 pub(super) struct NewTable {

@@ -16,7 +16,7 @@ use super::state::expiry::Spelling;
 use super::state::{BAND_S, State};
 use super::step::variable;
 use super::write::{Action, Write};
-use super::{EXPIRES, Feature, Item, Machine, Path, Program};
+use super::{EXPIRES, Feature, Item, Machine, Path, Script};
 
 pub(super) const TABLE: Name = "t";
 pub(super) const KEYS: [Attribute; 2] = [Attribute("pk", "S"), Attribute("sk", "N")];
@@ -53,7 +53,7 @@ const STORIES: [(&str, Story, &[Path]); 3] = [
 ];
 
 /// The name of each story on each of its paths, if it takes any, and its program.
-pub fn stories() -> impl Iterator<Item = (String, Program)> {
+pub fn story_scripts() -> impl Iterator<Item = (String, Script)> {
     let of_paths = STORIES.into_iter().flat_map(|(name, story, paths)| {
         paths.iter().map(move |&path| {
             let machine = Machine::new(State::new([Feature::of_path(path)]));

@@ -18,7 +18,7 @@ fn steps(operations: Vec<Operation>) -> Vec<Value> {
     let machine = Machine::new(State::new([Feature::PointInTime, Feature::SystemBackups]));
     let program =
         machine.run([vec![CreateTable(TABLE, Definition::of(&KEYS))], operations].concat());
-    program.steps.iter().map(|it| it.0.to_json()).collect()
+    program.program.steps.iter().map(|it| it.file()).collect()
 }
 
 /// What is expected of each restored table.
@@ -158,7 +158,7 @@ fn either_of_two_imported_items_may_win_but_not_their_mixture() {
 #[test]
 fn the_second_program_takes_over_a_mebibyte_of_difficult_text_through_each_path() {
     for seed in 0..3 {
-        let program = Plan::new(seed, 1, false).draw();
+        let program = Plan::new(seed, 1, false).script();
         let bytes = |step: &Value| -> usize {
             let items = step["are"]
                 .as_array()
@@ -174,10 +174,10 @@ fn the_second_program_takes_over_a_mebibyte_of_difficult_text_through_each_path(
                 .map(|it| it[1].len() * it[2].parse::<usize>().unwrap())
                 .sum()
         };
-        let steps = program.steps.iter();
+        let steps = program.program.steps.iter().zip(&program.origins);
         let paths = BTreeSet::from_iter(
             steps
-                .filter(|it| bytes(&it.0.to_json()) > 1 << 20)
+                .filter(|it| bytes(&it.0.file()) > 1 << 20)
                 .filter_map(|it| it.1.path),
         );
         assert_eq!(paths, Path::ALL.into(), "seed {seed}");
@@ -252,19 +252,18 @@ fn no_object_begins_like_utf_16() {
 
 #[test]
 fn every_story_is_possible() {
-    for (name, story) in stories() {
-        assert!(!story.case(name).steps.is_empty());
+    for (name, story) in story_scripts() {
+        assert!(!story.named(name).steps.is_empty());
     }
 }
 
 #[test]
 fn a_program_is_the_case_that_its_file_gives() {
     for number in [0, 2] {
-        let typed = Plan::new(7, number, true)
-            .on_real_clock(7_200)
-            .draw()
-            .case("a/b".to_owned());
-        let read = load::parse("a/b", "b.json", &typed.source.to_string()).unwrap();
+        let typed = Plan::new(7, number, true).on_real_clock(7_200).script();
+        let text = typed.case_file("t", "", "").to_string();
+        let read = load::parse("a/b", "b.json", &text).unwrap().program();
+        let typed = typed.named("a/b".to_owned());
         assert!(
             format!("{typed:?}") == format!("{read:?}"),
             "program {number}"
@@ -324,13 +323,8 @@ fn a_restore_after_the_latest_restorable_time_may_be_older_but_not_newer() {
         Restore(Source::Instant(TABLE, 0), None, Overrides::default()),
         Await,
     ]);
-    let scan = program
-        .steps
-        .iter()
-        .find(|it| it.1.compares_items)
-        .unwrap()
-        .0
-        .to_json();
+    let scan = program.origins.iter().position(|it| it.compares_items);
+    let scan = program.program.steps[scan.unwrap()].file();
     assert_eq!(
         [&scan["contain"], &scan["lack"]],
         [&json!([key("before the window")]), &json!([key("later")])]
@@ -341,9 +335,9 @@ fn a_restore_after_the_latest_restorable_time_may_be_older_but_not_newer() {
 fn no_program_waits_longer_than_a_real_clock_allows() {
     for (number, wait_s_max) in (0..).zip([1, 20, 75, 75, 75, 200, 800, 1_200, 2_000]) {
         let mut plan = Plan::new(7, number, true).on_real_clock(wait_s_max);
-        let without_lag_s = plan.draw().case(String::new()).waits_s_without_lag();
+        let without_lag_s = plan.script().named(String::new()).waits_s_without_lag();
         plan.features.remove(&Feature::NoLag);
-        let with_lag_s = plan.draw().case(String::new()).waits_s();
+        let with_lag_s = plan.script().named(String::new()).waits_s();
         assert!(
             without_lag_s.max(with_lag_s) <= wait_s_max as f64,
             "program {number}"
@@ -385,6 +379,6 @@ fn a_service_without_any_feature_gets_a_valid_program_in_every_turn() {
     for number in 0..4 {
         let mut plan = crate::Plan::new(7, number, false).with_one_of(&faults);
         plan.features.clear();
-        assert!(!plan.draw().case(String::new()).steps.is_empty());
+        assert!(!plan.script().named(String::new()).steps.is_empty());
     }
 }

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use lookback_cases::case::CallStep;
+use lookback_cases::program::Call;
 use lookback_traffic::statements::statement;
 use serde_json::{Map, Value, json};
 
 use super::Item;
 use super::operation::Name;
 use crate::state::expiry::EXPIRY_NAMES;
-use crate::step::{Checks, body, call, merged, status};
+use crate::step::{call, merged};
 
 /// The attribute that makes an item large. No update is possible on such an item, which may be at the limit of its size.
 pub(super) const LARGE: &str = "value";
@@ -217,16 +217,6 @@ impl Action {
     }
 }
 
-/// A batch makes some progress (ITEM-016), and the whole of it can be repeated.
-fn until_processed(batch: CallStep) -> CallStep {
-    let any_left = json!({ "UnprocessedItems": { "$all": [{ "$type": "object" }, { "$not": { "$exactly": {} } }] } });
-    CallStep {
-        until: Some(body(json!({ "$not": any_left }))),
-        always: Some(status(200)),
-        ..batch.or_unsupported("a batch may leave writes unprocessed")
-    }
-}
-
 impl Write {
     pub fn new(route: Route, table: Name, actions: impl IntoIterator<Item = Action>) -> Self {
         Self {
@@ -256,7 +246,7 @@ impl Write {
     }
 
     /// The step of the case, given what it calls each table. `None` if the route has no such request.
-    pub fn step(&self, name_of: impl Fn(Name) -> String, token: &str) -> Option<CallStep> {
+    pub fn step(&self, name_of: impl Fn(Name) -> String, token: &str) -> Option<Call> {
         let tables = Vec::from_iter(self.changes.iter().map(|it| name_of(it.0)));
         let changes = tables.iter().zip(self.changes.iter().map(|it| &it.1));
         let mut inputs = changes
@@ -307,7 +297,7 @@ impl Write {
                 }
                 let step = call("BatchWriteItem", json!({ "RequestItems": requests }));
                 if tables.len() > 1 {
-                    until_processed(step)
+                    step.until_processed()
                 } else {
                     step
                 }

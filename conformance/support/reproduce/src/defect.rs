@@ -6,12 +6,12 @@ use std::collections::BTreeSet;
 
 use lookback_cases::case::Case;
 use lookback_cases::finding::{Got, Insight};
-use serde_json::Value;
+use serde_json::json;
 
 use crate::json::{Json, Strings};
 use crate::reproduction::Reproduction;
 use crate::sequence::Sequence;
-use crate::step::{Step, Verb};
+use crate::step::{Action, Step};
 use crate::symptom::{Failure, Symptom};
 use crate::{edit, literal};
 
@@ -37,35 +37,40 @@ fn triggers(steps: &[Step]) -> BTreeSet<String> {
                 .filter(|it| !edit::is_plain(it))
                 .map(|it| it.to_string()),
         );
-        let mut input = step.input.clone();
+        let mut input = match &step.action {
+            Action::Put(it) => {
+                let lines = step.sent().iter().filter(|it| it.is_string());
+                json!([Vec::from_iter(lines), it.compress])
+            }
+            Action::Restart(it) => json!(it),
+            _ => step.input().clone(),
+        };
         for field in ["TableName", "Item", "Key"] {
             input.unset(field);
         }
-        input
-            .as_array_mut()
-            .into_iter()
-            .for_each(|lines| lines.retain(Value::is_string));
+
         input.each_string(&mut |it| triggers.extend((!it.contains("${")).then(|| it.to_owned())));
-        triggers.extend(step.compress.clone());
-        let operation =
-            Some(step.operation()).filter(|it| !matches!(*it, "" | "PutItem" | "DeleteItem"));
+
+        let operation = step
+            .operation()
+            .filter(|it| !matches!(*it, "PutItem" | "DeleteItem"));
         triggers.extend(operation.map(str::to_owned));
-        triggers.extend(step.fault.map(|it| it.noun().to_owned()));
+        triggers.extend(step.fault().map(|it| it.noun().to_owned()));
     }
     triggers
 }
 
 /// The operations that change something.
 fn changes(sequence: &Sequence) -> BTreeSet<String> {
-    let steps = sequence.select(|it| it.is(Verb::Call) && !it.is_read());
-    steps.map(|it| it.1.name.clone()).collect()
+    let steps = sequence.select(Step::is_change);
+    steps.map(|it| it.1.label()).collect()
 }
 
 impl Defect {
     fn of(sequence: &Sequence, failure: &Failure) -> Self {
         let (finding, check) = (&failure.0, sequence.check());
         let (all, none) = (|| triggers(&sequence.steps), BTreeSet::new);
-        let is_export = check.is(Verb::Export) || check.input.has("ExportArn");
+        let is_export = check.is_export() || check.input().has("ExportArn");
         let has_failed = matches!(
             finding.insight,
             Some(Insight::Failure { .. } | Insight::FailedImport { .. })
@@ -86,16 +91,12 @@ impl Defect {
             _ if finding.got == Got::OtherFormat => (format!("{:?}", finding.got), none()),
             // One defect makes items missing, extra or changed, depending on the writes before it.
             (_, Symptom::Items(_)) => {
-                let count = check
-                    .lists()
-                    .iter()
-                    .map(|it| it.list("").len())
-                    .sum::<usize>();
+                let count = check.lists().into_iter().flatten().flatten().count();
                 (
                     format!(
                         "{:?} {} {}",
                         finding.blamed,
-                        check.index.is_some(),
+                        check.index().is_some(),
                         count.max(1)
                     ),
                     all(),
@@ -105,7 +106,7 @@ impl Defect {
             (_, symptom)
                 if finding.got.is_error()
                     && check.reads_items()
-                    && sequence.setup().iter().any(Step::writes_items) =>
+                    && sequence.setup().iter().any(|it| it.writes_items()) =>
             {
                 (format!("{symptom:?}"), triggers(sequence.setup()))
             }

@@ -5,6 +5,8 @@
 
 use std::collections::BTreeSet;
 
+use lookback_cases::case::OneOrMany;
+use lookback_cases::program::build;
 use serde_json::{Value, json};
 
 use crate::json::Json;
@@ -26,7 +28,7 @@ const ECHOES: [(&str, &str, &[&str]); 2] = [
 ];
 
 fn expecting(sequence: &Sequence, description: &str, pattern: &Value) -> Sequence {
-    sequence.with_check(|it| it.expect = json!({ "body": { description: pattern } }))
+    sequence.with_check(|it| it.set_expectation(Some(build::body(json!({ description: pattern })))))
 }
 
 /// The names of the indexes that a value defines under fields which begin with `kind`.
@@ -37,7 +39,7 @@ fn index_names<'v>(value: &'v Value, kind: &str, names: &mut BTreeSet<&'v str>) 
                 .list("")
                 .iter()
                 .map(|it| it.get("Create").unwrap_or(it));
-            names.extend(indexes.filter_map(|it| it.at("IndexName").as_str()));
+            names.extend(indexes.filter_map(|it| it.text("IndexName")));
         }
         index_names(inner, kind, names);
     }
@@ -50,7 +52,7 @@ async fn indexes(sequence: &Sequence) -> Value {
         let (field, mut names, mut present) = (format!("{kind}es"), BTreeSet::new(), Vec::new());
         sequence
             .iter()
-            .for_each(|it| index_names(&it.input, kind, &mut names));
+            .for_each(|it| index_names(it.input(), kind, &mut names));
         for index in names.iter().map(|it| json!({ "IndexName": it })) {
             let has_it = json!({ &field: { "$contains": [index] } });
             if oracle::passes_without_lag(&expecting(sequence, "TableDescription", &has_it)).await {
@@ -72,11 +74,12 @@ async fn indexes(sequence: &Sequence) -> Value {
 /// Names the error of a write that only has to be rejected.
 pub async fn expect_error(sequence: &mut Sequence) {
     let check = sequence.check();
-    if check.item().is_none() || check.expect != json!({ "status": 400 }) {
+    if check.item().is_none() || check.expected_once() != Some(&build::status(400)) {
         return;
     }
     for error in ["ValidationException", "ConditionalCheckFailedException"] {
-        let stricter = sequence.with_check(|it| it.expect = json!({ "error": error }));
+        let error = build::error(OneOrMany::One(error.to_owned()));
+        let stricter = sequence.with_check(|it| it.set_expectation(Some(error)));
         if oracle::passes_without_lag(&stricter).await {
             *sequence = stricter;
             return;
@@ -87,13 +90,13 @@ pub async fn expect_error(sequence: &mut Sequence) {
 /// Adds the expectation, if the model meets it.
 pub async fn expect(sequence: &mut Sequence) {
     let check = sequence.check();
-    if !check.wants_only_success() || check.polls() || check.observe || check.fault.is_some() {
+    if !check.wants_only_success() || check.polls() || check.observes() || check.fault().is_some() {
         return;
     }
-    let (description, pattern) = match ECHOES.iter().find(|it| it.0 == check.operation()) {
+    let (description, pattern) = match ECHOES.iter().find(|it| check.calls(it.0)) {
         Some((_, description, fields)) => {
             let echoed = check
-                .input
+                .input()
                 .fields("")
                 .filter(|it| fields.contains(&it.0.as_str()));
             (
@@ -101,7 +104,7 @@ pub async fn expect(sequence: &mut Sequence) {
                 echoed.map(|(name, it)| (name, it.clone())).collect(),
             )
         }
-        None if check.operation().starts_with("RestoreTable") => {
+        None if check.calls_any(&["RestoreTableFromBackup", "RestoreTableToPointInTime"]) => {
             ("TableDescription", indexes(sequence).await)
         }
         None => return,

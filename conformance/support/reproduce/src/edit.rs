@@ -12,11 +12,13 @@ mod tables;
 mod values;
 mod waits;
 
+use std::collections::BTreeSet;
+
 use serde_json::Value;
 
 use crate::json::Json;
 use crate::sequence::Sequence;
-use crate::step::{self, Step, Verb};
+use crate::step::{self, Action, Step};
 use crate::symptom::Failure;
 use crate::tidy::tidied;
 
@@ -24,7 +26,8 @@ pub use attributes::{Item, sent_items};
 pub use statements::as_transaction;
 pub use values::{is_plain, plainest};
 
-pub type Edit = Box<dyn Fn(&mut Sequence) + Send + Sync>;
+/// Changes a sequence, and notes the positions of the steps to remove. Those stay until all edits are made, and so do all positions.
+pub type Edit = Box<dyn Fn(&mut Sequence, &mut BTreeSet<usize>) + Send + Sync>;
 
 /// One kind of edit.
 #[derive(Clone, Copy)]
@@ -93,27 +96,31 @@ impl Pass {
 
 /// Applies the last edit first, so that the places of the others stay where they are.
 pub fn applied(sequence: &Sequence, edits: &[Edit]) -> Option<Sequence> {
-    let mut edited = sequence.clone();
-    edits.iter().rev().for_each(|edit| edit(&mut edited));
+    let (mut edited, mut removed) = (sequence.clone(), BTreeSet::new());
+    for edit in edits.iter().rev() {
+        edit(&mut edited, &mut removed);
+    }
+    let mut edited = edited.without(&removed)?;
     mirror_repetitions(sequence, &mut edited);
     // What an import of nothing does is another question, and one with weaker evidence.
-    let lacks_source = |it: &Sequence| {
-        it.calls("ImportTable") && !it.any(|it| it.is(Verb::Put) || it.is(Verb::Export))
-    };
-    tidied(edited, &sequence.tables()).filter(|it| !lacks_source(it) || lacks_source(sequence))
+    let lacks_source =
+        |it: &Sequence| it.calls("ImportTable") && !it.any(|it| it.is_put() || it.is_export());
+    Some(tidied(edited, &sequence.tables()))
+        .filter(|it| !lacks_source(it) || lacks_source(sequence))
 }
 
 /// A request that is repeated with its token has to stay the same, so an edit of one applies to all.
 fn mirror_repetitions(original: &Sequence, edited: &mut Sequence) {
     fn token(step: &Step) -> Option<&Value> {
-        (step.input.get("ClientRequestToken")).or(step.input.get("ClientToken"))
+        (step.input().get("ClientRequestToken")).or(step.input().get("ClientToken"))
     }
     for first in original.iter().filter(|it| token(it).is_some()) {
-        let differs = |step: &&Step| token(step) == token(first) && step.input != first.input;
+        let differs = |step: &&Step| token(step) == token(first) && step.input() != first.input();
         if let [None, Some(changed)] = [original, edited].map(|it| it.iter().find(differs).cloned())
         {
             let related = edited.iter_mut().filter(|it| token(it) == token(first));
-            related.for_each(|it| it.input.clone_from(&changed.input));
+            let inputs = related.filter_map(|it| it.input_mut(""));
+            inputs.for_each(|it| it.clone_from(changed.input()));
         }
     }
 }
@@ -175,16 +182,9 @@ fn first_key(sequence: &Sequence) -> Option<Value> {
         pattern.get("$item").or_else(|| inner.find_map(first_item))
     }
     let check = sequence.check();
-    let listed = [
-        check.input.get("Key"),
-        check.are.get(0),
-        check.contain.get(0),
-    ];
-    let item = listed
-        .into_iter()
-        .flatten()
-        .next()
-        .or_else(|| first_item(check.expectation()))?;
+    let [are, contain, ..] = check.lists().map(|it| it?.first());
+    let listed = check.input().get("Key").or(are).or(contain);
+    let item = listed.or_else(|| first_item(check.expected_body()))?;
     let names = step::key_names(sequence.definitions().next()?).into_iter();
     names
         .map(|name| Some((name, item.get(name)?.clone())))
@@ -192,7 +192,7 @@ fn first_key(sequence: &Sequence) -> Option<Value> {
 }
 
 fn edit(change: impl Fn(&mut Sequence) + Send + Sync + 'static) -> Edit {
-    Box::new(change)
+    Box::new(move |it, _| change(it))
 }
 
 fn edit_step(position: usize, change: impl Fn(&mut Step) + Send + Sync + 'static) -> Edit {
@@ -200,29 +200,57 @@ fn edit_step(position: usize, change: impl Fn(&mut Step) + Send + Sync + 'static
 }
 
 fn both(first: Edit, second: Edit) -> Edit {
-    edit(move |it| [&first, &second].into_iter().for_each(|edit| edit(it)))
+    Box::new(move |it, removed| {
+        first(it, removed);
+        second(it, removed);
+    })
 }
 
 fn replace(position: usize, step: Step) -> Edit {
     edit_step(position, move |it| it.clone_from(&step))
 }
 
-pub fn delete(position: usize) -> Edit {
-    replace(position, Step::default())
+fn delete(position: usize) -> Edit {
+    edit_or_delete(position, |_| false)
 }
 
-/// Removes a part of a step's input, and with that whatever becomes empty, up to the step itself.
+/// `change` returns whether anything of the step is left.
+fn edit_or_delete(
+    position: usize,
+    change: impl Fn(&mut Step) -> bool + Send + Sync + 'static,
+) -> Edit {
+    Box::new(move |sequence, removed| {
+        sequence.change(position, |it| {
+            removed.extend((!change(it)).then_some(position))
+        })
+    })
+}
+
+/// Removes a line, or a part of a step's input, and with that whatever becomes empty, up to the step itself.
 fn remove(position: usize, pointer: &str) -> Edit {
     let pointer = pointer.to_owned();
-    edit_step(position, move |step| {
-        let (mut pointer, input) = (pointer.as_str(), &mut step.input);
+    edit_or_delete(position, move |step| {
+        if let Action::Put(put) = &mut step.action
+            && let Some(lines) = &mut put.lines
+        {
+            let index = pointer.trim_start_matches('/').parse().ok();
+            index
+                .filter(|it| *it < lines.len())
+                .map(|it| lines.remove(it));
+            return !lines.is_empty();
+        }
+        let mut pointer = pointer.as_str();
         while let Some((parent, _)) = pointer.rsplit_once('/') {
-            input.unset(pointer);
-            if input.at(parent).get(0).is_some() || input.fields(parent).next().is_some() {
-                return;
+            step.unset(pointer);
+            let rest = step.input().at(parent);
+            if rest.get(0).is_some() || rest.fields("").next().is_some() {
+                return true;
             }
             pointer = parent;
         }
-        *step = Step::default();
+        false
     })
 }
+
+#[cfg(test)]
+mod tests;

@@ -5,13 +5,14 @@ use std::sync::Arc;
 
 use lookback_cases::case::Case;
 use lookback_cases::finding::{Assertion, FROM_MODEL, Source};
+use lookback_cases::program::build;
 use serde_json::{Value, json};
 
 use crate::json::{Json, map_strings};
 use crate::literal::{self, substituted};
 use crate::sequence::Sequence;
-use crate::start::Ending;
-use crate::step::{Step, Verb};
+use crate::start::{Ending, poll_of};
+use crate::step::{self, Action, Step};
 use crate::symptom::Failure;
 
 fn position(steps: &[Step], origin: usize) -> Option<usize> {
@@ -20,12 +21,11 @@ fn position(steps: &[Step], origin: usize) -> Option<usize> {
 
 /// The call that a step makes of an operation, without its checks.
 fn plain_call(step: &Step, operation: &str) -> Step {
-    let input = match (operation, step.verb) {
-        ("DescribeExport", Verb::Export) => json!({ "ExportArn": step.name }),
-        ("DescribeTable", Verb::Table | Verb::Items) => json!({ "TableName": step.name }),
-        _ => step.input.clone(),
+    let input = match step.scanned() {
+        Some((table, _)) => json!({ "TableName": table }),
+        None => step.input().clone(),
     };
-    Step::call(operation, input)
+    poll_of(step, operation).unwrap_or_else(|| step::call(operation, input))
 }
 
 /// Inserts a step that belongs to the one before it.
@@ -48,18 +48,22 @@ pub fn ending(
         match source {
             Source::Request(origin, pointer) => {
                 let step = steps.get(position(&steps, *origin)?)?;
-                values.insert(name, step.input.at(pointer).clone());
+                values.insert(name, step.input().at(pointer).clone());
             }
             Source::Response(origin, operation, pointer) => {
                 let position = position(&steps, *origin)?;
                 let step = steps.get_mut(position)?;
-                if !step.is(Verb::Call) || step.name != *operation {
+                let bound = step
+                    .bound()
+                    .find(|it| it.1 == pointer)
+                    .map(|it| it.0.clone());
+                if step.call().is_none() || !step.calls(operation) {
                     let call = plain_call(step, operation).binding(name, pointer);
                     insert(&mut steps, position + 1, call);
-                } else if let Some((bound, _)) = step.bind.iter().find(|it| it.1 == pointer) {
+                } else if let Some(bound) = bound {
                     values.insert(name, format!("${{{bound}}}").into());
                 } else {
-                    step.bind.insert(name.clone(), pointer.clone());
+                    step.change_bindings(|it| drop(it.insert(name.clone(), pointer.clone())));
                 }
             }
             Source::Before(..) => {}
@@ -70,8 +74,7 @@ pub fn ending(
     let mut last_steps = Vec::new();
     for (name, source) in &assertion.variables {
         if let Source::Before(origin, expression) = source {
-            let mut step = Step::new(Verb::Let, "");
-            step.values.insert(name.clone(), resolved(expression));
+            let step = build::define(name, resolved(expression)).into();
             // A step that waits for a job is followed by the check, and so is what has to precede that.
             match *origin == assertion.step {
                 true => last_steps.push(step),
@@ -97,12 +100,12 @@ pub fn ending(
         insert(&mut steps, position, step);
         position += 1;
     }
-    let mut check = match assertion.is_of_files {
-        true => Step::new(Verb::Export, &failed.name),
-        false => plain_call(&failed, operation),
+    let check = match &failed.action {
+        Action::Export(it) if assertion.is_of_files => step::export(&it.export, None),
+        _ => plain_call(&failed, operation),
     };
     let pattern = resolved(&assertion.pattern);
-    check.expect = json!({ "body": pattern });
+    let mut check = check.expecting(pattern.clone());
     check.marks.field = Some((assertion.title.clone(), pattern));
     let ending = Ending {
         position,
@@ -120,13 +123,13 @@ pub fn with_check(case: &Case, failure: &Failure) -> Option<(Value, Failure)> {
         assertion,
         failure.0.operation(),
     )?;
-    let mut sequence = ending.of(&whole, &failure.0)?;
+    let mut sequence = ending.of(&whole, &failure.0);
     let (_, pattern) = sequence.check().marks.field.clone()?;
     let body = map_strings(&pattern, &|text| match text {
         FROM_MODEL => assertion.value.clone(),
         _ => text.into(),
     });
-    sequence.steps.last_mut()?.expect = json!({ "body": body });
+    sequence.steps.last_mut()?.expect_only(build::body(body));
     failure.0.assertion = Some(Arc::new(Assertion {
         step: sequence.setup().len(),
         pattern,

@@ -1,5 +1,9 @@
 //! Turns a failure of `check` or `explore` into a short test.
 //!
+//! It edits the program while the service fails in the same way, for the same item. After each edit, the model computes the expected
+//! items anew, and has to pass under adversarial choices too. The Python is a second interpreter of programs, so
+//! `conformance/tests/mutants/written.rs` runs it on mutants and on correct services.
+//!
 //! | module | job |
 //! | --- | --- |
 //! | `literal` | spells a case out as a `sequence` of plain steps |
@@ -17,8 +21,7 @@ mod edit;
 mod field;
 #[doc(hidden)]
 pub mod files;
-#[doc(hidden)]
-pub mod json;
+mod json;
 mod literal;
 mod margins;
 mod oracle;

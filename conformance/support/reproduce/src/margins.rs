@@ -5,7 +5,7 @@
 
 use crate::json::{Json, any_string};
 use crate::sequence::Sequence;
-use crate::step::{self, Step, Verb};
+use crate::step::{self, Action, Step};
 
 /// A point in time has the resolution of a second, and clocks differ.
 pub const INSTANT_S: f64 = 5.0;
@@ -17,23 +17,23 @@ pub const LAG_S: f64 = 660.0;
 /// Whether a restore or an export names the time that it reads.
 pub fn names_time(step: &Step) -> bool {
     let end = "/IncrementalExportSpecification/ExportToTime";
-    step.input.has("RestoreDateTime") || step.input.has("ExportTime") || step.input.has(end)
+    step.input().has("RestoreDateTime") || step.input().has("ExportTime") || step.input().has(end)
 }
 
 /// Whether a step keeps an instant in a variable.
 pub fn notes_time(step: &Step) -> bool {
-    let mut variables = step.values.values().flat_map(step::variables);
-    variables.any(|it| it == "now") || step.bind.values().any(|it| it.ends_with("Time"))
+    let mut variables = step.computed().flat_map(|it| step::variables(it.1));
+    variables.any(|it| it == "now") || step.bound().any(|it| it.1.ends_with("Time"))
 }
 
 /// The seconds that a step needs after a write, and before the next one.
 fn margins(sequence: &Sequence, step: &Step) -> Option<[f64; 2]> {
     let notes_time = notes_time(step);
     match step.operation() {
-        "CreateBackup" => Some([BAND_S; 2]),
-        "DeleteTable" if sequence.calls("ListBackups") => Some([BAND_S, 0.0]),
-        "ExportTableToPointInTime" if !names_time(step) => Some([BAND_S; 2]),
-        "RestoreTableToPointInTime" if !names_time(step) => Some([LAG_S, BAND_S]),
+        Some("CreateBackup") => Some([BAND_S; 2]),
+        Some("DeleteTable") if sequence.calls("ListBackups") => Some([BAND_S, 0.0]),
+        Some("ExportTableToPointInTime") if !names_time(step) => Some([BAND_S; 2]),
+        Some("RestoreTableToPointInTime") if !names_time(step) => Some([LAG_S, BAND_S]),
         _ if notes_time && sequence.calls("ExportTableToPointInTime") => Some([BAND_S; 2]),
         _ => notes_time.then_some([INSTANT_S; 2]),
     }
@@ -44,15 +44,20 @@ fn margin_of_check(sequence: &Sequence) -> f64 {
     let check = sequence.check();
     match check {
         // A description may be stale for some time before the restart.
-        _ if check.input.has("keeps") => BAND_S,
+        _ if matches!(&check.action, Action::Restart(it) if it.input.keeps.is_some()) => BAND_S,
         _ if check.wants_only_success()
             || check.writes_items()
-            || check.input.at("ConsistentRead") == true =>
+            || check.input().at("ConsistentRead") == true =>
         {
             0.0
         }
         // No lag takes a field out of the response to a change.
-        _ if !check.is_read() && any_string(check.expect.at("/body"), |it| it == "$any") => 0.0,
+        _ if !check.is_read()
+            && !check.polls()
+            && any_string(check.expected_body(), |it| it == "$any") =>
+        {
+            0.0
+        }
         // Only the author of the case knows how long a description may be stale.
         _ if sequence.is_scenario && check.is_read() => f64::INFINITY,
         _ => BAND_S,
@@ -66,16 +71,13 @@ pub fn are_kept(sequence: &Sequence) -> bool {
         now_s += step.length_s();
         (step, now_s, step.marks.at_s.unwrap_or(now_s))
     }));
-    let has_items = sequence.any(|it| it.writes_items() || it.is(Verb::Put));
+    let has_items = sequence.any(|it| it.writes_items() || it.is_put());
     // For days after its time, an item may or may not be there (TTL-006).
     let has_expiry = has_items && sequence.calls("UpdateTimeToLive");
     // An instant that is computed from another one is at no step, so nothing near it may move.
     let has_offset =
-        sequence.any(|it| it.values.values().any(|it| it.has("$add"))) && sequence.any(names_time);
-    let changes = timed
-        .iter()
-        .enumerate()
-        .filter(|(_, it)| it.0.is(Verb::Call) && !it.0.is_read());
+        sequence.any(|it| it.computed().any(|it| it.1.has("$add"))) && sequence.any(names_time);
+    let changes = timed.iter().enumerate().filter(|(_, it)| it.0.is_change());
     let changes = Vec::from_iter(changes);
     timed
         .iter()
@@ -96,16 +98,13 @@ pub fn are_kept(sequence: &Sequence) -> bool {
                     let margin_s = match (is_write, is_earlier) {
                         (true, _) if has_offset => f64::INFINITY,
                         (_, true)
-                            if has_expiry
-                                && (is_write || change.operation() == "UpdateTimeToLive") =>
+                            if has_expiry && (is_write || change.calls("UpdateTimeToLive")) =>
                         {
                             f64::INFINITY
                         }
                         (true, true) => before_s,
                         (true, false) => after_s,
-                        (false, _) if step.is(Verb::Let) || step.is_read() => {
-                            before_s.min(INSTANT_S)
-                        }
+                        (false, _) if step.is_let() || step.is_read() => before_s.min(INSTANT_S),
                         (false, _) => 0.0,
                     };
                     let margin_s = margin_s.max(if is_check {

@@ -2,14 +2,15 @@
 
 mod expected;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use lookback_cases::case::Case;
 
-use lookback_cases::run::{CaseResult, Options, Verdict, judge_case};
+use lookback_cases::program::{Program, build};
+use lookback_cases::run::{CaseResult, Options, Verdict, judge_program};
 use lookback_cases::target::model::Model;
 use lookback_cases::target::{Identities, RawAnswer, Request, Target, reference};
 use lookback_client::wrapper::{Pending, Wrapper};
@@ -18,13 +19,14 @@ use serde_json::{Value, json};
 
 use crate::json::{Json, Strings};
 use crate::sequence::Sequence;
-use crate::step::{self, Access, Group, Overlap, Step};
+use crate::step::{self, Access, Overlap, Step};
 use crate::{edit, tidy};
 
 pub use expected::FROM_MODEL;
 
-/// The call by which a case hands its variables to the [`Listener`], and the field that has them.
-const REPORT: (&str, &str) = ("DescribeEndpoints", "Variables");
+/// The variables in which a [`question`] leaves what its check has found, and the values of its templates.
+const FOUND: &str = "the result";
+const TEMPLATES: &str = "the templates";
 /// How many steps that the model rejects are removed from one candidate.
 const REPAIRS_MAX: usize = 2;
 /// The legal services: 0 is exact, 1 is typical, and the others are adversarial.
@@ -43,15 +45,15 @@ impl Broken {
 /// What the model has to keep doing, lest a request become invalid for another reason.
 #[derive(Clone, Debug)]
 pub struct Rejections {
-    /// Empty unless the model rejects the check.
-    pub message_of_check: String,
+    /// If the model rejects the check.
+    pub message_of_check: Option<String>,
     pub has_failed_job: bool,
 }
 
 impl Rejections {
     /// Names of tables and times may change.
     fn words(&self) -> impl Iterator<Item = &str> {
-        let words = self.message_of_check.split(' ');
+        let words = self.message_of_check.iter().flat_map(|it| it.split(' '));
         words.filter(|it| {
             !it.is_empty() && !it.contains(|it: char| it.is_ascii_digit() || "[],".contains(it))
         })
@@ -62,9 +64,9 @@ impl Rejections {
     }
 }
 
+/// The model, which also takes generated statements, and notes whether an import has failed.
 struct Listener {
     model: Arc<dyn Target>,
-    report: OnceLock<Value>,
     has_failed_job: AtomicBool,
 }
 
@@ -77,16 +79,6 @@ impl Wrapper for Listener {
         // A case may send a body that is no JSON.
         let parsed = |bytes: &[u8]| serde_json::from_slice::<Value>(bytes).ok();
         Box::pin(async move {
-            if request.operation == REPORT.0
-                && let Some(report) = parsed(&request.body).and_then(|mut it| it.unset(REPORT.1))
-            {
-                self.report.get_or_init(|| report);
-                return Ok(RawAnswer {
-                    status: 200,
-                    body: b"{}".to_vec(),
-                    ..RawAnswer::default()
-                });
-            }
             // The model has no PartiQL, but generated statements have an equivalent.
             let statements = (Access::of(&request.operation) == Access::Statement)
                 .then(|| edit::as_transaction(&parsed(&request.body)?))
@@ -98,7 +90,7 @@ impl Wrapper for Listener {
                 .await?;
             if request.operation == "DescribeImport"
                 && parsed(&answer.body)
-                    .is_some_and(|it| it.text("/ImportTableDescription/ImportStatus") == "FAILED")
+                    .is_some_and(|it| it.is("/ImportTableDescription/ImportStatus", "FAILED"))
             {
                 self.has_failed_job.store(true, Ordering::Relaxed);
             }
@@ -110,16 +102,19 @@ impl Wrapper for Listener {
 lookback_client::target_from_wrapper!(Listener);
 
 /// Runs a case on a fresh model. Each `era` has its own names and times, which shows an expectation that depends on them.
-async fn run(case: Case, choices: Choices, era: u64) -> Result<(CaseResult, Listener), Broken> {
+async fn run(
+    program: Program,
+    choices: Choices,
+    era: u64,
+) -> Result<(CaseResult, Listener), Broken> {
     let work = async move {
         let settings = Settings {
             choices,
             ..Settings::default()
         };
-        let needs_http = case.source.list("steps").iter().any(|it| {
-            ["raw", "/expect/headers", "/expect/crc"]
-                .iter()
-                .any(|field| it.has(field))
+        let needs_http = program.steps.iter().any(|it| {
+            let is_raw = it.call().is_some_and(|it| it.raw.is_some());
+            is_raw || it.expectation().is_some_and(|it| it.looks_at_http())
         });
         let (model, server): (Arc<dyn Target>, _) = match needs_http {
             true => {
@@ -136,15 +131,16 @@ async fn run(case: Case, choices: Choices, era: u64) -> Result<(CaseResult, List
             .map_err(Broken::by)?;
         let listener = Listener {
             model,
-            report: OnceLock::new(),
+
             has_failed_job: AtomicBool::new(false),
         };
         static PREFIX: OnceLock<String> = OnceLock::new();
         let options = Options {
             prefix: PREFIX.get_or_init(|| Options::new().prefix).clone(),
+            keeps_variables: true,
             ..Options::new()
         };
-        let result = Box::pin(judge_case(&listener, &case, era as usize, &options)).await;
+        let result = Box::pin(judge_program(&listener, &program, era as usize, &options)).await;
         if let Some(server) = server {
             server.shutdown().await;
         }
@@ -156,17 +152,17 @@ async fn run(case: Case, choices: Choices, era: u64) -> Result<(CaseResult, List
 
 /// The result of a case on the reference model.
 pub async fn on_model(case: &Case) -> Option<CaseResult> {
-    Some(run(case.clone(), Choices::exact(), 0).await.ok()?.0)
+    Some(run(case.program(), Choices::exact(), 0).await.ok()?.0)
 }
 
 /// Whether one of the [`VARIANTS`] has no objection to a case.
-pub async fn allows(variant: u64, case: &Case) -> Result<bool, Broken> {
+pub async fn allows(variant: u64, program: &Program) -> Result<bool, Broken> {
     let choices = match variant {
         0 => Choices::exact(),
         1 => Choices::typical(),
         seed => Choices::adversarial(seed),
     };
-    let verdict = run(case.clone(), choices, variant + 1).await?.0.verdict;
+    let verdict = run(program.clone(), choices, variant + 1).await?.0.verdict;
     Ok(verdict == Verdict::Pass || (variant > 0 && verdict != Verdict::Fail))
 }
 
@@ -176,21 +172,20 @@ pub async fn passes_without_lag(sequence: &Sequence) -> bool {
         restorable_lag_us: 0,
         ..Choices::exact()
     };
-    let Some(case) = sequence.case("") else {
+    let Some(program) = sequence.program(None) else {
         return false;
     };
-    run(case, choices, 0)
-        .await
-        .into_iter()
-        .any(|it| it.0.verdict == Verdict::Pass)
+    let result = run(program, choices, 0).await;
+    result.is_ok_and(|it| it.0.verdict == Verdict::Pass)
 }
 
 /// Whether a sequence passes whichever of its concurrent clients comes first or last. The model keeps their order.
 pub async fn allows_any_winner(sequence: &Sequence) -> Result<bool, Broken> {
     let is_race = |group: &[Step]| {
-        group.iter().all(|it| {
-            it.marks.winner.is_some() || matches!(it.marks.group, Some(Group(Overlap::Together, _)))
-        })
+        let is_together = |it: &Step| it.group().is_some_and(|it| it.overlap == Overlap::Together);
+        group
+            .iter()
+            .all(|it| it.marks.winner.is_some() || is_together(it))
     };
     let clients_max = sequence
         .groups()
@@ -202,9 +197,8 @@ pub async fn allows_any_winner(sequence: &Sequence) -> Result<bool, Broken> {
             let shift = if is_race(group) { shift } else { 0 };
             group.iter().cycle().skip(shift).take(group.len()).cloned()
         });
-        let case = sequence.with_steps(steps.collect()).case("");
-        match case {
-            Some(case) if allows(0, &case).await? => {}
+        match sequence.with_steps(steps.collect()).program(None) {
+            Some(program) if allows(0, &program).await? => {}
             _ => return Ok(false),
         }
     }
@@ -217,19 +211,25 @@ pub async fn completed(mut sequence: Sequence) -> Result<Option<(Sequence, Rejec
     if let Some(check) = sequence.steps.last_mut()
         && let Some((_, pattern)) = &check.marks.field
     {
-        check.expect = json!({ "body": pattern });
+        check.set_expectation(Some(build::body(pattern.clone())));
     }
     for _ in 0..=REPAIRS_MAX {
         let templates = templates(&sequence);
-        let Some(case) = question(&sequence, &templates).case("") else {
+        let Some(program) = question(&sequence, &templates).program(None) else {
             break;
         };
-        let (result, listener) = run(case, Choices::exact(), 0).await?;
+        let (result, listener) = run(program, Choices::exact(), 0).await?;
         let Some(findings) = &result.failure else {
-            return answered(sequence, &templates, listener);
+            // A case without a verdict does not come to its end.
+            let Some(variables) = result.trail.variables else {
+                break;
+            };
+            let has_failed_job = listener.has_failed_job.into_inner();
+            return answered(sequence, &templates, &variables, has_failed_job);
         };
         let first = findings.0.iter().filter_map(|it| it.step.index).min();
-        match first.and_then(|it| without_step(sequence, it)) {
+        let first = first.filter(|it| *it < sequence.setup().len());
+        match first.and_then(|it| tidy::without(sequence, &[it].into())) {
             Some(rest) => sequence = rest,
             None => break,
         }
@@ -237,62 +237,44 @@ pub async fn completed(mut sequence: Sequence) -> Result<Option<(Sequence, Rejec
     Ok(None)
 }
 
-fn without_step(mut sequence: Sequence, position: usize) -> Option<Sequence> {
-    let tables = sequence.tables();
-    *sequence.steps.get_mut(position)? = Step::default();
-    tidy::tidied(sequence, &tables)
+/// The variable in which a [`question`] leaves the error of a write, or null.
+fn error_of(position: usize) -> String {
+    format!("error {position}")
 }
 
-/// Makes a sequence expect what the model has reported of its [`question`].
+/// Makes a sequence expect what the `variables` of its [`question`] hold on the model.
 fn answered(
     mut sequence: Sequence,
     templates: &[String],
-    listener: Listener,
+    variables: &BTreeMap<String, Value>,
+    has_failed_job: bool,
 ) -> Result<Option<(Sequence, Rejections)>, Broken> {
-    // A case without a verdict ends before its report.
-    let Some(report) = listener.report.get() else {
-        return Ok(None);
-    };
-    let tables = sequence.tables();
-    for (position, error) in report.fields("errors") {
-        let write = position
-            .parse::<usize>()
-            .ok()
-            .and_then(|it| sequence.steps.get_mut(it));
-        let unknown = || {
-            Broken(format!(
-                "the model reports the outcome of the unknown step {position}"
-            ))
-        };
-        settle(write.ok_or_else(unknown)?, error.as_str());
-    }
-    let values = Vec::from_iter(report.list("templates").iter().zip(templates));
-    let check = sequence
-        .steps
-        .last_mut()
-        .filter(|_| values.len() == templates.len());
-    let check =
-        check.ok_or_else(|| Broken("the model's report does not fit its case".to_owned()))?;
-    if !expected::update(check, report.at("found"), &values)? {
-        return Ok(None);
-    }
-    let message = report.text("/found/message").to_owned() + report.text("/found/Message");
-    let rejections = Rejections {
-        message_of_check: message,
-        has_failed_job: listener.has_failed_job.into_inner(),
-    };
-    Ok(tidy::tidied(sequence, &tables).map(|it| (it, rejections)))
-}
-
-/// Makes a write expect the outcome that it has on the model. One that has only now become invalid is removed.
-fn settle(write: &mut Step, error: Option<&str>) {
-    match error {
-        None => write.expect_success(),
-        Some(_) if write.wants_error() || write.observe => {
-            write.expect_only(json!({ "status": 400 }))
+    let (tables, mut invalid) = (sequence.tables(), BTreeSet::new());
+    for (position, write) in sequence.iter_mut().enumerate() {
+        match variables.get(&error_of(position)).map(Value::is_string) {
+            None => {}
+            Some(false) => write.expect_success(),
+            Some(true) if write.wants_error() || write.observes() => {
+                write.expect_only(build::status(400))
+            }
+            Some(true) => drop(invalid.insert(position)),
         }
-        Some(_) => *write = Step::default(),
     }
+    let values = variables.get(TEMPLATES).and_then(Value::as_array);
+    let Some((values, check)) = values.zip(sequence.steps.last_mut()) else {
+        return Err(Broken(format!("the model has not computed {TEMPLATES}")));
+    };
+    let found = variables.get(FOUND).unwrap_or(&Value::Null);
+    if !expected::update(check, found, &Vec::from_iter(values.iter().zip(templates)))? {
+        return Ok(None);
+    }
+    let message = found.text("message").or(found.text("Message"));
+    let rejections = Rejections {
+        message_of_check: message.map(str::to_owned),
+        has_failed_job,
+    };
+    let valid = sequence.without(&invalid);
+    Ok(valid.map(|it| (tidy::tidied(it, &tables), rejections)))
 }
 
 /// The strings with variables whose values may come back.
@@ -300,12 +282,12 @@ fn templates(sequence: &Sequence) -> Vec<String> {
     let mut templates = BTreeSet::new();
     let is_about_items = !sequence.mentions(FROM_MODEL);
     for step in sequence.setup() {
-        if !is_about_items || step.operation() == "GetItem" {
+        if !is_about_items || step.calls("GetItem") {
             templates.extend(step.defined_variables().map(|it| format!("${{{it}}}")));
         }
     }
-    for step in &sequence.steps {
-        step.input.each_string(&mut |text| {
+    for sent in sequence.iter().flat_map(Step::sent) {
+        sent.each_string(&mut |text| {
             templates.extend(text.contains("${").then(|| text.to_owned()))
         });
     }
@@ -317,23 +299,23 @@ fn templates(sequence: &Sequence) -> Vec<String> {
     templates.into_iter().collect()
 }
 
-/// A sequence that reports, and does not check, the outcomes of its writes, the values of `templates` and what its check finds.
+/// A sequence that keeps in variables, and does not check, the outcomes of its writes, the values of `templates` and what its check finds.
 fn question(sequence: &Sequence, templates: &[String]) -> Sequence {
-    let (mut steps, mut errors) = (sequence.setup().to_vec(), json!({}));
+    let mut steps = sequence.setup().to_vec();
     for (position, step) in steps.iter_mut().enumerate() {
-        let is_open = step.marks.group.take().is_some() && !step.wants_only_success()
-            || step.expect.has("/any_of");
-        if step.writes_items() && step.bind.is_empty() && !is_open {
+        let is_open = step.group().is_some() && !step.wants_only_success()
+            || step.has_alternatives() && !step.polls();
+        step.change_call(|it| it.group = None);
+        if step.writes_items() && step.bound().next().is_none() && !is_open {
             step.remove_checks();
-            // A fault changes no outcome, and fits only a call that has to succeed.
-            (step.fault, step.observe) = (None, true);
-            step.bind
-                .insert(format!("error {position}"), "/__type".into());
-            errors.set(&position.to_string(), format!("${{error {position}}}"));
+            step.change_call(|it| {
+                // A fault changes no outcome, and fits only a call that has to succeed.
+                (it.fault, it.observe) = (None, true);
+                it.bind.insert(error_of(position), "/__type".into());
+            });
         }
     }
-    let read = expected::read_of(sequence.check(), "the result");
-    let report = json!({ "errors": errors, "templates": templates, "found": (!read.bind.is_empty()).then_some("${the result}") });
-    steps.extend([read, Step::call(REPORT.0, json!({ REPORT.1: report }))]);
+    steps.push(expected::read_of(sequence.check(), FOUND));
+    steps.push(build::define(TEMPLATES, json!(templates)).into());
     sequence.with_steps(steps)
 }

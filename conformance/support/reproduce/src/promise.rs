@@ -13,7 +13,7 @@ use crate::edit::sent_items;
 
 use crate::json::{Json, any_string};
 use crate::reproduction::Reproduction;
-use crate::step::{self, Access, Step, Verb};
+use crate::step::{self, Access, Action, Step};
 use clauses::{FEATURES, GROUPS, LIVE_GROUPS, REJECTIONS, general_clause};
 
 /// A double holds this many digits.
@@ -54,7 +54,7 @@ impl Reproduction {
         has_items
             && finding.recovery_path().is_none()
             && !finding.got.is_error()
-            && !self.check().is(Verb::Export)
+            && !self.check().is_export()
     }
 
     /// Whether it needs a key whose number is not written in its normal form, such as `1e2`.
@@ -62,7 +62,7 @@ impl Reproduction {
         let names = Vec::from_iter(self.sequence.definitions().flat_map(step::key_names));
         let items = self.sequence.iter().filter_map(Step::item);
         let mut numbers =
-            items.flat_map(|item| names.iter().filter_map(|it| item.get(it)?.at("N").as_str()));
+            items.flat_map(|item| names.iter().filter_map(|it| item.get(it)?.text("N")));
         self.is_minimal
             && numbers.any(|text| Number::parse(text).is_ok_and(|it| it.to_string() != text))
     }
@@ -140,8 +140,9 @@ impl Reproduction {
                 // The runner demands some fields by itself, whatever the case is about.
                 let is_chosen = finding.clause.is_none() && !matches!(wanted, Wanted::Binding(_));
                 let of_field = fields.last().and_then(|it| says(&[it]));
-                let of_listing = general
-                    .filter(|_| fields.len() == 1 && self.check().access() == Access::Listing);
+                let of_listing = general.filter(|_| {
+                    fields.len() == 1 && self.check().access() == Some(Access::Listing)
+                });
                 chosen
                     .filter(|_| is_chosen)
                     .or(of_listing)
@@ -172,19 +173,19 @@ impl Reproduction {
     /// The clause by which a restore depends on its backup alone, if the failure needs a later change of the table.
     fn clause_of_changed_source(&self) -> Option<&'static str> {
         let steps = self.sequence.iter();
-        let mut later = steps.skip_while(|it| it.operation() != "CreateBackup");
-        let has_changed = later.any(|it| it.input.has("GlobalSecondaryIndexUpdates"));
+        let mut later = steps.skip_while(|it| !it.calls("CreateBackup"));
+        let has_changed = later.any(|it| it.input().has("GlobalSecondaryIndexUpdates"));
         (self.is_minimal && has_changed && self.operation() == "RestoreTableFromBackup")
             .then_some("RESTORED-SETTINGS-002")
     }
 
     /// The operation whose response is wrong.
     pub(crate) fn operation(&self) -> &str {
-        match self.check().verb {
-            Verb::Items => "Scan",
-            Verb::Table => "DescribeTable",
-            Verb::Export => "DescribeExport",
-            _ => self.check().operation(),
+        match self.check().action {
+            Action::Items(_) => "Scan",
+            Action::Table(_) => "DescribeTable",
+            Action::Export(_) => "DescribeExport",
+            _ => (self.check().operation()).unwrap_or(self.failure.0.operation()),
         }
     }
 
@@ -222,10 +223,10 @@ impl Reproduction {
 
     fn clause_of_path(&self, path: RecoveryPath) -> &'static str {
         let (sequence, check) = (&self.sequence, self.check());
-        let import = sequence.iter().rfind(|it| it.input.has("InputFormat"));
+        let import = sequence.iter().rfind(|it| it.input().has("InputFormat"));
         match path {
-            RecoveryPath::Import if check.index.is_some() => "IMPORT-051",
-            _ if check.index.is_some() || check.input.has("IndexName") => "CONSISTENCY-008",
+            RecoveryPath::Import if check.index().is_some() => "IMPORT-051",
+            _ if check.index().is_some() || check.input().has("IndexName") => "CONSISTENCY-008",
             RecoveryPath::PointInTime if sequence.mentions("UseLatestRestorableTime") => {
                 "PITR-RESTORE-008"
             }
@@ -233,7 +234,7 @@ impl Reproduction {
             RecoveryPath::Export if sequence.mentions("ExportTime") => "EXPORT-FULL-009",
             RecoveryPath::Incremental => self.clause_of_records(),
             RecoveryPath::Import if self.compression().is_some() => "IMPORT-027",
-            RecoveryPath::Import => match import.map(|it| it.input.text("InputFormat")) {
+            RecoveryPath::Import => match import.and_then(|it| it.input().text("InputFormat")) {
                 Some("CSV") if self.has_quotes() => "IMPORT-053",
                 Some("CSV") if sequence.mentions("Delimiter") => "IMPORT-034",
                 Some("CSV") if self.failure.job_failure().is_some() => "IMPORT-032",
@@ -246,13 +247,13 @@ impl Reproduction {
     }
 
     fn has_quotes(&self) -> bool {
-        let mut puts = self.sequence.select(|it| it.is(Verb::Put));
+        let mut puts = self.sequence.select(|it| it.is_put());
         puts.any(|it| any_string(&crate::source::encoded(it.1), |it| it.contains('"')))
     }
 
     /// The clause about the kind of record that an incremental export has wrong.
     fn clause_of_records(&self) -> &'static str {
-        let mut records = self.check().changes.list("").iter();
+        let mut records = self.check().lists()[3].into_iter().flatten();
         let record = records.find(|it| self.failure.key() == Some(it.at("keys")));
         match (self.failure.mismatch(), record) {
             _ if self.sequence.has_filter() => "EXPORT-INCR-027",
@@ -300,7 +301,7 @@ impl Reproduction {
 
     fn feature(&self) -> Option<&'static str> {
         let mut features = FEATURES.iter().filter(|it| self.sequence.mentions(it.0));
-        let of_index = self.check().index.as_ref().map(|_| "ITEM-021");
+        let of_index = self.check().index().map(|_| "ITEM-021");
         let feature = features.next().map(|it| it.1).or(of_index);
         feature.filter(|_| self.is_minimal)
     }

@@ -18,7 +18,6 @@ use lookback_cases::corpus::{Corpus, links};
 use lookback_cases::run::relies_on_transient_status;
 
 use crate::reproduction::Reproduction;
-use crate::step::Step;
 
 pub use faults::RESTART_VARIABLE;
 pub use loops::is_one_loop;
@@ -139,11 +138,8 @@ impl Reproduction {
         if self.is_flaky {
             paragraphs.push("The failure is flaky, so the test runs several times.".to_owned());
         }
-        if self
-            .sequence
-            .case(clause)
-            .is_some_and(|it| relies_on_transient_status(&it.steps))
-        {
+        let program = self.sequence.program(None);
+        if program.is_some_and(|it| relies_on_transient_status(&it.steps)) {
             paragraphs.push(
                 "It relies on a short-lived status, such as CREATING, lasting until its last call."
                     .to_owned(),
@@ -159,11 +155,7 @@ impl Reproduction {
 
     /// AWS's page among these sources, or else its page about the last operation.
     fn link(&self, sources: &[String]) -> String {
-        let operation = self
-            .sequence
-            .iter()
-            .map(Step::operation)
-            .rfind(|it| !it.is_empty());
+        let operation = self.sequence.iter().rev().find_map(|it| it.operation());
         let sources = sources
             .iter()
             .cloned()

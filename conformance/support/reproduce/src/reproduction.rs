@@ -8,7 +8,7 @@ use serde_json::Value;
 use crate::json::Json;
 use crate::pytest;
 use crate::sequence::Sequence;
-use crate::step::{Step, Verb};
+use crate::step::Step;
 use crate::symptom::Failure;
 
 /// The most lines of a test that somebody would read: if it needs them all, and if it may not.
@@ -34,7 +34,7 @@ pub struct Reproduction {
     pub(crate) test: Sequence,
     pub failure: Failure,
     /// The message with which the model rejects its last step, if it does.
-    pub(crate) rejection: String,
+    pub(crate) rejection: Option<String>,
     /// Whether one of its imports has to fail.
     pub(crate) has_failed_job: bool,
     /// See [`crate::Limits::has_forced_clock`].
@@ -118,9 +118,7 @@ impl Reproduction {
 
     /// Its calls as a case that cites no clause.
     pub fn case(&self) -> Option<Case> {
-        let mut case = self.sequence.case("")?;
-        case.clauses.clear();
-        Some(case)
+        self.sequence.case()
     }
 
     /// Its case file, apart from what the command adds.
@@ -142,7 +140,7 @@ impl Reproduction {
 
     /// The number of its steps, apart from waits.
     pub fn call_count(&self) -> usize {
-        let is_wait = |it: &Step| it.is(Verb::Wait) || it.is(Verb::Let) || it.awaits_work();
+        let is_wait = |it: &Step| it.is_wait() || it.is_let() || it.awaits_work();
         self.sequence.select_setup(|it| !is_wait(it)).count() + 1
     }
 
@@ -156,12 +154,9 @@ impl Reproduction {
             // The title has the words of a harm.
             words::insight(&self.failure.0)
                 .filter(|_| (has_failed || !is_import) && self.failure.0.harm().is_none()),
-            (self.failure.0.is_wrong_acceptance() && !self.rejection.is_empty()).then(|| {
-                format!(
-                    "the reference model says: {}",
-                    mask_volatile(&self.rejection)
-                )
-            }),
+            (self.rejection.as_ref())
+                .filter(|it| self.failure.0.is_wrong_acceptance() && !it.is_empty())
+                .map(|it| format!("the reference model says: {}", mask_volatile(it))),
         ];
         let text = Vec::from_iter(
             parts

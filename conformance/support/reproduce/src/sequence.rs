@@ -3,16 +3,21 @@
 use std::collections::BTreeSet;
 
 use lookback_cases::case::fault::Fault;
-use lookback_cases::case::{Case, load};
+use lookback_cases::case::step::OtherCaller;
+use lookback_cases::case::{Case, Need, load};
+use lookback_cases::program::Program;
 use serde_json::{Value, json};
 
 use crate::json::{Json, any_string};
 
-use crate::step::{self, Group, Step, Verb};
+use crate::step::{self, Step};
 use crate::subject::Subject;
+
+const ID: &str = "shrunk/case";
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Sequence {
+    /// Never empty.
     pub steps: Vec<Step>,
     pub buckets: Vec<String>,
     /// Whether its calls were chosen to test one clause, which might not apply without them.
@@ -24,7 +29,7 @@ pub struct Sequence {
 impl Sequence {
     /// The last step.
     pub fn check(&self) -> &Step {
-        self.steps.last().unwrap_or(&step::NO_STEP)
+        (self.steps.last()).unwrap_or_else(|| unreachable!("a sequence has lost its check"))
     }
 
     /// The steps before the check.
@@ -74,16 +79,20 @@ impl Sequence {
 
     /// The position after a step, and after the polls and waits that follow it.
     pub fn after_polls(&self, position: usize) -> usize {
-        let is_idle = |it: &&Step| it.awaits_work() || it.is(Verb::Wait);
+        let is_idle = |it: &&Step| it.awaits_work() || it.is_wait();
         position + 1 + self.iter().skip(position + 1).take_while(is_idle).count()
     }
 
-    /// Changes the step at a position, unless an edit has removed it.
     pub fn change(&mut self, position: usize, change: impl FnOnce(&mut Step)) {
-        self.steps
-            .get_mut(position)
-            .filter(|it| !it.is(Verb::Removed))
-            .map(change);
+        self.steps.get_mut(position).map(change);
+    }
+
+    /// Without the steps at these positions. `None` if the check is among them.
+    pub fn without(mut self, positions: &BTreeSet<usize>) -> Option<Self> {
+        let has_check = !positions.contains(&self.setup().len());
+        let mut is_removed = (0..).map(|it| positions.contains(&it));
+        self.steps.retain(|_| is_removed.next() == Some(false));
+        has_check.then_some(self)
     }
 
     /// The same steps with another check.
@@ -94,7 +103,7 @@ impl Sequence {
     }
 
     pub fn calls(&self, operation: &str) -> bool {
-        self.any(|it| it.operation() == operation)
+        self.any(|it| it.calls(operation))
     }
 
     /// Whether it has a field or a string that is exactly this.
@@ -107,12 +116,12 @@ impl Sequence {
     }
 
     pub fn is_concurrent(&self) -> bool {
-        self.any(|it| it.marks.group.is_some())
+        self.any(|it| it.group().is_some())
     }
 
     /// How often it restarts the service.
     pub fn restart_count(&self) -> u32 {
-        let faults = self.steps.iter().filter_map(|it| it.fault);
+        let faults = self.steps.iter().filter_map(|it| it.fault());
         faults.filter_map(Fault::shutdown).count() as u32
     }
 
@@ -139,11 +148,8 @@ impl Sequence {
         let mut attributes = self
             .definitions()
             .flat_map(|it| it.list("AttributeDefinitions"));
-        Some(
-            attributes
-                .find(|it| it.text("AttributeName") == name)?
-                .text("AttributeType"),
-        )
+        let attribute = attributes.find(|it| it.is("AttributeName", name))?;
+        attribute.text("AttributeType")
     }
 
     pub fn used_buckets(&self) -> Vec<&String> {
@@ -154,48 +160,43 @@ impl Sequence {
     /// The steps in runs that are sent at once. Most have one step.
     pub fn groups(&self) -> impl Iterator<Item = &[Step]> {
         self.steps
-            .chunk_by(|one, next| one.marks.group.is_some() && one.marks.group == next.marks.group)
+            .chunk_by(|one, next| one.group().is_some() && one.group() == next.group())
     }
 
     /// The fields of a case file that say what it does.
     pub fn file(&self) -> Value {
-        let mut file = json!({});
-        file.set("steps", Value::from_iter(self.steps.iter().map(Step::file)));
-        let mut position = 0;
-        for group in self.groups() {
-            if let [first, _, ..] = group
-                && let Some(Group(overlap, _)) = first.marks.group
-            {
-                let field = overlap.name();
-                let mut counts = file.at(field).clone();
-                counts.set(&position.to_string(), group.len() - 1);
-                file.set(field, counts);
-            }
-            position += group.len();
-        }
+        self.unchecked_program(None).file()
+    }
+
+    fn unchecked_program(&self, clause: Option<&str>) -> Program {
         let needs = [
-            ("other_account", "two-accounts"),
-            ("other_region", "two-regions"),
-        ]
-        .into_iter();
-        let needs = needs.filter(|(caller, _)| self.any(|it| it.caller.as_deref() == Some(caller)));
-        for (field, list) in [
-            ("needs", needs.map(|it| it.1).collect()),
-            ("buckets", json!(self.used_buckets())),
-        ] {
-            if list.has("/0") {
-                file.set(field, list);
-            }
+            (OtherCaller::OtherAccount, Need::TwoAccounts),
+            (OtherCaller::OtherRegion, Need::TwoRegions),
+        ];
+        let is_needed = |need: &&(_, _)| self.any(|it| it.caller() == Some(need.0));
+        Program {
+            id: ID.to_owned(),
+            clauses: Vec::from_iter(clause.map(str::to_owned)),
+            needs: needs.iter().filter(is_needed).map(|it| it.1).collect(),
+            buckets: self.used_buckets().into_iter().cloned().collect(),
+            steps: self
+                .iter()
+                .map(|it| crate::source::encoded(it).action)
+                .collect(),
+            ..Program::default()
         }
-        file
     }
 
     /// `None` if an edit has made it invalid.
-    pub fn case(&self, clause: &str) -> Option<Case> {
+    pub fn program(&self, clause: Option<&str>) -> Option<Program> {
+        Some(self.unchecked_program(clause)).filter(|it| it.problems().is_empty())
+    }
+
+    /// A case that cites no clause.
+    pub fn case(&self) -> Option<Case> {
         let mut file = self.file();
         file.set("title", "A shrunk case");
-        file.set("clauses", json!([clause]));
-        load::parse("shrunk/case", "shrunk/case", &file.to_string()).ok()
+        load::of_file(ID, file).ok()
     }
 }
 

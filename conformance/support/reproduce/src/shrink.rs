@@ -14,11 +14,11 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
 use lookback_cases::case::Case;
 use lookback_cases::case::fault::Fault;
+use lookback_cases::program::Program;
 use lookback_cases::run::CaseResult;
-use serde_json::Value;
 
 use crate::edit::{self, Edit, Pass};
-use crate::json::Json;
+
 use crate::oracle::{self, Broken, Rejections};
 use crate::reproduction::{Ending, Reproduction};
 use crate::sequence::Sequence;
@@ -97,7 +97,7 @@ enum Judged {
 struct Shrinker<'a, S> {
     service: S,
     limits: Limits<'a>,
-    clause: &'a str,
+    clause: Option<&'a str>,
     tries: AtomicU32,
     waited_s: AtomicU32,
     restarts: AtomicU32,
@@ -115,7 +115,7 @@ struct Shrinker<'a, S> {
     broken: OnceLock<Broken>,
 }
 
-/// Shrinks a case to the calls that one of its failures needs. `service` runs a case, and returns `None` if it cannot.
+/// Shrinks a case to the calls that one of its failures needs. `service` runs a program, and returns `None` if it cannot.
 ///
 /// # Errors
 /// No literal case fails on the service and passes on the model.
@@ -123,13 +123,13 @@ pub async fn reproduce<F: Future<Output = Option<CaseResult>>>(
     case: &Case,
     failure: &Failure,
     limits: Limits<'_>,
-    service: impl Fn(Case) -> F,
+    service: impl Fn(Program) -> F,
 ) -> Result<Reproduction, NotReproduced> {
     let whole = literal::sequence(case, first::last_step(failure)).ok_or(NotReproduced::ByModel)?;
     let shrinker = |is_hasty| Shrinker {
         service: &service,
         limits,
-        clause: case.clause(),
+        clause: case.clauses.first().map(String::as_str),
         tries: AtomicU32::new(0),
         waited_s: AtomicU32::new(0),
         restarts: AtomicU32::new(0),
@@ -158,7 +158,7 @@ pub async fn reproduce<F: Future<Output = Option<CaseResult>>>(
     result
 }
 
-impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
+impl<S: Fn(Program) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
     async fn reproduce(
         &mut self,
         whole: &Sequence,
@@ -263,7 +263,7 @@ impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
         let is_race = failing.sequence.is_concurrent()
             || failing
                 .sequence
-                .any(|it| it.input.has("load") || it.fault == Some(Fault::Duplicate));
+                .any(|it| it.is_under_load() || it.fault() == Some(Fault::Duplicate));
         let runs = runs.or(is_race.then_some(chance::TEST_RUNS_MIN));
         Reproduction {
             test: failing.sequence.clone(),
@@ -323,11 +323,11 @@ impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
     /// Whether every legal service passes a sequence that the exact model passes.
     async fn is_legal(&self, sequence: &Sequence) -> bool {
         let allowed = async {
-            let Some(case) = sequence.case(self.clause) else {
+            let Some(program) = sequence.program(self.clause) else {
                 return Ok(false);
             };
             for &variant in &self.variants {
-                if is_worth_asking(variant, &case) && !oracle::allows(variant, &case).await? {
+                if is_worth_asking(variant, &program) && !oracle::allows(variant, &program).await? {
                     return Ok(false);
                 }
             }
@@ -377,7 +377,8 @@ impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
             .filter(|it| it.steps != best.steps && margins::are_kept(it))?;
         let mut hasher = DefaultHasher::new();
         let steps = serde_json::to_vec(&candidate.steps).ok()?;
-        (steps, candidate.subject.is_some()).hash(&mut hasher);
+        let groups = Vec::from_iter(candidate.iter().map(|it| it.group()));
+        (steps, groups, candidate.subject.is_some()).hash(&mut hasher);
         let hash = hasher.finish();
         self.tried.insert(hash).then_some((hash, candidate))
     }
@@ -470,7 +471,7 @@ fn is_other_defect(failure: &Failure, edited: &Sequence, best: &Failing) -> bool
 }
 
 /// A large case is costly, and is about to shrink anyway, so only the exact variant and one adversarial one run it.
-fn is_worth_asking(variant: u64, case: &Case) -> bool {
+fn is_worth_asking(variant: u64, program: &Program) -> bool {
     const SMALL_BYTES: usize = 8_000;
-    matches!(variant, 0 | 2) || Value::to_string(&case.source).len() < SMALL_BYTES
+    matches!(variant, 0 | 2) || program.file().to_string().len() < SMALL_BYTES
 }

@@ -4,11 +4,11 @@ pub use lookback_cases::case::files::FLUSH;
 use lookback_formats::Format;
 use lookback_protocol::export::ExportRecord;
 use lookback_protocol::wire::AnswerItem;
-use serde::Deserialize as _;
+
 use serde_json::{Value, json};
 
 use crate::json::{Json, as_text};
-use crate::step::Step;
+use crate::step::{Action, Step};
 
 /// The lines of a text. A line break within the quotes of CSV ends none.
 pub fn rows(text: &str, is_csv: bool) -> Vec<&str> {
@@ -38,19 +38,17 @@ fn cells(row: &str, delimiter: u8) -> Option<Vec<String>> {
 
 /// A `put` with items in place of its text, if all of that is in the format that this request names.
 pub fn decoded(step: &Step, import: &Value) -> Option<Step> {
-    let (format, options) = (
-        import.text("InputFormat"),
-        import.at("/InputFormatOptions/Csv"),
-    );
-    let delimiter = options.text("Delimiter").bytes().next().unwrap_or(b',');
-    let (mut lines, mut decoded) = (step.input.list(""), step.clone());
+    let format = import.text("InputFormat")?;
+    let options = import.at("/InputFormatOptions/Csv");
+    let delimiter = options.text("Delimiter").and_then(|it| it.bytes().next());
+    let delimiter = delimiter.unwrap_or(b',');
+    let (mut lines, mut decoded) = (step.sent(), step.clone());
     lines.iter().find(|it| it.is_string())?;
     let mut columns = Vec::from_iter(options.list("HeaderList").iter().map(as_text));
     if format == "CSV" && columns.is_empty() {
-        let (header, rows) = lines
-            .split_first()
-            .filter(|(it, rows)| !rows.is_empty() && !it.text("").contains('{'))?;
-        (columns, lines) = (cells(header.as_str()?, delimiter)?, rows);
+        let (header, rows) = lines.split_first().filter(|it| !it.1.is_empty())?;
+        let header = header.as_str().filter(|it| !it.contains('{'))?;
+        (columns, lines) = (cells(header, delimiter)?, rows);
         decoded.marks.columns.clone_from(&columns);
     }
     let items = lines.iter().map(|line| match (line.as_str(), format) {
@@ -73,8 +71,8 @@ pub fn decoded(step: &Step, import: &Value) -> Option<Step> {
         (Some(text), "DYNAMODB_JSON") => text.parse::<Value>().ok().filter(|it| it.has("Item")),
         _ => None,
     });
-    decoded.input = items.collect::<Option<Value>>()?;
-    if format != "DYNAMODB_JSON" || lines.iter().all(|it| it.text("").is_ascii()) {
+    decoded.set_lines(items.collect::<Option<_>>()?);
+    if format != "DYNAMODB_JSON" || lines.iter().flat_map(Value::as_str).all(str::is_ascii) {
         decoded.marks.format = Some(format.to_owned());
     }
     Some(decoded)
@@ -86,34 +84,30 @@ pub fn encoded(step: &Step) -> Step {
     if format.is_none() && !step.marks.has_open_end {
         return encoded;
     }
-    let names = step.input.list("").iter().flat_map(|it| it.fields("Item"));
+    let names = step.sent().iter().flat_map(|it| it.fields("Item"));
     let mut columns = Vec::from_iter(names.map(|(name, _)| name.as_str()));
     columns.sort_by_cached_key(|name| (step.marks.columns.iter().position(|it| it == name), *name));
     columns.dedup();
+    let cell = |item, name| Value::get(item, name).and_then(|it| it.text("S"));
     let lines = step
-        .input
-        .list("")
+        .sent()
         .iter()
         .map(|line| match (line.get("Item"), format) {
             (None, _) | (_, None) => line.clone(),
-            (Some(item), Some("CSV")) => csv_row(
-                columns
-                    .iter()
-                    .map(|name| item.get(name).map_or("", |it| it.text("S"))),
-            ),
-            (Some(item), Some("ION")) => ion_line(item),
+            (Some(item), Some("CSV")) => {
+                csv_row(columns.iter().map(|it| cell(item, it).unwrap_or("")))
+            }
+            (Some(item), Some("ION")) => lookback_cases::case::ion_line(item).into(),
             _ => ascii_line(line),
         });
     let header = (format == Some("CSV")).then(|| csv_row(columns.iter().copied()));
     let lines = Vec::from_iter(header.into_iter().chain(lines));
-    match step.marks.has_open_end {
-        true => {
-            (encoded.input, encoded.text) = (
-                Value::Null,
-                Some(Vec::from_iter(lines.iter().map(as_text)).join("\n")),
-            )
+    match &mut encoded.action {
+        Action::Put(put) if step.marks.has_open_end => {
+            let text = Vec::from_iter(lines.iter().map(as_text)).join("\n");
+            (put.lines, put.text) = (None, Some(text));
         }
-        false => encoded.input = lines.into(),
+        _ => encoded.set_lines(lines),
     }
     encoded
 }
@@ -124,15 +118,6 @@ fn csv_row<'c>(cells: impl Iterator<Item = &'c str>) -> Value {
         false => it.to_owned(),
     });
     Vec::from_iter(quoted).join(",").into()
-}
-
-fn ion_line(item: &Value) -> Value {
-    let (AnswerItem(item), mut line) = (
-        AnswerItem::deserialize(item).unwrap_or_default(),
-        Vec::new(),
-    );
-    Format::Ion.write_record(&ExportRecord::Item(item), &mut line);
-    String::from_utf8_lossy(line.trim_ascii_end()).into()
 }
 
 fn ascii_line(line: &Value) -> Value {

@@ -1,13 +1,14 @@
 //! Ends a sequence with the one check that has failed, and takes the checks out of the steps before it.
 
 use lookback_cases::finding::{Finding, Got, Harm, Insight, Kind, Place, ReadBy, StepKind, Wanted};
+use lookback_cases::program::build::{self, absent};
 use serde_json::{Value, json};
 
 use crate::json::{Json, operator, segments};
 
 use crate::oracle::FROM_MODEL;
 use crate::sequence::Sequence;
-use crate::step::{self, Step, Verb};
+use crate::step::{self, Action, Step};
 use crate::symptom::Failure;
 use crate::tidy::tidied;
 
@@ -30,18 +31,24 @@ pub fn positions(whole: &Sequence, finding: &Finding) -> Vec<usize> {
     };
     let steps = whole.select(|step| match (finding.step.index, &finding.step.kind) {
         (Some(index), _) => {
-            step.marks.origin == Some(index)
-                && step.marks.read.as_ref() == read
-                && !step.is(Verb::Wait)
+            step.marks.origin == Some(index) && step.marks.read.as_ref() == read && !step.is_wait()
         }
         (None, StepKind::Preparation) => step.marks.origin.is_none(),
         (None, _) => {
-            step.operation() == finding.operation()
-                || (step.is(Verb::Table) && finding.operation() == "DescribeTable")
-                || (step.is(Verb::Export) && finding.operation() == "DescribeExport")
+            step.calls(finding.operation()) || poll_of(step, finding.operation()).is_some()
         }
     });
     steps.map(|it| it.0).collect()
+}
+
+/// The call with which a `table` or an `export` step waits, if it is of this operation.
+pub fn poll_of(step: &Step, operation: &str) -> Option<Step> {
+    let input = match (operation, &step.action) {
+        ("DescribeExport", Action::Export(it)) => json!({ "ExportArn": it.export }),
+        ("DescribeTable", Action::Table(it)) => json!({ "TableName": it.table }),
+        _ => return None,
+    };
+    Some(step::call(operation, input))
 }
 
 /// The checks that may show a failure, the most direct first.
@@ -64,7 +71,7 @@ pub fn endings(whole: &Sequence, positions: &[usize], failure: &Failure) -> Vec<
             };
             endings.extend(position.map(|position| Ending {
                 position,
-                check: Step::items(&table),
+                check: step::items(&table, None, Vec::new()),
                 is_original: false,
             }));
         }
@@ -105,15 +112,15 @@ fn lookup(step: &Step, failure: &Failure) -> Vec<Step> {
     ) else {
         return Vec::new();
     };
-    let get = Step::call(
+    let get = step::call(
         "GetItem",
         json!({ "TableName": table, "Key": key, "ConsistentRead": true }),
     );
     let batch = json!({ "RequestItems": { &table: { "Keys": [key], "ConsistentRead": true } } });
     let mut checks = vec![
         get.clone().expecting(json!({ "Item": { "$item": {} } })),
-        get.with(|it| it.expect = json!({ "absent": ["/Item"] })),
-        Step::call("BatchGetItem", batch)
+        get.with(|it| it.expect_only(absent("/Item"))),
+        step::call("BatchGetItem", batch)
             .expecting(json!({ "Responses": { &table: { "$unordered": [] } } })),
     ];
     checks.retain(|_| matches!(read.by, ReadBy::GetItem | ReadBy::BatchGetItem));
@@ -138,15 +145,9 @@ fn field_check(step: &Step, position: usize, finding: &Finding) -> Option<Ending
             Ok(_) => json!({ "$contains": [inner] }),
             Err(_) => json!({ name: inner }),
         });
-    let check = match (finding.operation(), step.verb) {
-        (call @ "DescribeExport", Verb::Export) => {
-            Step::call(call, json!({ "ExportArn": step.name }))
-        }
-        (call @ "DescribeTable", Verb::Table) => {
-            Step::call(call, json!({ "TableName": step.name }))
-        }
-        _ => step.clone().with(Step::remove_lists),
-    };
+    let poll = poll_of(step, finding.operation());
+    let mut check = poll.unwrap_or_else(|| step.clone().with(Step::remove_lists));
+    check.expectation_mut()?;
     Some(Ending {
         position: position + usize::from(step.awaits_work()),
         check: check.expecting(body),
@@ -156,21 +157,21 @@ fn field_check(step: &Step, position: usize, finding: &Finding) -> Option<Ending
 
 /// A step that demands only what the finding is about.
 fn narrowed(mut step: Step, finding: &Finding) -> Step {
-    if let Some(Value::Array(reads)) = step.input.unset("keeps")
-        && let Some(Harm::ChangedDescription { position, .. }) = finding.harm()
-    {
-        let read = Value::from_iter(reads.into_iter().nth(*position));
-        step.input.set("keeps", read);
+    if let Action::Restart(restart) = &mut step.action {
+        let reads = restart.input.keeps.take();
+        if let Some(Harm::ChangedDescription { position, .. }) = finding.harm() {
+            restart.input.keeps = reads.map(|it| Vec::from_iter(it.into_iter().nth(*position)));
+        }
     }
-    if step.is(Verb::Export) {
+    if step.is_export() {
         let is_of_pattern = finding.kind == Kind::Differs
             && !matches!(finding.wanted, Wanted::ReadableFiles | Wanted::Status(_));
         match is_of_pattern {
             true => step.remove_lists(),
-            false => step.expect = Value::Null,
+            false => step.set_expectation(None),
         }
     }
-    if finding.is_wrong_rejection() && !step.is_read() && !step.always.has("/error") {
+    if finding.is_wrong_rejection() && !step.is_read() && step.retried_errors().is_none() {
         step.remove_checks();
     }
     // Only with its status is a failed job recognised as the same failure.
@@ -179,26 +180,24 @@ fn narrowed(mut step: Step, finding: &Finding) -> Step {
     {
         return step;
     }
-    if !step.always.is_null() || step.expectation().has("any_of") {
+    if step.always().is_some() || step.has_alternatives() {
         return step;
     }
-    let expectation = step.expectation_mut();
-    if finding.place != Place::Message {
-        expectation.unset("message");
-    }
+    let Some(Some(expectation)) = step.expectation_mut() else {
+        return step;
+    };
+    expectation
+        .message
+        .take_if(|_| finding.place != Place::Message);
     match finding.pointer() {
-        Some(pointer) if expectation.list("absent").contains(&json!(pointer)) => {
-            expectation.set("absent", json!([pointer]));
-            expectation.unset("body");
+        Some(pointer) if expectation.absent.iter().any(|it| it == pointer) => {
+            (expectation.absent, expectation.body) = (vec![pointer.to_owned()], None);
         }
         Some(pointer) => {
-            expectation.unset("absent");
-            expectation
-                .get_mut("body")
-                .into_iter()
-                .for_each(|it| narrow(it, &segments(pointer)));
+            expectation.absent.clear();
+            (expectation.body.iter_mut()).for_each(|it| narrow(it, &segments(pointer)));
         }
-        None if finding.is_wrong_acceptance() => drop(expectation.unset("body")),
+        None if finding.is_wrong_acceptance() => expectation.body = None,
         None => {}
     }
     step
@@ -214,44 +213,42 @@ fn narrow(pattern: &mut Value, path: &[String]) {
     }
 }
 
-/// A step with the same requests, which fails only if later steps cannot work.
-pub fn unchecked(step: &Step) -> Step {
-    let (mut plain, error) = (step.clone(), step.expect.at("error"));
-    plain.input.unset("keeps");
+/// A step with the same requests, which fails only if later steps cannot work. `None` for a read that only the runner has added.
+pub fn unchecked(step: &Step) -> Option<Step> {
+    let mut plain = step.marks.read.is_none().then(|| step.clone())?;
     // The runner waits out the errors that a step does not name.
     let is_waited_out = |it: &str| it.contains("Exceeded") || it.contains("Throttling");
-    match step.verb {
-        _ if step.marks.read.is_some() => plain = Step::default(),
-        Verb::Items => plain = step.scan(),
-        Verb::Export => {
-            plain = plain
-                .with(Step::remove_lists)
-                .with(|it| it.expect = Value::Null)
-        }
+    match (&mut plain.action, step.expected_once()) {
+        (Action::Restart(it), _) => it.input.keeps = None,
+        (Action::Items(it), _) => return Some(step::scan(it)),
+        (Action::Export(_), _) => plain = plain.with(Step::remove_lists).with(Step::remove_checks),
         _ if step.excuse().is_some() => {}
-        _ if step.wants_error() && !error.is_null() && !step.expect.has("status") => {
-            plain.expect = match crate::json::any_string(error, is_waited_out) {
-                true => json!({ "error": error }),
-                false => json!({ "status": 400 }),
-            };
+        (_, Some(it)) if let (Some(names), None) = (&it.error, &it.status) => {
+            plain.set_expectation(Some(match names.texts().any(is_waited_out) {
+                true => build::error(names.clone()),
+                false => build::status(400),
+            }));
         }
-        _ if !step.wants_error() && !step.expect.has("any_of") => plain.expect = Value::Null,
+        (_, Some(it)) if !it.wants_error() && it.any_of.is_empty() => plain.set_expectation(None),
         _ => {}
     }
-    plain
+    Some(plain)
 }
 
 impl Ending {
-    pub fn of(&self, whole: &Sequence, finding: &Finding) -> Option<Sequence> {
-        let mut steps = Vec::from_iter(whole.iter().take(self.position).map(unchecked));
+    pub fn of(&self, whole: &Sequence, finding: &Finding) -> Sequence {
+        let mut steps = Vec::from_iter(whole.iter().take(self.position).filter_map(unchecked));
         let mut check = self.check.clone();
         // An import that has failed is not worth polling.
         let status = |it| json!({ "ImportTableDescription": { "ImportStatus": it } });
-        if check.until.at("/body/ImportTableDescription/ImportStatus") == "COMPLETED"
+        if check.polls()
+            && check
+                .expected_body()
+                .is("/ImportTableDescription/ImportStatus", "COMPLETED")
             && finding.got.string().is_some_and(|it| it == "FAILED")
         {
-            check.always = Value::Null;
-            check.until = json!({ "body": status(json!({ "$one_of": ["COMPLETED", "FAILED"] })) });
+            let has_ended = status(json!({ "$one_of": ["COMPLETED", "FAILED"] }));
+            check.change_call(|it| (it.always, it.until) = (None, Some(build::body(has_ended))));
             steps.push(check.clone());
             check = check.expecting(status(json!("COMPLETED")));
         }

@@ -36,9 +36,9 @@ fn projected(item: &Item, key: &Value) -> Item {
 
 /// The items, or the keys of the records, that the check lists.
 fn expected_items(sequence: &Sequence) -> impl Iterator<Item = &Item> {
-    let check = sequence.check();
-    let records = check.changes.list("").iter().map(|it| it.at("keys"));
-    let items = check.are.list("").iter().chain(check.contain.list(""));
+    let [are, contain, _, changes] = sequence.check().lists();
+    let records = changes.into_iter().flatten().map(|it| it.at("keys"));
+    let items = are.into_iter().chain(contain).flatten();
     items.chain(records).filter_map(Value::as_object)
 }
 

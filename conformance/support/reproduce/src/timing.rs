@@ -5,15 +5,16 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::case::{Case, load};
+use lookback_cases::case::load;
+use lookback_cases::program::{Program, build};
 use lookback_cases::run::{CaseResult, Verdict};
 use serde_json::json;
 
 use crate::json::{Json, any_string};
 use crate::sequence::Sequence;
 use crate::shrink::Limits;
-use crate::step::{self, OWN, Step, Verb};
-use crate::{margins, oracle, tidy};
+use crate::step::{self, OWN, Step};
+use crate::{margins, oracle};
 
 /// The shortest period of an incremental export (EXPORT-INCR-006).
 const PERIOD_S: f64 = 900.0;
@@ -33,7 +34,7 @@ enum Window {
 }
 
 fn reads_history(step: &Step) -> bool {
-    step.operation().ends_with("ToPointInTime")
+    step.calls_any(&["RestoreTableToPointInTime", "ExportTableToPointInTime"])
 }
 
 /// The tables whose latest restorable time a wait is for. None if it is for something else.
@@ -49,20 +50,15 @@ pub fn awaited_tables(sequence: &Sequence, position: usize) -> BTreeSet<&str> {
         return tables;
     }
     let changes = before.iter().filter(|it| {
-        matches!(it.operation(), "UpdateContinuousBackups" | "DeleteTable") && !it.wants_error()
+        it.calls_any(&["UpdateContinuousBackups", "DeleteTable"]) && !it.wants_error()
     });
     for change in changes {
-        let table = change.input.text("TableName");
-        let is_on = change
-            .input
-            .at("/PointInTimeRecoverySpecification/PointInTimeRecoveryEnabled");
-        match (
-            table.starts_with(OWN) && change.caller.is_none(),
-            is_on == true,
-        ) {
-            (true, true) => drop(tables.insert(table)),
-            (true, false) => drop(tables.remove(table)),
-            (false, _) => tables.clear(),
+        let table = change.input().text("TableName");
+        let is_on = "/PointInTimeRecoverySpecification/PointInTimeRecoveryEnabled";
+        match table.filter(|it| it.starts_with(OWN) && change.caller().is_none()) {
+            Some(table) if change.input().at(is_on) == true => drop(tables.insert(table)),
+            Some(table) => drop(tables.remove(table)),
+            None => tables.clear(),
         }
     }
     tables
@@ -74,26 +70,31 @@ fn is_early(sequence: &Sequence, position: usize) -> bool {
     let (Some(request), check) = (rest.first(), sequence.check()) else {
         return false;
     };
-    let times = step::variables(&request.input);
+    let times = step::variables(request.input());
     let since_instant = before.iter().rev().take_while(|it| {
-        let notes_time = it.is(Verb::Let) || margins::notes_time(it);
+        let notes_time = it.is_let() || margins::notes_time(it);
         !(notes_time && it.defined_variables().any(|it| times.contains(it)))
     });
     margins::names_time(request)
         && request.wants_only_success()
-        && !request.observe
-        && (check.reads_items() || check.is(Verb::Export))
+        && !request.observes()
+        && (check.reads_items() || check.is_export())
         && since_instant.map(Step::length_s).sum::<f64>() < *LAG_WAITS_S.start()
 }
 
 /// The positions of a sequence's only incremental export, and of the longest wait in its period, if the check is of its records.
 fn period(sequence: &Sequence) -> Option<[usize; 2]> {
-    let exports = sequence.select(|it| it.input.has("IncrementalExportSpecification"));
+    let exports = sequence.select(|it| it.input().has("IncrementalExportSpecification"));
     let [(export, request)] = Vec::from_iter(exports)[..] else {
         return None;
     };
     let [from, to] = ["ExportFromTime", "ExportToTime"].map(|field| {
-        let times = step::variables(request.input.at("IncrementalExportSpecification").at(field));
+        let times = step::variables(
+            request
+                .input()
+                .at("IncrementalExportSpecification")
+                .at(field),
+        );
         sequence.definer(&times).map(|it| it.0)
     });
     let within = sequence
@@ -102,7 +103,7 @@ fn period(sequence: &Sequence) -> Option<[usize; 2]> {
         .take(to.unwrap_or(export))
         .skip(from?);
     let longest = within.max_by(|one, other| one.1.length_s().total_cmp(&other.1.length_s()))?;
-    (!sequence.check().changes.is_null() && request.wants_only_success())
+    (sequence.check().checks_records() && request.wants_only_success())
         .then_some([export, longest.0])
 }
 
@@ -115,7 +116,7 @@ struct Timer<'a, S, R> {
 
 impl<S, F, R, G> Timer<'_, S, R>
 where
-    S: Fn(Case) -> F,
+    S: Fn(Program) -> F,
     F: Future<Output = Option<CaseResult>>,
     R: Fn(Sequence) -> G,
     G: Future<Output = bool>,
@@ -137,9 +138,9 @@ where
                 { "wait_s": wait_s },
                 { "call": "DescribeContinuousBackups", "in": { "TableName": "${t}" }, "expect": { "body": body } },
             ] });
-            if let Ok(case) = load::parse("shrunk/window", "shrunk/window", &file.to_string())
+            if let Ok(case) = load::of_file("shrunk/window", file)
                 && !(self.limits.stops)()
-                && (self.service)(case)
+                && (self.service)(case.program())
                     .await
                     .is_some_and(|it| it.verdict == Verdict::Pass)
             {
@@ -152,10 +153,10 @@ where
     /// Whether the service fails the check as before, with the patience that a test has by default.
     async fn fails(&self, mut sequence: Sequence) -> bool {
         if let Some(check) = sequence.steps.last_mut()
-            && (check.polls() || check.index.is_some())
+            && (check.polls() || check.index().is_some())
             && !check.awaits_work()
         {
-            check.within_s = PATIENCE_S.into();
+            check.set_within_s(PATIENCE_S);
         }
         !(self.limits.stops)() && (self.reproduces)(sequence).await
     }
@@ -173,7 +174,7 @@ where
             }
             let mut patient = sequence.clone();
             patient.change(position, Step::remove_checks);
-            patient.steps.insert(position, Step::wait("lag"));
+            patient.steps.insert(position, build::wait_for_lag().into());
             // Without a lag, this wait changes nothing, and a try on a real clock would take all the margins.
             let is_harmless = window == Window::Follows && !self.limits.has_movable_clock;
             if oracle::passes_without_lag(&patient).await
@@ -195,7 +196,7 @@ where
             let mut cut = sequence.clone();
             for (position, length_s) in lengths_s {
                 if !keeps_lag || awaited_tables(sequence, *position).is_empty() {
-                    cut.change(*position, |it| it.wait_s = tidy::seconds(*length_s));
+                    cut.change(*position, |it| it.action = build::wait(*length_s));
                 }
             }
             cut
@@ -203,7 +204,7 @@ where
         // A service that insists on a whole period, as the model does, makes the test skip.
         let mut legal = with_lengths(false);
         if let Some([_, wait]) = period(sequence) {
-            legal.change(wait, |it| it.wait_s = (PERIOD_S + 1.0).into());
+            legal.change(wait, |it| it.action = build::wait(PERIOD_S + 1.0));
         }
         // On a service with a lag, the test waits for the window.
         oracle::passes_without_lag(&legal).await
@@ -254,7 +255,7 @@ where
 pub async fn mark<F: Future<Output = Option<CaseResult>>, G: Future<Output = bool>>(
     sequence: &mut Sequence,
     limits: Limits<'_>,
-    service: impl Fn(Case) -> F,
+    service: impl Fn(Program) -> F,
     reproduces: impl Fn(Sequence) -> G,
 ) {
     let timer = Timer {
@@ -279,7 +280,7 @@ pub async fn mark<F: Future<Output = Option<CaseResult>>, G: Future<Output = boo
             sequence.change(export, |it| it.marks.timing.has_short_period = is_cut);
         }
     }
-    let waits = sequence.iter_mut().filter(|it| it.is(Verb::Wait));
+    let waits = sequence.iter_mut().filter(|it| it.is_wait());
     waits
         .filter(|_| window == Window::Stuck)
         .for_each(|it| it.marks.timing.is_stuck = true);

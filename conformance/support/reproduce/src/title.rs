@@ -8,7 +8,7 @@ use lookback_cases::words;
 use crate::json::{Json, segments};
 use crate::pytest::snake_case;
 use crate::reproduction::Reproduction;
-use crate::step::{Step, Verb};
+use crate::step::Step;
 
 /// The most characters of a name.
 const NAME_CHARS_MAX: usize = 80;
@@ -52,7 +52,7 @@ impl Reproduction {
         let finding = &self.failure.0;
         match self.failure_code() {
             Some(code) => (!code.is_empty()).then(|| code.to_owned()),
-            _ if self.check().is(Verb::Items) || self.rejects_call() => {
+            _ if self.check().is_items() || self.rejects_call() => {
                 finding.got.reply().map(words::outcome)
             }
             _ => None,
@@ -60,7 +60,8 @@ impl Reproduction {
     }
 
     fn rejects_call(&self) -> bool {
-        self.failure.0.is_wrong_rejection() && !self.check().operation().is_empty()
+        self.failure.0.is_wrong_rejection()
+            && (self.check().operation().is_some() || self.check().is_restart())
     }
 
     fn what(&self) -> String {
@@ -69,17 +70,18 @@ impl Reproduction {
             return title.clone();
         }
         let operation = self.operation();
-        let of_index = match check.index.is_some() || check.input.has("IndexName") {
+        let of_index = match check.index().is_some() || check.input().has("IndexName") {
             true => " of an index",
             false => "",
         };
-        let is_repeated = |it: &Step| it.input.has("ClientRequestToken") && it.input == check.input;
+        let is_repeated =
+            |it: &Step| it.input().has("ClientRequestToken") && it.input() == check.input();
         let field = finding.pointer().into_iter().flat_map(|it| it.rsplit('/'));
         match &finding.insight {
             Some(Insight::Harm(harm)) => harm.words(),
             _ if self.failure_code().is_some() => self.failed_job(),
             _ if finding.got == Got::OtherFormat => "an export ignores ExportFormat".to_owned(),
-            _ if check.is(Verb::Items) && finding.got.reply().is_some() => {
+            _ if check.is_items() && finding.got.reply().is_some() => {
                 let of_table = match finding.recovery_path() {
                     Some(RecoveryPath::Import) => " of an imported table",
                     Some(_) => " of a restored table",
@@ -91,15 +93,15 @@ impl Reproduction {
                 format!("{operation} rejects a repeated request")
             }
             _ if self.rejects_call() => format!("{operation} rejects a valid request"),
-            Some(Insight::NoDataFile) if !check.changes.is_null() => {
+            Some(Insight::NoDataFile) if check.checks_records() => {
                 "an incremental export is COMPLETED without a data file".to_owned()
             }
             Some(Insight::NoDataFile) => "an export is COMPLETED without a data file".to_owned(),
             _ if operation == "ListBackups"
                 && matches!(&finding.got, Got::Value(it) if it.json == "[]") =>
             {
-                match check.input.text("BackupType") {
-                    "SYSTEM" => "ListBackups lists no SYSTEM backup".to_owned(),
+                match check.input().text("BackupType") {
+                    Some("SYSTEM") => "ListBackups lists no SYSTEM backup".to_owned(),
                     _ => "ListBackups lists no backup".to_owned(),
                 }
             }
@@ -119,11 +121,14 @@ impl Reproduction {
             }
             _ if finding.is_wrong_acceptance()
                 && check.writes_items()
-                && self.test.check().expect.at("/error") == "ValidationException" =>
+                && self
+                    .test
+                    .check()
+                    .expects_text(|it| it == "ValidationException") =>
             {
                 format!("{operation} accepts an invalid request")
             }
-            _ if let Some(part) = finding.pointer().filter(|_| check.is(Verb::Export)) => {
+            _ if let Some(part) = finding.pointer().filter(|_| check.is_export()) => {
                 let part = segments(part)
                     .into_iter()
                     .filter(|it| it.parse::<usize>().is_err() && it != "wrong");
@@ -179,7 +184,7 @@ impl Reproduction {
 
     fn wrong_items(&self) -> String {
         let finding = &self.failure.0;
-        let (article, noun) = match !self.check().changes.is_null() {
+        let (article, noun) = match self.check().checks_records() {
             true => ("a", "record"),
             false => ("an", "item"),
         };

@@ -13,7 +13,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use lookback_cases::case::{Case, load};
 use lookback_cases::corpus::{self, Corpus, Source};
-use lookback_cases::run::{CaseResult, Options, Verdict, judge_case};
+use lookback_cases::program::Program;
+use lookback_cases::run::{CaseResult, Options, Verdict, judge_program};
 use lookback_cases::target::model::Model;
 use lookback_cases::target::{RawAnswer, Request, Target};
 use lookback_client::wrapper::{Pending, Wrapper};
@@ -62,16 +63,16 @@ impl Wrapper for Defective {
 
 lookback_client::target_from_wrapper!(Defective);
 
-async fn run(case: Case, defect: Defect) -> Option<CaseResult> {
+async fn run(program: Program, defect: Defect) -> Option<CaseResult> {
     let service = Defective(Model::new(Default::default()), defect, AtomicUsize::new(0));
-    Box::pin(judge_case(&service, &case, 0, &Options::new()))
+    Box::pin(judge_program(&service, &program, 0, &Options::new()))
         .await
         .ok()
 }
 
 async fn shrunk(case: &Case, defect: Defect) -> Result<Reproduction, NotReproduced> {
     let failure =
-        Failure::all_of(&run(case.clone(), defect).await.unwrap().failure.unwrap()).remove(0);
+        Failure::all_of(&run(case.program(), defect).await.unwrap().failure.unwrap()).remove(0);
     let shrunk = Box::pin(reproduce(case, &failure, LIMITS, |it| run(it, defect))).await?;
     println!("{}\n{}", shrunk.title(), shrunk.outline());
     // A replay looks for the failure at this step.
@@ -236,10 +237,16 @@ const ADDS_ITEM: Defect = |_, _, _, body| {
 
 /// Shrinks a case on a service that has [`ADDS_ITEM`] only in the cases that meet a condition.
 async fn shrunk_while(case: &Case, condition: fn(&Value) -> bool) -> Value {
-    let failure =
-        Failure::all_of(&run(case.clone(), ADDS_ITEM).await.unwrap().failure.unwrap()).remove(0);
-    let service = |case: Case| {
-        let defect: Defect = if condition(&case.source) {
+    let failure = Failure::all_of(
+        &run(case.program(), ADDS_ITEM)
+            .await
+            .unwrap()
+            .failure
+            .unwrap(),
+    )
+    .remove(0);
+    let service = |case: Program| {
+        let defect: Defect = if condition(&case.file()) {
             ADDS_ITEM
         } else {
             |_, _, _, _| {}

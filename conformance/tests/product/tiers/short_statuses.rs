@@ -48,7 +48,7 @@ impl Hooks for Hasty {
 
 /// The status of a backup is not tracked (`expectations/policy.rs` of the cases).
 fn is_chosen(case: &Case) -> bool {
-    relies_on_transient_status(&case.steps)
+    relies_on_transient_status(&case.program().steps)
         || (case.id.contains("creating") && !case.id.contains("creating-backup"))
 }
 

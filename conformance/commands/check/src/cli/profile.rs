@@ -104,7 +104,7 @@ impl CheckArgs {
         // With these options a wait for the lag would take place, instead of ending its case as unsupported.
         let waits_s = match self.aws.aws || self.resume.is_some() || case.has_bulk_data() {
             true => case.waits_s(),
-            false => case.waits_s_without_lag(),
+            false => case.program().waits_s_without_lag(),
         };
         match self.profile {
             // The runner says why it leaves out a case that waits too long.

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{CaseReport, JudgedCase};
 use crate::case::Case;
-use crate::case::paths::calls;
+
 use crate::corpus::Corpus;
 use crate::run::Verdict;
 
@@ -100,7 +100,8 @@ impl Level {
     /// point-in-time recovery belongs to the level for that feature instead.
     pub fn of(case: &Case) -> Option<Self> {
         let level = LEVELS.into_iter().find(|level| level.has(&case.id))?;
-        let uses = |operations: [&str; 2]| operations.iter().any(|it| calls(case, it));
+        let program = case.program();
+        let uses = |operations: [&str; 2]| operations.iter().any(|it| program.has_call(it));
         match level.name {
             "restores" if uses(["ExportTableToPointInTime", "ImportTable"]) => {
                 Self::named("exports")

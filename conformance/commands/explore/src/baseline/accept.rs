@@ -53,7 +53,7 @@ impl Builds<'_> {
         if cases.is_empty() {
             return Ok(());
         }
-        let samples = Vec::from_iter(cases.into_iter().map(Sample::saved));
+        let samples = Vec::from_iter(cases.iter().map(|it| Sample::saved(it.program())));
         let runs = futures::try_join!(self.change.run(&samples), self.baseline.run(&samples))?;
         let pairs = runs.0.iter().zip(&runs.1);
         let losses = pairs.flat_map(|(change, baseline)| change.losses(baseline, self.tier));

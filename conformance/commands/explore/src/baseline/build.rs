@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use futures::{StreamExt as _, TryStreamExt as _};
 use lookback_cases::baseline::Examined;
-use lookback_cases::case::Case;
+use lookback_cases::program::Program;
 use lookback_cases::run::CaseResult;
 use lookback_command::CommandError;
 use lookback_gate::baseline::Scope;
@@ -31,7 +31,7 @@ pub struct Build {
 pub(super) enum Sample {
     /// A recovery program, or without one a saved case.
     Case {
-        case: Box<Case>,
+        case: Box<Program>,
         program: Option<Drawn>,
     },
     Items {
@@ -40,7 +40,7 @@ pub(super) enum Sample {
 }
 
 impl Sample {
-    pub fn saved(case: Case) -> Self {
+    pub fn saved(case: Program) -> Self {
         Self::Case {
             case: Box::new(case),
             program: None,
@@ -56,7 +56,7 @@ impl Sample {
 
     pub fn drawn(program: Drawn) -> Self {
         Self::Case {
-            case: Box::new(program.case(0)),
+            case: Box::new(program.runnable(0)),
             program: Some(program),
         }
     }
@@ -73,7 +73,7 @@ impl Sample {
         let cut = self.recovery_program().and_then(|whole| {
             let program = whole.ending_at(step);
             Some(Self::Case {
-                case: Box::new(program.parsed(0).ok()?),
+                case: Box::new(program.parsed(0).ok()?.program()),
                 program: Some(program),
             })
         });

@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 use std::sync::atomic::Ordering;
 
-use lookback_cases::case::Case;
 use lookback_cases::corpus::Source;
 use lookback_cases::finding::Findings;
+use lookback_cases::program::Program;
 use lookback_cases::run::CaseResult;
 use lookback_cases::words;
 use lookback_command::CommandError;
@@ -97,7 +97,7 @@ impl Builds<'_> {
 
     /// The result of a case on the change, whose last step fails only if it is worse than on the baseline.
     /// An item program tells more places of a response apart than its case, so there it is enough to be wrong in another way.
-    async fn run_on_both(&self, case: Case, is_of_items: bool) -> Option<CaseResult> {
+    async fn run_on_both(&self, case: Program, is_of_items: bool) -> Option<CaseResult> {
         let (last, samples) = (case.steps.len().checked_sub(1), [Sample::saved(case)]);
         let change = self.change.run(&samples).await.ok()?.pop()?;
         // An item program and its case may put one difference into different tiers.

@@ -247,12 +247,12 @@ impl Queue {
         if let Some(wait_s_max) = self.wait_s_max {
             let (number, feature) = self.probes.pop_first()?;
             if !feature.is_path() {
-                let probe = Planned::of_machine(move || feature.quick_probe(), None, 0);
+                let probe = Planned::of_machine(move || feature.quick_script(), None, 0);
                 return self.has_recovery().then_some((number, probe));
             }
             let mut shortcuts = vec![Feature::NoLag, Feature::RecentRestores];
             shortcuts.retain(|it| self.support.get(it) == Some(&Support::Works));
-            let draw = move || feature.probe_within(wait_s_max, shortcuts.clone());
+            let draw = move || feature.script_within(wait_s_max, shortcuts.clone());
             return Some((number, Planned::of_machine(draw, Some(feature), 0)));
         }
         let backups = self.support.get(&Feature::Backups).copied();
@@ -273,7 +273,7 @@ impl Queue {
                 return Some((
                     number,
                     Planned::of_machine(
-                        move || feature.probe(backups == Some(Support::Works)),
+                        move || feature.script(backups == Some(Support::Works)),
                         Some(feature),
                         0,
                     ),
@@ -304,7 +304,7 @@ impl Queue {
         let steps = plan.length as u64;
         Some((
             number,
-            Planned::of_machine(move || plan.draw(), None, steps),
+            Planned::of_machine(move || plan.script(), None, steps),
         ))
     }
 }

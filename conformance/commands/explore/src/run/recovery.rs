@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use lookback_cases::case::Case;
+use lookback_cases::program::Program;
 use lookback_cases::run::{
-    CaseResult, Options, RerunPolicy, TargetLost, Verdict, judge_case, judge_many,
+    CaseResult, Options, RerunPolicy, TargetLost, Verdict, judge_program, judge_programs,
 };
 use lookback_cases::target::model::Model;
 use lookback_cases::verdict::trail::Ending;
@@ -27,12 +27,12 @@ pub(crate) enum Abort {
     Baseline(CommandError),
 }
 
-/// A program, the test case generated from it, and the result of running that case.
+/// A drawn program, what the runner has taken of it, and the result.
 pub(crate) struct Execution {
     pub program: Drawn,
     /// The feature of which it is the probe.
     pub probed: Option<Feature>,
-    pub case: Case,
+    pub case: Program,
     pub run: CaseResult,
     /// If it has faults and has failed: the result of the same program without them.
     pub without_faults: Option<CaseResult>,
@@ -51,12 +51,12 @@ impl Explorer {
     /// Runs cases concurrently. The results are sorted by id.
     pub(crate) async fn run_cases(
         &self,
-        cases: &[Case],
+        cases: &[Program],
         wait_s_max: u64,
         mut on_finished: impl FnMut(&CaseResult),
     ) -> Result<Vec<CaseResult>, TargetLost> {
         // A restart would hit the other cases of its process.
-        let restarts = |it: &Case| it.faults().iter().any(|it| it.shutdown().is_some());
+        let restarts = |it: &Program| it.faults().any(|it| it.shutdown().is_some());
         let width = if cases.iter().any(restarts) {
             1
         } else {
@@ -83,9 +83,10 @@ impl Explorer {
             .map(|it| it.step.index.unwrap_or(usize::MAX - 1))
             .max();
         if let (Drawn::Machine(program), Some(last)) = (&execution.program, last)
-            && let Some(control) = program.without_faults()
+            && program.program.faults().next().is_some()
         {
-            let cases = [Drawn::Machine(control.ending_at(last).into()).case(0)];
+            let control = program.without_faults().ending_at(last);
+            let cases = [Drawn::Machine(control.into()).runnable(0)];
             let runs = self.run_cases(&cases, self.settings.wait_s_max, |_| {});
             execution.without_faults = runs.await?.pop();
         }
@@ -94,7 +95,7 @@ impl Explorer {
 
     async fn run_cases_until(
         &self,
-        cases: &[Case],
+        cases: &[Program],
         wait_s_max: u64,
         until: Option<Instant>,
         mut on_finished: impl FnMut(&CaseResult),
@@ -132,9 +133,8 @@ impl Explorer {
         // In the caller's task, comparing the items of one program would hold up all others. Dropping the set ends the task.
         let mut task = JoinSet::new();
         task.spawn(async move {
-            let cases = Vec::from_iter(&cases);
             let report = |run: &CaseResult| drop(sender.send(run.clone()));
-            Box::pin(judge_many(&*factory, &cases, jobs, &options, report)).await
+            Box::pin(judge_programs(&*factory, &cases, jobs, &options, report)).await
         });
         while let Some(run) = finished.recv().await {
             on_finished(&run);
@@ -151,10 +151,10 @@ impl Explorer {
         on_finished: impl Fn(&Planned),
     ) -> Result<Vec<Execution>, Abort> {
         let cases = programs.iter().enumerate();
-        let cases = Vec::from_iter(cases.map(|(position, it)| it.program.case(position)));
+        let cases = Vec::from_iter(cases.map(|(position, it)| it.program.runnable(position)));
         let (of_paths, others): (Vec<_>, Vec<_>) = (programs.iter().zip(&cases))
             .partition(|(it, _)| it.probed.is_some_and(Feature::is_path));
-        let run = async |part: Vec<(&Planned, &Case)>, until| {
+        let run = async |part: Vec<(&Planned, &Program)>, until| {
             let cases = Vec::from_iter(part.iter().map(|it| it.1.clone()));
             let on_finished = |run: &CaseResult| {
                 let own = part.iter().filter(|(_, case)| case.id == run.id);
@@ -186,12 +186,12 @@ impl Explorer {
 }
 
 /// Runs a case on the reference model, and returns why it does not pass; `None` if it passes.
-pub(crate) async fn model_failure(case: &Case) -> Option<String> {
+pub(crate) async fn model_failure(case: &Program) -> Option<String> {
     let case = case.clone();
     // The model never yields. In the caller's task it would hold up the programs that run on the service.
     let judged = tokio::spawn(async move {
         let (model, options) = (Model::new(Default::default()), Options::new());
-        Box::pin(judge_case(&model, &case, 0, &options)).await
+        Box::pin(judge_program(&model, &case, 0, &options)).await
     });
     match joined(judged.await) {
         Ok(run) if run.verdict == Verdict::Pass => None,

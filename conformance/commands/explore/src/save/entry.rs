@@ -7,10 +7,10 @@ use lookback_cases::case::found::{FOUND, Found};
 use lookback_cases::case::{Case, load};
 use lookback_cases::corpus::Corpus;
 use lookback_cases::finding::{Findings, Tier};
+use lookback_cases::json::Json as _;
 use lookback_cases::released::outline::by_step;
 use lookback_command::CommandError;
 use lookback_reproduce::files::{self, Folder};
-use lookback_reproduce::json::Json as _;
 use lookback_reproduce::{Defect, Failure, Reproduction, case_text};
 use serde_json::{Value, json};
 
@@ -107,7 +107,7 @@ impl Entry {
         self.found.shrunk = reproduction.is_minimal;
         self.found.runs = reproduction.is_flaky.then_some(reproduction.runs);
         file.set(FOUND, json!(self.found));
-        if let Ok(case) = load::parse(&self.case.id, &self.case.id, &file.to_string()) {
+        if let Ok(case) = load::of_file(&self.case.id, file) {
             (self.case, self.failure) = (case, reproduction.failure.clone());
             self.defect = reproduction.defect();
         }
@@ -240,8 +240,8 @@ fn step_and_cause(failure: &Failure) -> String {
 
 /// What tells a failure from the others of its case.
 fn failure_id(failure: &Failure) -> String {
-    match failure.mismatch() {
-        Some(mismatch) => format!("{} ({})", step_and_cause(failure), json!(mismatch).text("")),
+    match json!(failure.mismatch()).as_str() {
+        Some(mismatch) => format!("{} ({mismatch})", step_and_cause(failure)),
         None => step_and_cause(failure),
     }
 }

@@ -3,7 +3,7 @@
 use lookback_cases::case::found::{FOUND, Found};
 use lookback_cases::case::load;
 use lookback_cases::corpus::Source;
-use lookback_reproduce::json::Json as _;
+use lookback_cases::json::Json as _;
 use lookback_reproduce::{Failure, case_text, reproduce};
 use lookback_traffic::recovery::Program;
 use serde_json::{Value, json};

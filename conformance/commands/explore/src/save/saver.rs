@@ -297,7 +297,7 @@ impl<'a> Saver<'a> {
                 Err(why) => {
                     let fails = entry.is_replayed
                         || stops()
-                        || service(entry.case.clone())
+                        || service(entry.case.program())
                             .await
                             .is_none_or(|it| it.failure.is_some());
                     Shrinking::Failed(entry.into(), why, fails)

@@ -23,7 +23,7 @@ impl Explorer {
     ) -> Result<Schedule<'_>, Abort> {
         let wait_s_max = self.settings.wait_s_max;
         let probes = Feature::on_real_clock()
-            .map(|it| Planned::of_machine(move || it.quick_probe(), Some(it), 0));
+            .map(|it| Planned::of_machine(move || it.quick_script(), Some(it), 0));
         let probes = self.run_batch(
             probes.collect(),
             QUICK_PROBE_S.min(wait_s_max),

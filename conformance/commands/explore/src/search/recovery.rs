@@ -22,10 +22,48 @@ use crate::run::Explorer;
 use crate::run::recovery::{Abort, Execution, model_failure};
 use crate::save::Drafts;
 
+/// The result of a program, and why the reference model fails it too, if it has findings and the model does.
+type Confirmed = (Execution, Option<String>);
+
+/// Each batch that has started and is not recorded, by its first number, with its results once it has ended. Results count in the
+/// order of their programs, so that the report does not depend on which ends first.
+#[derive(Default)]
+struct InOrder(BTreeMap<u64, Option<Vec<Confirmed>>>);
+
+impl InOrder {
+    /// The results of the first batch, if it has ended, and no program that is still `waiting` to start precedes it.
+    fn release(&mut self, waiting: u64) -> Option<Vec<Confirmed>> {
+        let first = self.0.first_entry();
+        first
+            .filter(|it| it.get().is_some() && *it.key() < waiting)?
+            .remove()
+    }
+}
+
 /// The batch size for a service without a movable clock. Its programs run concurrently, so that their waits overlap.
 const BATCH_PROGRAMS: usize = FIRST_PROGRAMS as usize;
 /// The longest that a feature probe may wait in real time. It is short, because a service reports a missing feature at once.
 const PROBE_WAIT_S_MAX: u64 = 2;
+
+/// Tells the schedule which feature the service offers, if the execution is its probe.
+fn learn_from_probe(
+    execution: &mut Execution,
+    schedule: &mut Schedule<'_>,
+    endings: &mut Endings,
+    summary: &mut Summary,
+) {
+    let Some(feature) = execution.probed.filter(|_| !execution.is_cut_off) else {
+        return;
+    };
+    let support = execution.support(feature);
+    schedule.note(feature, support);
+    endings.note(feature, execution);
+    schedule.set_open_paths(endings.open_paths());
+    if let (Support::Missing, Some((_, why))) = (support, execution.inconclusive_verdict()) {
+        (summary.left_out).insert(feature.name().to_owned(), why.to_owned());
+        execution.is_aside = true;
+    }
+}
 
 impl Builds<'_> {
     /// Compares the builds in recovery programs.
@@ -147,83 +185,40 @@ impl Explorer {
             Some(builds) => builds.has_enough(),
             None => !settings.keeps_going && summary.ends_search(),
         };
-        let count_progress = |it: &Planned| {
-            self.progress.fetch_add(it.steps, Ordering::Relaxed);
-        };
-        // Each batch that has started and is not recorded, by its first number, with its results once it has ended.
-        let (mut running, mut started) = (FuturesUnordered::new(), BTreeMap::new());
+        let (mut running, mut in_order) = (FuturesUnordered::new(), InOrder::default());
         loop {
-            while running.len() < batches_max && !self.is_interrupted() && !has_enough(summary) {
-                let batch =
-                    Vec::from_iter(std::iter::from_fn(|| schedule.next()).take(self.batch_size()));
-                let Some(&(number, ref first)) = batch.first() else {
-                    break;
-                };
-                // However short its time, a run judges every path.
-                let is_of_path = |it: &Planned| it.probed.is_some_and(|it| it.is_path());
-                let until = settings.searches_until.map(Instant::from_std);
-                let is_late = until.is_some_and(|it| Instant::now() >= it);
-                if is_late && !is_of_path(first) {
-                    schedule.drop_all_but_paths();
-                    continue;
-                }
-                started.insert(number, None);
-                running.push(async move {
-                    if let Some(builds) = builds
-                        && !builds.may_search().await
-                    {
-                        return Ok((number, Vec::new()));
-                    }
-                    let (numbers, batch): (Vec<_>, _) = batch.into_iter().unzip();
-                    let executions =
-                        self.run_batch(batch, settings.wait_s_max, until, builds, count_progress);
-                    let mut executions = executions.await?;
-                    // Every shard runs all probes.
-                    for (execution, number) in executions.iter_mut().zip(numbers) {
-                        execution.is_aside |= !settings.shard.contains(number);
-                    }
-                    Ok::<_, Abort>((number, self.confirm(executions).await))
-                });
+            while running.len() < batches_max
+                && !self.is_interrupted()
+                && !has_enough(summary)
+                && let Some((number, batch)) = self.next_batch(&mut schedule)
+            {
+                in_order.0.insert(number, None);
+                running.push(async move { (number, self.run_confirmed(batch, builds).await) });
             }
             (self.untested_count).store(schedule.untested_count(), Ordering::Relaxed);
-            let ended = running.next().await.transpose()?;
-            let is_last = ended.is_none();
-            if let Some((number, mut executions)) = ended {
+            let is_last = running.is_empty();
+            if let Some((number, results)) = running.next().await {
+                let mut results = results?;
                 schedule.note_end(number);
-                for (execution, model_failure) in &mut executions {
+                for (execution, model_failure) in &mut results {
                     self.note_end(summary, execution);
-                    match execution.probed {
-                        Some(feature) if !execution.is_cut_off => {
-                            let support = execution.support(feature);
-                            schedule.note(feature, support);
-                            endings.note(feature, execution);
-                            schedule.set_open_paths(endings.open_paths());
-                            if let (Support::Missing, Some((_, why))) =
-                                (support, execution.inconclusive_verdict())
-                            {
-                                (summary.left_out)
-                                    .insert(feature.name().to_owned(), why.to_owned());
-                                execution.is_aside = true;
-                            }
-                        }
-                        // An earlier program may wait for a real timer for minutes, and a run may be killed meanwhile.
-                        None if model_failure.is_none() && settings.keeps_going => {
-                            save(&self.summary_of(execution));
-                        }
-                        _ => {}
+                    learn_from_probe(execution, &mut schedule, endings, summary);
+                    // An earlier program may wait for a real timer for minutes, and a run may be killed meanwhile.
+                    if settings.keeps_going && execution.probed.is_none() && model_failure.is_none()
+                    {
+                        save(&self.summary_of(execution));
                     }
                 }
-                started.insert(number, Some(executions));
+                in_order.0.insert(number, Some(results));
             }
-            // Results count in the order of their programs, so that the report does not depend on which ends first.
-            while let Some(first) = started.first_entry()
-                && first.get().is_some()
-                && (is_last || *first.key() < schedule.first_waiting())
-            {
+            let waiting = if is_last {
+                u64::MAX
+            } else {
+                schedule.first_waiting()
+            };
+            while let Some(results) = in_order.release(waiting) {
                 let is_wanted = builds.is_some() || !has_enough(summary);
-                for (execution, model_failure) in
-                    first.remove().into_iter().flatten().filter(|_| is_wanted)
-                {
+                for (execution, model_failure) in results.into_iter().filter(|_| is_wanted) {
                     self.record(summary, &execution, model_failure);
                     save(summary);
                 }
@@ -234,6 +229,46 @@ impl Explorer {
             // An in-process target never yields, which would starve the signal handling and progress display in this task.
             tokio::task::yield_now().await;
         }
+    }
+
+    /// The next programs with their numbers, and the first of those. However short its time, a run judges every path.
+    fn next_batch(&self, schedule: &mut Schedule<'_>) -> Option<(u64, Vec<(u64, Planned)>)> {
+        loop {
+            let batch =
+                Vec::from_iter(std::iter::from_fn(|| schedule.next()).take(self.batch_size()));
+            let (number, first) = batch.first()?;
+            let until = self.settings.searches_until.map(Instant::from_std);
+            if until.is_none_or(|it| Instant::now() < it)
+                || first.probed.is_some_and(|it| it.is_path())
+            {
+                return Some((*number, batch));
+            }
+            schedule.drop_all_but_paths();
+        }
+    }
+
+    async fn run_confirmed(
+        &self,
+        batch: Vec<(u64, Planned)>,
+        builds: Option<&Builds<'_>>,
+    ) -> Result<Vec<Confirmed>, Abort> {
+        if let Some(builds) = builds
+            && !builds.may_search().await
+        {
+            return Ok(Vec::new());
+        }
+        let (settings, (numbers, batch)) = (&self.settings, <(Vec<_>, _)>::from_iter(batch));
+        let until = settings.searches_until.map(Instant::from_std);
+        let count = |it: &Planned| {
+            self.progress.fetch_add(it.steps, Ordering::Relaxed);
+        };
+        let executions = self.run_batch(batch, settings.wait_s_max, until, builds, count);
+        let mut executions = executions.await?;
+        // Every shard runs all probes.
+        for (execution, number) in executions.iter_mut().zip(numbers) {
+            execution.is_aside |= !settings.shard.contains(number);
+        }
+        Ok(self.confirm(executions).await)
     }
 
     /// Takes note of what does not wait for the turn of its program.
@@ -359,8 +394,7 @@ impl Explorer {
         Ok(missing)
     }
 
-    /// Each execution with the reason why the reference model fails its case too, if it has findings and the model does.
-    async fn confirm(&self, executions: Vec<Execution>) -> Vec<(Execution, Option<String>)> {
+    async fn confirm(&self, executions: Vec<Execution>) -> Vec<Confirmed> {
         let mut confirmed = Vec::new();
         for execution in executions {
             let failure = match execution
@@ -407,6 +441,9 @@ impl Explorer {
         summary
             .broken_features
             .extend(execution.broken_feature().map(str::to_owned));
+        for why in &execution.run.trail.fields_not_compared {
+            *summary.fields_not_compared.entry(*why).or_default() += 1;
+        }
         for (fault, count) in execution.injected() {
             *summary.faults.entry(fault).or_default() += count;
         }

@@ -131,7 +131,7 @@ impl Explorer {
             usize::from(case.found().and_then(|it| it.runs).unwrap_or(1)).saturating_sub(1);
         summary.leftovers.extend_from_slice(&run.leftovers);
         while left > 0 && run.verdict == Verdict::Pass {
-            let copies = vec![case.clone(); left.min(REPEATS_WIDTH)];
+            let copies = vec![case.program(); left.min(REPEATS_WIDTH)];
             left -= copies.len();
             for next in self
                 .run_cases(&copies, self.settings.wait_s_max, |_| {})
@@ -171,10 +171,9 @@ impl Explorer {
         summary: &mut Summary,
         drafts: Option<&Drafts>,
     ) -> Result<(), TargetLost> {
-        for run in self
-            .run_cases(cases, self.settings.wait_s_max, |_| {})
-            .await?
-        {
+        let programs = Vec::from_iter(cases.iter().map(Case::program));
+        let runs = self.run_cases(&programs, self.settings.wait_s_max, |_| {});
+        for run in runs.await? {
             let Some(case) = cases.iter().find(|it| it.id == run.id) else {
                 continue;
             };

@@ -5,10 +5,11 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use lookback_cases::case::found::{FOUND, Found};
 use lookback_cases::case::{Case, load};
-use lookback_cases::run::{CaseResult, Options, Verdict, judge_case};
+use lookback_cases::json::Json as _;
+use lookback_cases::program::Program;
+use lookback_cases::run::{CaseResult, Options, Verdict, judge_program};
 use lookback_cases::target::model::Model;
 use lookback_cases::tier::Tier;
-use lookback_reproduce::json::Json as _;
 use lookback_reproduce::{Failure, case_text, on_model};
 use lookback_traffic::program::{Body, ProgramStep, Reading};
 use serde_json::{Value, json};
@@ -25,7 +26,7 @@ const LAG_S: u32 = 5;
 
 impl Pair {
     /// Runs a case on the target.
-    pub(crate) async fn run_case(&self, case: &Case) -> Option<CaseResult> {
+    pub(crate) async fn run_case(&self, case: &Program) -> Option<CaseResult> {
         static NUMBER: AtomicUsize = AtomicUsize::new(0);
         let (target, options) = (
             (self.target)(),
@@ -34,7 +35,7 @@ impl Pair {
                 ..Options::new()
             },
         );
-        Box::pin(judge_case(
+        Box::pin(judge_program(
             &*target,
             case,
             NUMBER.fetch_add(1, Ordering::Relaxed),
@@ -80,11 +81,11 @@ pub(crate) async fn failing_case(
         FOUND: Found { heading: Some(cause.heading()), ..Found::new(cause.to_string(), cause.tier()) },
         "steps": with_case_prefix(&steps.into()),
     });
-    let case = load::parse("traces/found", "found.json", &file.to_string()).ok()?;
+    let case = load::of_file("traces/found", file).ok()?;
     on_model(&case)
         .await
         .filter(|it| it.verdict == Verdict::Pass)?;
-    let run = pair.run_case(&case).await?;
+    let run = pair.run_case(&case.program()).await?;
     let failure = Failure::all_of(&run.failure?)
         .into_iter()
         .filter(|it| it.0.step.index >= Some(first_check))
@@ -147,8 +148,9 @@ fn unchecked(step: &ProgramStep, outcome: &Outcome) -> Vec<Value> {
         call.unset("observe");
     }
     let table = call.at("/in/TableName").clone();
-    if step.operation == "CreateTable" {
-        call.set("bind", json!({ format!("{}.arn", table.text("").trim_matches(['$', '{', '}'])): "/TableDescription/TableArn" }));
+    if let ("CreateTable", Some(name)) = (&*step.operation, table.as_str()) {
+        let variable = format!("{}.arn", name.trim_matches(['$', '{', '}']));
+        call.set("bind", json!({ variable: "/TableDescription/TableArn" }));
     }
     let is_busy = json!({ "GlobalSecondaryIndexes": { "$contains": [{ "IndexStatus": { "$not": "ACTIVE" } }] } });
     let indexes = json!({ "call": "DescribeTable", "in": { "TableName": table }, "until": { "body": { "Table": { "$not": is_busy } } }, "within_s": 1800 });
@@ -265,8 +267,9 @@ fn whole_items(items: &Value) -> Value {
 /// Only a Query has an order, and in an index only that of its sort keys.
 fn items_pattern(shrunk: &Shrunk, check: &Value, response: &Value) -> Value {
     let (cause, items) = (&shrunk.difference.cause, response.at("Items"));
+    let index = check.text("/in/IndexName");
     let sort_key =
-        normalise::index_sort_key(&shrunk.program, check.at("in"), check.text("/in/IndexName"));
+        index.and_then(|it| normalise::index_sort_key(&shrunk.program, check.at("in"), it));
     match sort_key.filter(|_| cause.at.starts_with("/(order")) {
         Some(name) => items
             .list("")

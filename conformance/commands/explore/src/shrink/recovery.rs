@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use lookback_cases::case::Case;
+use lookback_cases::program::Program;
 use lookback_cases::run::CaseResult;
 use lookback_reproduce::Limits;
 
@@ -64,7 +64,7 @@ impl Explorer {
         Some((best, tried.len() as u32))
     }
 
-    pub(crate) async fn run_case(&self, case: Case) -> Option<CaseResult> {
+    pub(crate) async fn run_case(&self, case: Program) -> Option<CaseResult> {
         self.run_cases(&[case], self.settings.wait_s_max, |_| {})
             .await
             .ok()?

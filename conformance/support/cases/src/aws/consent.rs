@@ -3,7 +3,6 @@
 
 use lookback_command::counted;
 
-use crate::case::step::calls_in;
 use crate::case::{CallStep, Case};
 
 // Former names, kept for compatibility.
@@ -30,7 +29,7 @@ impl ResourceEstimate {
         for case in cases {
             estimate.cases += 1;
             estimate.tables += case.tables.len();
-            for call in calls_in(&case.steps) {
+            for call in case.program().calls() {
                 estimate.add(call);
             }
         }
@@ -91,7 +90,11 @@ mod tests {
             { "wait_s": 61 },
         ]);
         let steps: Vec<_> = serde_json::from_value(steps).unwrap();
-        super::calls_in(&steps).for_each(|it| estimate.add(it));
+        let program = crate::program::Program {
+            steps,
+            ..Default::default()
+        };
+        program.calls().for_each(|it| estimate.add(it));
         assert_eq!(
             estimate,
             ResourceEstimate {

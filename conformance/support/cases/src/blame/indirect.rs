@@ -6,11 +6,11 @@
 use serde_json::Value;
 
 use crate::bind::Bindings;
-use crate::case::{Case, Step};
 use crate::finding::{Blamed, Findings, Insight};
 use crate::json::Json;
 use crate::judge::wrong::{Compared, Found};
 use crate::pattern::item::{are_equal, has};
+use crate::program::{Action, Program};
 use crate::transcript::writes::Effect;
 use crate::transcript::{Source, State, Transcript};
 
@@ -24,17 +24,17 @@ pub struct EarlierRead<'t> {
 /// What the top-level steps before `index` have bound.
 pub fn earlier_reads<'t>(
     transcript: &'t Transcript,
-    case: &Case,
+    program: &Program,
     index: usize,
     bindings: &Bindings,
 ) -> Vec<EarlierRead<'t>> {
-    let reads = case.steps.iter().take(index).filter_map(|step| {
+    let reads = program.steps.iter().take(index).filter_map(|step| {
         let (source, bind) = match step {
-            Step::Export(it) => (
+            Action::Export(it) => (
                 transcript.source_of_export(&bindings.string(&it.export).ok()?),
                 &it.bind,
             ),
-            Step::Call(it) => {
+            Action::Call(it) => {
                 let table = bindings.string(it.input.text("TableName")?).ok()?;
                 (transcript.source_of(transcript.state_of(&table)?), &it.bind)
             }

@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 
 use super::walk::Problem;
-use super::{CallStep, Case, EachStep, Expectation, Quantity, Raw, Step, TableSpec};
+use super::{CallStep, Case, Expectation, Quantity, Raw, TableSpec};
 use super::{generated, names, operations};
 use crate::bind::compute;
 use crate::pattern;
+use crate::program::{Action, Each, Program};
 
 /// All problems of a case, roughly in file order.
 pub fn problems(case: &Case) -> Vec<Problem> {
@@ -26,9 +27,28 @@ pub fn problems(case: &Case) -> Vec<Problem> {
     for (name, spec) in &case.tables {
         root.at("tables").at(name).table(spec);
     }
-    root.at("steps").steps(&case.steps);
+    root.at("steps").steps(&case.program().steps);
     problems.extend(names::unbound(case));
     problems
+}
+
+impl Program {
+    /// What would keep its steps from being loaded, if it was built or edited and then saved.
+    pub fn problems(&self) -> Vec<Problem> {
+        let mut problems = names::unbound_in(&self.file());
+        let mut steps = Checker {
+            pointer: "/steps".to_owned(),
+            problems: &mut problems,
+        };
+        steps.steps(&self.steps);
+        if self
+            .calls()
+            .any(|call| call.fault.is_some_and(|it| !it.fits(call)))
+        {
+            steps.report("a fault does not fit its call", "remove it");
+        }
+        problems
+    }
 }
 
 /// Checks the value at one JSON pointer into the case file.
@@ -69,20 +89,20 @@ impl Checker<'_> {
         }
     }
 
-    fn steps(&mut self, steps: &[Step]) {
+    fn steps(&mut self, steps: &[Action]) {
         for (index, step) in steps.iter().enumerate() {
             self.at(index).step(step);
         }
     }
 
-    fn step(&mut self, step: &Step) {
+    fn step(&mut self, step: &Action) {
         self.problems
             .extend(generated::check_data_use(&self.pointer, step).err());
         match step {
-            Step::Call(step) => self.call(step),
-            Step::Wait(step) if !step.is_for_lag() => self.duration("wait_s", Some(&step.wait_s)),
-            Step::Table(step) => self.duration("within_s", step.within_s.as_ref()),
-            Step::Items(step) => {
+            Action::Call(step) => self.call(step),
+            Action::Wait(step) if !step.is_for_lag() => self.duration("wait_s", Some(&step.wait_s)),
+            Action::Table(step) => self.duration("within_s", step.within_s.as_ref()),
+            Action::Items(step) => {
                 self.duration("within_s", step.within_s.as_ref());
                 if step.are.is_some() == (step.contain.is_some() || step.lack.is_some()) {
                     let message =
@@ -90,20 +110,20 @@ impl Checker<'_> {
                     self.report(message, "give one or the other");
                 }
             }
-            Step::Pages(step) => {
+            Action::Pages(step) => {
                 self.at("pages").operation(&step.pages);
                 self.at("expect").expectation(step.expect.as_ref());
                 self.at("bind").pointers(step.bind.values());
                 self.at("collect").pointers([&step.collect]);
                 self.at("cursor").pointers([&step.cursor]);
             }
-            Step::Put(step) if step.lines.is_some() == step.text.is_some() => self.report(
+            Action::Put(step) if step.lines.is_some() == step.text.is_some() => self.report(
                 "a `put` step puts `lines` or `text`",
                 "give one or the other; \"text\": \"\" puts an empty object",
             ),
-            Step::Objects(step) => self.s3_read(step.expect.as_ref(), &step.bind),
-            Step::Object(step) => self.s3_read(step.expect.as_ref(), &step.bind),
-            Step::Export(step) => {
+            Action::Objects(step) => self.s3_read(step.expect.as_ref(), &step.bind),
+            Action::Object(step) => self.s3_read(step.expect.as_ref(), &step.bind),
+            Action::Export(step) => {
                 self.s3_read(step.expect.as_ref(), &step.bind);
                 self.duration("within_s", step.within_s.as_ref());
                 for (name, list) in step.lists() {
@@ -113,14 +133,14 @@ impl Checker<'_> {
                     }
                 }
             }
-            Step::Let(step) => {
+            Action::Let(step) => {
                 let help = "the functions are $add, $replace, $last, $first, $apply and $compose";
                 for (name, value) in &step.values {
                     self.at("let").at(name).nested(compute::check(value), help);
                 }
             }
-            Step::Each(step) => self.each(step),
-            Step::Wait(_) | Step::Put(_) => {}
+            Action::Each(step) => self.each(step),
+            Action::Round(_) | Action::Restart(_) | Action::Wait(_) | Action::Put(_) => {}
         }
     }
 
@@ -134,8 +154,7 @@ impl Checker<'_> {
     }
 
     fn call(&mut self, step: &CallStep) {
-        // These are no operations of DynamoDB.
-        if ![generated::WRITE, super::fault::RESTART].contains(&step.call.as_str()) {
+        if step.call != generated::WRITE {
             self.at("call").operation(&step.call);
         }
         self.at("expect").expectation(step.expect.as_ref());
@@ -199,7 +218,7 @@ impl Checker<'_> {
         }
     }
 
-    fn each(&mut self, step: &EachStep) {
+    fn each(&mut self, step: &Each) {
         if step.rounds() == 0 {
             self.at("each")
                 .report("`each` has no values", "list at least one value");

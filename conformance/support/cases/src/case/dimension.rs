@@ -2,17 +2,18 @@
 
 use std::collections::BTreeMap;
 
+use lookback_traffic::dataset::{Dataset, Kind};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::json;
 
-use super::kinds::operation;
-use super::paths::{flattened, is_data_case_id};
+use super::Case;
+use super::paths::is_data_case_id;
 use super::schema::add_field;
-use super::{Case, generated};
 use crate::corpus::Corpus;
 use crate::finding::RecoveryPath;
-use crate::json::{Json, anywhere};
+use crate::json::Json;
+use crate::program::{Action, Program, flattened};
 
 /// The JSON field with the ids of the replaced cases.
 pub(super) const REPLACES: &str = "replaces";
@@ -78,47 +79,44 @@ impl Dimension {
 
     /// What a case varies on one of its paths: what it says, or else what its generated data is about.
     pub fn of(case: &Case, path: RecoveryPath) -> Option<Self> {
-        let is_told = case.source.get(DIMENSION).is_some();
-        if is_told || !(is_data_case_id(&case.id) && case.has_generated_data()) {
+        let is_told = case.later_field::<Option<Self>>(DIMENSION).is_some();
+        let program = (!is_told && is_data_case_id(&case.id)).then(|| case.program());
+        let Some(program) = program.filter(Program::has_generated_data) else {
             return case.dimension();
-        }
+        };
         let uses_log = !matches!(path, RecoveryPath::Backup | RecoveryPath::Import);
-        match anywhere(&case.source, &has_many_items) {
-            true => (!uses_log || logs_its_writes(case)).then_some(Self::Volume),
+        match program.datasets().iter().any(has_many_items) {
+            true => (!uses_log || logs_its_writes(&program)).then_some(Self::Volume),
             false => Some(Self::Values),
         }
     }
 }
 
-fn has_many_items(value: &Value) -> bool {
-    let count = || value.get("count").and_then(Value::as_u64);
-    value.is("kind", "many") && count().is_none_or(|it| it >= MANY_ITEMS_MIN)
+pub(crate) fn has_many_items(dataset: &Dataset) -> bool {
+    let count = json!(dataset).at("count").as_u64();
+    dataset.kind() == Kind::Many && count.is_none_or(|it| it >= MANY_ITEMS_MIN)
 }
 
 /// Whether recovery is on before the first generated write.
-fn logs_its_writes(case: &Case) -> bool {
-    let mut calls = flattened(&case.steps).into_iter().filter_map(operation);
-    let enabling = "UpdateContinuousBackups";
-    calls.find(|it| [enabling, generated::WRITE].contains(it)) == Some(enabling)
+fn logs_its_writes(program: &Program) -> bool {
+    let steps = flattened(&program.steps).into_iter();
+    let mut early = steps.take_while(|it| !matches!(it, Action::Round(_)));
+    early.any(|it| it.operation() == Some("UpdateContinuousBackups"))
 }
 
 impl Case {
     /// What the case says that it varies. A story about one option of a path, such as a filter, says nothing.
     #[doc(hidden)]
     pub fn dimension(&self) -> Option<Dimension> {
-        let field = self
-            .source
-            .get(DIMENSION)
-            .filter(|_| is_data_case_id(&self.id));
-        Dimension::deserialize(field?).ok()
+        (self.later_field(DIMENSION)).filter(|_| is_data_case_id(&self.id))
     }
 
     /// The ids of the cases that show nothing more, once this one and all others that name them have found every item right.
     #[doc(hidden)]
     pub fn replaces(&self) -> impl Iterator<Item = &str> {
-        let ids = self.source.get(REPLACES).and_then(Value::as_array);
+        let ids = self.later_field::<Vec<&str>>(REPLACES);
         let ids = ids.filter(|_| is_data_case_id(&self.id));
-        ids.into_iter().flatten().filter_map(Value::as_str)
+        ids.into_iter().flatten()
     }
 
     /// Whether one table of this case serves several paths, for each of which it counts.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer};
 use serde_json::Value;
 
 /// What a response must look like. Without `status` and `error`: success, HTTP 200.
@@ -93,9 +93,17 @@ impl OneOrMany {
 #[serde(untagged, expecting = "expected a number or a binding in quotes")]
 pub enum Quantity {
     /// A literal number.
+    #[serde(serialize_with = "without_fraction")]
     Number(f64),
     /// `${name}`.
     Binding(String),
+}
+
+fn without_fraction<S: Serializer>(number: &f64, serializer: S) -> Result<S::Ok, S::Error> {
+    match *number as i64 {
+        whole if whole as f64 == *number => serializer.serialize_i64(whole),
+        _ => serializer.serialize_f64(*number),
+    }
 }
 
 impl Quantity {

@@ -7,11 +7,11 @@ pub use lookback_client::fault::Shutdown;
 use lookback_client::ledger::created_table_pointer;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value};
+use serde_json::Value;
 
+use super::CallStep;
 use super::walk::{Problem, deserialize_at};
-use super::{CallStep, Case};
-use crate::json::{Json, set_field};
+use crate::json::Json;
 
 /// The field of a step.
 pub const FAULT: &str = "fault";
@@ -41,18 +41,19 @@ pub enum Fault {
 }
 
 /// The `in` of [`RESTART`].
-#[derive(Clone, Debug, Default, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Restart {
+pub struct RestartInput {
     /// Requests such as `{"DescribeTable": {...}}`, whose responses have to be the same before and after.
-    #[serde(default)]
-    pub keeps: Vec<Map<String, Value>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub keeps: Option<Vec<Value>>,
     /// Clients write new items until the service stops.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub load: Option<Load>,
 }
 
 /// With the name of an empty table.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Load {
     PutItem(String),
     /// Each transaction puts two items.
@@ -117,11 +118,6 @@ impl Fault {
         Self::LostRequest,
     ];
 
-    /// The fault of a step in a case file.
-    pub fn of(step: &Value) -> Option<Self> {
-        Self::deserialize(step.get(FAULT)?).ok()
-    }
-
     /// How it stops the service, if it does.
     pub fn shutdown(self) -> Option<Shutdown> {
         match self {
@@ -174,28 +170,7 @@ fn is_conditional(input: &Value) -> bool {
         .any(|it| input.get(it).is_some())
 }
 
-impl Case {
-    /// The fault of the step at this position, to which each loop adds its iteration and the index in its body.
-    #[doc(hidden)]
-    pub fn fault_at(&self, path: &[usize]) -> Option<Fault> {
-        let (first, inner) = path.split_first()?;
-        let outer = self.source.get("steps")?.get(first)?;
-        let mut inner = inner.iter().skip(1).step_by(2);
-        Fault::of(inner.try_fold(outer, |it, at| it.get("do")?.get(at))?)
-    }
-
-    /// The faults of its steps, in their order.
-    #[doc(hidden)]
-    pub fn faults(&self) -> Vec<Fault> {
-        fn within(steps: &[Value]) -> Vec<Fault> {
-            let of_step = |it: &Value| Fault::of(it).into_iter().chain(within(it.list("do")));
-            steps.iter().flat_map(of_step).collect()
-        }
-        within(self.source.list("steps"))
-    }
-}
-
-/// Deserialises a `call` step, whose fault stays in the source of its case.
+/// Deserialises a `call` step. Its fault stays in the JSON of the case, until that becomes a program.
 pub(super) fn call_at(pointer: &str, value: &Value) -> Result<CallStep, Problem> {
     let Some(fault) = value.get(FAULT) else {
         return match value.is("call", RESTART) {
@@ -209,9 +184,8 @@ pub(super) fn call_at(pointer: &str, value: &Value) -> Result<CallStep, Problem>
     };
     let at = format!("{pointer}/{FAULT}");
     let fault: Fault = deserialize_at(&at, fault)?;
-    let fields = value.as_object().into_iter().flatten();
-    let others = fields.filter(|it| it.0 != FAULT);
-    let others = Value::from_iter(others.map(|(name, it)| (name, it.clone())));
+    let mut others = value.clone();
+    others.unset(FAULT);
     let step: CallStep = deserialize_at(pointer, others)?;
     if !fault.fits(&step) {
         return Err(Problem::new(
@@ -230,17 +204,18 @@ pub(super) fn call_at(pointer: &str, value: &Value) -> Result<CallStep, Problem>
 }
 
 fn check_restart(pointer: &str, step: &CallStep) -> Result<(), Problem> {
-    let restart: Restart = deserialize_at(pointer, &step.input)?;
+    let restart: RestartInput = deserialize_at(pointer, &step.input)?;
     let is_read = |it: &String| super::operations::Access::of(it).is_read();
-    let is_odd = |it: &Map<String, Value>| it.len() != 1 || !it.keys().all(is_read);
-    if let Some(position) = restart.keeps.iter().position(is_odd) {
+    let is_odd = |it: &Value| it.fields("").count() != 1 || !it.fields("").all(|it| is_read(it.0));
+    if let Some(position) = restart.keeps.iter().flatten().position(is_odd) {
         return Err(Problem::new(
             format!("{pointer}/keeps/{position}"),
             "this is not one read",
             "write it like {\"DescribeTable\": {\"TableName\": \"${music}\"}}",
         ));
     }
-    match step.final_expectation().is_some() || !step.bind.is_empty() {
+    let polls = step.always.is_some() || step.within_s.is_some() || step.every_s.is_some();
+    match step.final_expectation().is_some() || polls || !step.bind.is_empty() {
         true => Err(Problem::new(
             pointer,
             "`$restart` has no response",
@@ -257,8 +232,7 @@ pub(super) fn add_to_schema(schema: &mut schemars::Schema) {
         field.remove(unneeded);
     }
     let call = schema.pointer_mut("/$defs/CallStep/properties");
-    call.into_iter()
-        .for_each(|it| set_field(it, FAULT, field.clone()));
+    call.into_iter().for_each(|it| it.set(FAULT, field.clone()));
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::expectation::{Expectation, Quantity};
@@ -19,7 +19,7 @@ pub const FLUSH: &str = "$flush";
 pub const POLICY_KEY: &str = "?policy";
 
 /// `put`: puts an object into a bucket.
-#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PutStep {
     /// The object's key.
@@ -45,7 +45,7 @@ pub struct PutStep {
 }
 
 /// How an object is compressed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "UPPERCASE")]
 pub enum Compress {
     /// Gzip.
@@ -54,8 +54,19 @@ pub enum Compress {
     Zstd,
 }
 
+impl Compress {
+    /// Its name in a case, and as an InputCompressionType.
+    #[doc(hidden)]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Gzip => "GZIP",
+            Self::Zstd => "ZSTD",
+        }
+    }
+}
+
 /// `objects`: lists a bucket.
-#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ObjectsStep {
     /// The bucket's name.
@@ -72,7 +83,7 @@ pub struct ObjectsStep {
 }
 
 /// `object`: reads an object.
-#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ObjectStep {
     /// The object's key.
@@ -91,7 +102,7 @@ pub struct ObjectStep {
 }
 
 /// `export`: waits until an export is COMPLETED and reads everything that it wrote.
-#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ExportStep {
     /// The export's ARN.

@@ -54,7 +54,7 @@ impl Found {
 impl Case {
     #[doc(hidden)]
     pub fn found(&self) -> Option<Found> {
-        Found::deserialize(self.source.get(FOUND)?).ok()
+        self.later_field(FOUND)
     }
 }
 

@@ -4,28 +4,30 @@
 
 use std::num::NonZeroU16;
 
-use lookback_traffic::dataset::{Activity, Dataset, Index, Kind};
-use serde::Deserialize;
+use lookback_traffic::dataset::{Activity, Dataset, Index};
 use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::walk::{Problem, deserialize_at};
-use super::{CallStep, Case, Step};
-use crate::json::anywhere;
+use super::{CallStep, Case};
+use crate::program::Action;
 
 /// The pseudo-operation that, as the `call` of a step, sends a dataset's next batch of writes.
 pub const WRITE: &str = "$write";
 pub(super) const HELP: &str = "see `Generated data` in docs/cases.md";
 
 /// The input of `$write`.
-#[derive(Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct WriteInput {
     pub table: String,
     pub data: Value,
     /// If set, the step puts items whose TTL is this Unix time in seconds, instead of sending the next batch of writes.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub expiring_at: Option<Value>,
     /// What the round does instead of the dataset's ordinary writes.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub activity: Option<Activity>,
 }
 
@@ -137,34 +139,29 @@ pub fn dataset(value: &Value) -> Result<Dataset, String> {
 impl Case {
     /// Whether the case's dataset is marked as too slow for runs with `--profile quick`.
     pub fn is_slow(&self) -> bool {
-        self.source.get(super::datasets::QUICK) == Some(&Value::Bool(false))
+        self.later_field(super::datasets::QUICK) == Some(false)
     }
 
     /// Whether the case uses a dataset of many or large items, which needs far more memory than any other.
     pub fn has_bulk_data(&self) -> bool {
-        let is_bulk = |it: Dataset| matches!(it.kind(), Kind::Many | Kind::Large);
-        anywhere(&self.source, &|it| {
-            it.get("kind").is_some() && dataset(it).is_ok_and(is_bulk)
-        })
+        self.program().has_bulk_data()
     }
 
     /// Whether the case writes or compares generated data.
     pub fn has_generated_data(&self) -> bool {
-        let is_generated = |it: &Value| it == WRITE || it.get("$data").is_some();
-        let steps = self.source.get("steps");
-        steps.is_some_and(|it| anywhere(it, &is_generated))
+        self.program().has_generated_data()
     }
 }
 
 /// Checks the use of generated data in one step.
-pub(super) fn check_data_use(pointer: &str, step: &Step) -> Result<(), Problem> {
+pub(super) fn check_data_use(pointer: &str, step: &Action) -> Result<(), Problem> {
     // The list that is compared exactly, if there is one, and all lists of the step.
     let (exact, lists) = match step {
-        Step::Items(it) => (
+        Action::Items(it) => (
             it.are.as_ref().filter(|_| it.index.is_none()),
             [&it.are, &it.contain, &it.lack, &None].map(Option::as_ref),
         ),
-        Step::Export(it) => {
+        Action::Export(it) => {
             let fields = [&it.are, &it.changes, &it.contain, &it.lack];
             let lists @ [are, changes, ..] = fields.map(|list| list.as_ref()?.as_array());
             (are.or(changes).filter(|_| it.lists().count() == 1), lists)
@@ -179,24 +176,25 @@ pub(super) fn check_data_use(pointer: &str, step: &Step) -> Result<(), Problem> 
     let [are, changes, ..] = lists;
     let check = |data: Value| literal_dataset(&data).map(drop);
     match step {
-        Step::Call(step) if step.call == WRITE => check_write(pointer, step),
-        Step::Items(_) => check_list(pointer, "are", are, |it: TableData| check(it.data)),
-        Step::Export(_) => {
+        Action::Call(step) if step.call == WRITE => check_write(pointer, step).map(drop),
+        Action::Items(_) => check_list(pointer, "are", are, |it: TableData| check(it.data)),
+        Action::Export(_) => {
             check_list(pointer, "are", are, |it: ExportData| check(it.data))?;
             let check_period = |it: ChangeData| check(it.data).and(check(it.since));
             check_list(pointer, "changes", changes, check_period)
         }
-        Step::Put(step) => check_list(pointer, "lines", step.lines.as_ref(), |it: SourceData| {
+        Action::Put(step) => check_list(pointer, "lines", step.lines.as_ref(), |it: SourceData| {
             literal_dataset(&it.data)?.map_or(Ok(()), |dataset| it.check_format(&dataset))
         }),
         _ => Ok(()),
     }
 }
 
-fn check_write(pointer: &str, step: &CallStep) -> Result<(), Problem> {
+pub(crate) fn check_write(pointer: &str, step: &CallStep) -> Result<WriteInput, Problem> {
     let unsupported_fields = [
         step.expect.is_some(),
-        step.until.is_some(),
+        step.until.is_some() || step.always.is_some(),
+        step.within_s.is_some() || step.every_s.is_some(),
         step.caller.is_some(),
         step.raw.is_some(),
         step.observe,
@@ -223,9 +221,8 @@ fn check_write(pointer: &str, step: &CallStep) -> Result<(), Problem> {
     }
     let at = format!("{pointer}/in");
     let input: WriteInput = deserialize_at(&at, &step.input)?;
-    literal_dataset(&input.data)
-        .map(drop)
-        .map_err(|why| Problem::new(at, why, HELP))
+    literal_dataset(&input.data).map_err(|why| Problem::new(at, why, HELP))?;
+    Ok(input)
 }
 
 /// If `list` has a `{"$data": ...}` element, checks that it is the only element, parses it as `T` and passes it to `check`.

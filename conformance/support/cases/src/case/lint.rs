@@ -55,7 +55,7 @@ pub fn cases(corpus: &Corpus) -> Vec<Finding> {
                 ));
             }
         }
-        for name in untyped(case) {
+        for name in untyped(&case.program()) {
             report(format!(
                 "writes {name} without its type; write {{\"S\": \"text\"}} or {{\"N\": \"1\"}}"
             ));

@@ -88,6 +88,12 @@ pub(crate) fn read(
         .collect()
 }
 
+/// The case of a file that Lookback has made itself.
+#[doc(hidden)]
+pub fn of_file(id: &str, file: Value) -> Result<Case, Problem> {
+    validated_case(id.to_owned(), file, Validation::Full)
+}
+
 fn validated_case(id: String, value: Value, validation: Validation) -> Result<Case, Problem> {
     let mut case = deserialize_case(&value)?;
     case.id = id;

@@ -8,6 +8,7 @@ use serde_json::Value;
 use super::Case;
 use super::walk::Problem;
 use crate::bind::text::{Piece, pieces};
+use crate::json::Json;
 
 /// The variables that every case can use without binding them.
 pub const ALWAYS: [&str; 7] = [
@@ -39,25 +40,27 @@ const LITERAL_FIELDS: [&str; 10] = [
 
 /// Finds every use of a name that is not yet bound.
 pub fn unbound(case: &Case) -> Vec<Problem> {
+    unbound_in(&case.source)
+}
+
+pub(super) fn unbound_in(file: &Value) -> Vec<Problem> {
     let mut checker = BindingChecker {
         bound: ALWAYS.map(str::to_owned).into(),
         problems: Vec::new(),
     };
-    let tables = case.source.get("tables").and_then(Value::as_object);
-    for (table, spec) in tables.into_iter().flatten() {
+    for (table, spec) in file.fields("tables") {
         for field in ["with", "items"] {
-            let value = spec.get(field).unwrap_or(&Value::Null);
-            checker.visit_value(format_args!("/tables/{table}/{field}"), value);
+            checker.visit_value(format_args!("/tables/{table}/{field}"), spec.at(field));
         }
     }
-    for table in case.tables.keys() {
+    for (table, _) in file.fields("tables") {
         let fields = TABLE_MEMBERS.map(|field| format!("{table}.{field}"));
-        checker
-            .bound
-            .extend(fields.into_iter().chain([table.clone()]));
+        checker.bound.extend(fields);
     }
-    checker.bound.extend(case.buckets.iter().cloned());
-    checker.visit_steps("/steps", case.source.get("steps"));
+    checker.declare(file.at("tables"));
+    let buckets = file.list("buckets").iter().filter_map(Value::as_str);
+    checker.bound.extend(buckets.map(str::to_owned));
+    checker.visit_steps("/steps", file.list("steps"));
     checker.problems
 }
 
@@ -68,26 +71,24 @@ struct BindingChecker {
 }
 
 impl BindingChecker {
-    fn visit_steps(&mut self, pointer: &str, steps: Option<&Value>) {
-        let steps = steps.and_then(Value::as_array).into_iter().flatten();
-        for (index, step) in steps.enumerate() {
+    fn visit_steps(&mut self, pointer: &str, steps: &[Value]) {
+        for (index, step) in steps.iter().enumerate() {
             let step_pointer = format!("{pointer}/{index}");
             // Declared first, because the values of one `let` step may refer to each other.
-            self.declare(step.get("let"));
-            for (field, value) in step.as_object().into_iter().flatten() {
+            self.declare(step.at("let"));
+            for (field, value) in step.fields("") {
                 if !LITERAL_FIELDS.contains(&field.as_str()) {
                     self.visit_value(format_args!("{step_pointer}/{field}"), value);
                 }
             }
-            self.declare(step.get("bind"));
-            self.declare(step.get("each"));
-            self.visit_steps(&format!("{step_pointer}/do"), step.get("do"));
+            self.declare(step.at("bind"));
+            self.declare(step.at("each"));
+            self.visit_steps(&format!("{step_pointer}/do"), step.list("do"));
         }
     }
 
-    fn declare(&mut self, names: Option<&Value>) {
-        let names = names.and_then(Value::as_object).into_iter().flatten();
-        self.bound.extend(names.map(|(name, _)| name.clone()));
+    fn declare(&mut self, names: &Value) {
+        self.bound.extend(names.fields("").map(|it| it.0.clone()));
     }
 
     /// The pointer is formatted only for a problem, because every start of the program visits every value of the corpus.

@@ -8,40 +8,31 @@ use lookback_client::ledger::created_table_pointer;
 use serde_json::Value;
 
 use crate::bind::mentions;
-use crate::case::step::calls_in;
-pub use crate::case::step::flattened;
-use crate::case::{Case, Expectation, Step};
+use crate::case::{Case, Expectation};
 pub use crate::finding::RecoveryPath;
 use crate::finding::{EXPORT_FIELDS, ITEM_FIELDS, StepId, Tier, json_mentions_any, reads_items};
 use crate::json::Json;
+use crate::program::{Action, Program, flattened};
 
 /// Whether a case belongs to a `data-*` group of cases, which send edge-case data through a recovery path.
 pub fn is_data_case_id(id: &str) -> bool {
     id.starts_with("data-")
 }
 
-/// Whether a case calls an operation.
-pub fn calls(case: &Case, operation: &str) -> bool {
-    calls_in(&case.steps).any(|it| it.call == operation)
-}
-
 /// Whether a request refers to a variable whose value was taken from a listing of SYSTEM backups.
-fn uses_listed_system_backup(case: &Case, input: &Value) -> bool {
-    calls_in(&case.steps).any(|list| {
+fn uses_listed_system_backup(program: &Program, input: &Value) -> bool {
+    program.calls().any(|list| {
         list.input.is("BackupType", "SYSTEM") && list.bind.keys().any(|name| mentions(input, name))
     })
 }
 
 impl RecoveryPath {
     /// The kind of restore, export or import that a step starts; `None` for other steps, and if the step expects an error.
-    pub fn started_by(case: &Case, step: &Step) -> Option<Self> {
-        let Step::Call(call) = step else { return None };
-        if call.final_expectation().is_some_and(|it| it.wants_error()) {
-            return None;
-        }
+    pub fn started_by(program: &Program, step: &Action) -> Option<Self> {
+        let call = step.call().filter(|_| !step.wants_error())?;
         // A restore uses a SYSTEM backup if the case creates no backup itself, or takes the ARN from a listing of SYSTEM backups.
         let is_system =
-            || !calls(case, "CreateBackup") || uses_listed_system_backup(case, &call.input);
+            || !program.has_call("CreateBackup") || uses_listed_system_backup(program, &call.input);
         let is_incremental = || call.input.is("ExportType", "INCREMENTAL_EXPORT");
         match call.call.as_str() {
             "RestoreTableFromBackup" if is_system() => Some(Self::SystemBackup),
@@ -56,48 +47,50 @@ impl RecoveryPath {
 
     /// Every kind of restore, export or import that a case starts.
     pub fn all_of(case: &Case) -> BTreeSet<Self> {
-        let steps = flattened(&case.steps).into_iter();
+        Self::all_in(&case.program())
+    }
+
+    pub fn all_in(program: &Program) -> BTreeSet<Self> {
+        let steps = flattened(&program.steps).into_iter();
         steps
-            .filter_map(|step| Self::started_by(case, step))
+            .filter_map(|step| Self::started_by(program, step))
             .collect()
     }
 
     /// The kind of the last restore, export or import that a case has started by the end of its top-level step `index`.
-    pub fn last_started(case: &Case, index: usize) -> Option<Self> {
-        let steps = flattened(case.steps.get(..=index)?).into_iter();
-        steps.rev().find_map(|step| Self::started_by(case, step))
+    pub fn last_started(program: &Program, index: usize) -> Option<Self> {
+        let steps = flattened(program.steps.get(..=index)?).into_iter();
+        steps.rev().find_map(|step| Self::started_by(program, step))
     }
 
     /// The path by which the items came that the step of a finding has compared, if it is such a step.
     pub fn of_comparison(case: &Case, id: &StepId) -> Option<Self> {
-        let index = id.index?;
-        let mut steps = flattened(case.steps.get(index..=index)?).into_iter();
+        let (index, program) = (id.index?, &case.program());
+        let mut steps = flattened(program.steps.get(index..=index)?).into_iter();
         let step = steps.find(|it| compares_data(it) && it.label() == id.label)?;
-        Self::of_compared_items(case, index, step)
+        Self::of_compared_items(program, index, step)
     }
 
     /// The path by which the items came that `step` compares, within the top-level step `index`; `None` for a table that was
     /// filled by writes. Where the case does not show which call made the table or export, it is the last path that was started.
-    pub fn of_compared_items(case: &Case, index: usize, step: &Step) -> Option<Self> {
+    pub fn of_compared_items(program: &Program, index: usize, step: &Action) -> Option<Self> {
         let table_of = |input: &Value, at: &str| Some(input.text(at)?.to_owned());
         let subject = match step {
-            Step::Items(step) => Some(step.items.clone()),
-            Step::Export(step) => Some(step.export.clone()),
-            Step::Call(step) => table_of(&step.input, "/TableName"),
-            Step::Pages(step) => table_of(&step.input, "/TableName"),
-            _ => None,
+            Action::Items(step) => Some(step.items.clone()),
+            Action::Export(step) => Some(step.export.clone()),
+            _ => step.request().and_then(|it| table_of(it.1, "/TableName")),
         };
         // A prepared table has two names.
         let mut names = Vec::from_iter(subject);
         let both_names = |name| [format!("${{{name}}}"), format!("${{case}}-{name}")];
-        let prepared = case
+        let prepared = program
             .tables
             .keys()
             .map(both_names)
             .find(|it| it.iter().any(|name| names.contains(name)));
         names.extend(prepared.iter().flatten().cloned());
-        let makes_subject = |earlier: &&Step| {
-            let Step::Call(call) = earlier else {
+        let makes_subject = |earlier: &&Action| {
+            let Action::Call(call) = earlier else {
                 return false;
             };
             let table = created_table_pointer(&call.call).and_then(|at| table_of(&call.input, at));
@@ -105,14 +98,14 @@ impl RecoveryPath {
             let mut made = table
                 .into_iter()
                 .chain(exports.filter(|_| call.call.starts_with("Export")));
-            (call.call == "CreateTable" || Self::started_by(case, earlier).is_some())
+            (call.call == "CreateTable" || Self::started_by(program, earlier).is_some())
                 && made.any(|name| names.contains(&name))
         };
-        let mut earlier = flattened(case.steps.get(..=index)?).into_iter().rev();
+        let mut earlier = flattened(program.steps.get(..=index)?).into_iter().rev();
         match earlier.find(makes_subject) {
-            Some(maker) => Self::started_by(case, maker),
+            Some(maker) => Self::started_by(program, maker),
             None if prepared.is_some() => None,
-            None => Self::last_started(case, index),
+            None => Self::last_started(program, index),
         }
     }
 }
@@ -120,7 +113,7 @@ impl RecoveryPath {
 impl Tier {
     /// The most severe kind of difference that a case can find.
     pub fn of_case(case: &Case) -> Self {
-        match case.steps.iter().any(compares_data) {
+        match case.program().steps.iter().any(compares_data) {
             true => Self::Data,
             false => Self::Behaviour,
         }
@@ -128,28 +121,28 @@ impl Tier {
 }
 
 /// Whether a step checks which items a table or an export holds.
-pub(crate) fn compares_data(step: &Step) -> bool {
+pub(crate) fn compares_data(step: &Action) -> bool {
     let mentions_any = |expectation: &Expectation, fields: &[&str]| {
         let json = serde_json::to_string(expectation).unwrap_or_default();
         !expectation.wants_error() && json_mentions_any(&json, fields)
     };
     match step {
-        Step::Items(_) => true,
-        Step::Export(step) => {
+        Action::Items(_) => true,
+        Action::Export(step) => {
             step.lists().next().is_some()
                 || step
                     .expect
                     .iter()
                     .any(|it| mentions_any(it, &EXPORT_FIELDS))
         }
-        Step::Call(step) => {
+        Action::Call(step) => {
             let mut expectations = step.expect.iter().chain(&step.until);
             reads_items(&step.call) && expectations.any(|it| mentions_any(it, &ITEM_FIELDS))
         }
-        Step::Pages(step) => {
+        Action::Pages(step) => {
             reads_items(&step.pages) && step.expect.iter().any(|it| it.body.is_some())
         }
-        Step::Each(step) => step.steps.iter().any(compares_data),
+        Action::Each(step) => step.steps.iter().any(compares_data),
         _ => false,
     }
 }

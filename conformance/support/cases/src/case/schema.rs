@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{Case, load};
-use crate::json::set_field;
+use crate::json::Json;
 
 /// The schema as text, as it is checked in at `corpus/case.schema.json`.
 pub fn text() -> String {
@@ -28,7 +28,7 @@ pub fn text() -> String {
 
 pub(super) fn add_field(schema: &mut schemars::Schema, name: &str, field: Value) {
     if let Some(properties) = schema.get_mut("properties") {
-        set_field(properties, name, field);
+        properties.set(name, field);
     }
 }
 

@@ -1,12 +1,9 @@
 //! The steps of a case: each has exactly one *verb*, the JSON field (such as `call` or `wait_s`) that determines its kind.
 
-mod json;
-pub(crate) mod kinds;
-
 use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
-use serde::{Deserialize, Deserializer};
+use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value};
 
 use super::expectation::{Expectation, Quantity};
@@ -41,7 +38,7 @@ pub enum Step {
 }
 
 /// `call`: one request, sent exactly as written, also when it is wrong.
-#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CallStep {
     /// The operation's name.
@@ -121,7 +118,7 @@ fn empty_object() -> Value {
 }
 
 /// A caller in another account or region.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum OtherCaller {
     /// `${other_account}` in the run's region.
@@ -130,21 +127,36 @@ pub enum OtherCaller {
     OtherRegion,
 }
 
+impl OtherCaller {
+    /// Its name in a case.
+    #[doc(hidden)]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::OtherAccount => "other_account",
+            Self::OtherRegion => "other_region",
+        }
+    }
+}
+
 /// Replacements of parts of the HTTP request.
-#[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Raw {
     /// The body's text, instead of `in`.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub body: Option<String>,
     /// Headers to set; `null` removes one.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub headers: BTreeMap<String, Option<String>>,
     /// The HTTP method.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub method: Option<String>,
     /// Path and query, starting with `/`.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub path: Option<String>,
     /// The X-Amz-Target header; `null` removes it.
     #[serde(default, deserialize_with = "present")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub target: Option<Option<String>>,
 }
 
@@ -154,7 +166,7 @@ fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Option<S
 }
 
 /// `wait_s`: time passes.
-#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct WaitStep {
     /// Seconds.
@@ -169,7 +181,7 @@ pub struct WaitStep {
 }
 
 /// `table`: polls DescribeTable until the table has a status.
-#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct TableStep {
     /// The table's name.
@@ -183,7 +195,7 @@ pub struct TableStep {
 }
 
 /// `items`: reads a table by strong, paged Scans and compares it as a set of items.
-#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ItemsStep {
     /// The table's name.
@@ -221,7 +233,7 @@ impl ItemsStep {
 }
 
 /// `pages`: follows a listing to its end and checks the concatenated array as `body`.
-#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PagesStep {
     /// The operation's name.
@@ -245,7 +257,7 @@ pub struct PagesStep {
 }
 
 /// `let`: computed values.
-#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct LetStep {
     /// Name -> value, with `$add`, `$replace`, `$last`, `$first`.
@@ -309,30 +321,8 @@ impl Step {
 
     /// A short description for reports, such as `CreateBackup` or `wait 5 s`.
     pub fn label(&self) -> String {
-        match self {
-            Self::Call(step) => step.call.clone(),
-            Self::Wait(step) => match &step.wait_s {
-                Quantity::Number(seconds) => format!("wait {seconds} s"),
-                Quantity::Binding(name) => format!("wait {name} s"),
-            },
-            Self::Table(step) => format!("table {} becomes {}", step.table, step.becomes),
-            Self::Items(step) => match &step.index {
-                Some(index) => format!("items of {} by index {index}", step.items),
-                None => format!("items of {}", step.items),
-            },
-            Self::Pages(step) => format!("all pages of {}", step.pages),
-            Self::Put(step) => format!("put {}", step.put),
-            Self::Objects(step) => format!("objects of {}", step.objects),
-            Self::Object(step) => format!("object {}", step.object),
-            Self::Export(step) => format!("export {}", step.export),
-            Self::Let(step) => format!("let {}", names(&step.values)),
-            Self::Each(step) => format!("each {}", names(&step.each)),
-        }
+        crate::program::Action::of(self, &Value::Null).label()
     }
-}
-
-fn names<T>(variables: &BTreeMap<String, T>) -> String {
-    Vec::from_iter(variables.keys().cloned()).join(", ")
 }
 
 impl<'de> Deserialize<'de> for Step {
@@ -353,16 +343,4 @@ pub fn flattened(steps: &[Step]) -> Vec<&Step> {
         }
     }
     flat
-}
-
-pub(crate) fn as_call(step: &Step) -> Option<&CallStep> {
-    match step {
-        Step::Call(it) => Some(it),
-        _ => None,
-    }
-}
-
-/// The `call` steps, also those in loops.
-pub(crate) fn calls_in(steps: &[Step]) -> impl Iterator<Item = &CallStep> {
-    flattened(steps).into_iter().filter_map(as_call)
 }

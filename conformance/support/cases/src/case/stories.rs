@@ -6,7 +6,8 @@ use lookback_formats::Format;
 use lookback_protocol::export::ExportRecord;
 use lookback_protocol::wire::AnswerItem;
 use lookback_traffic::story;
-pub use lookback_traffic::story::{ITSELF, MEANWHILE};
+pub use lookback_traffic::story::ITSELF;
+use lookback_traffic::story::MEANWHILE;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
@@ -84,13 +85,12 @@ impl super::Case {
     /// Whether it is one of the catalogue's stories.
     #[doc(hidden)]
     pub fn is_story(&self) -> bool {
-        self.id.starts_with("data-") && self.id.contains("/story")
+        is_story_id(&self.id)
     }
+}
 
-    /// Whether its writes and listings only prepare recoveries, so that it may get past a defect of them by other requests.
-    pub(crate) fn takes_detours(&self) -> bool {
-        self.is_story() || self.source.get(DETOURS) == Some(&Value::Bool(true))
-    }
+pub fn is_story_id(id: &str) -> bool {
+    id.starts_with("data-") && id.contains("/story")
 }
 
 pub fn ion_line(item: &Value) -> String {

@@ -1,14 +1,11 @@
 //! A table that is created before the first step of a case.
 
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
-use super::Case;
-use crate::case::step::calls_in;
-
 /// A table that is created under a name of its own for each run.
-#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct TableSpec {
     /// Hash key and type. Default: `pk:S`.
@@ -63,20 +60,5 @@ impl TableSpec {
             body.insert(field.clone(), value.clone());
         }
         Value::Object(body)
-    }
-}
-
-impl Case {
-    /// The definitions of the tables that the case prepares, creates or imports, in the form of a CreateTable request.
-    pub(crate) fn table_definitions(&self) -> Vec<Value> {
-        let prepared = self
-            .tables
-            .iter()
-            .map(|(name, spec)| spec.create_body(name));
-        let created = calls_in(&self.steps).filter_map(|step| match step.call.as_str() {
-            "CreateTable" => Some(&step.input),
-            _ => step.input.get("TableCreationParameters"),
-        });
-        prepared.chain(created.cloned()).collect()
     }
 }

@@ -3,14 +3,14 @@
 use lookback_protocol::value::AttributeValue;
 use serde_json::{Map, Value};
 
-use super::{Case, Step, generated};
-use crate::case::step::flattened;
+use super::generated;
+use crate::program::{Action, Program, flattened};
 
 /// The names of attributes that lack a type descriptor, such as `S`, in the initial tables and `items` steps of a case.
-pub(crate) fn untyped(case: &Case) -> Vec<&str> {
-    let mut items = Vec::from_iter(case.tables.values().flat_map(|table| &table.items));
-    for step in flattened(&case.steps) {
-        if let Step::Items(step) = step
+pub(crate) fn untyped(program: &Program) -> Vec<&str> {
+    let mut items = Vec::from_iter(program.tables.values().flat_map(|table| &table.items));
+    for step in flattened(&program.steps) {
+        if let Action::Items(step) = step
             && generated::data_reference(step.are.as_ref()).is_none()
             && !step.is_of_itself()
         {

@@ -4,7 +4,6 @@ use std::borrow::Cow;
 
 use super::Expectations;
 use crate::case::Case;
-use crate::case::step::calls_in;
 use crate::finding::Finding;
 use crate::verdict::reason::{REJECTS_VALID_TOO, ReasonKind};
 use crate::verdict::{CaseResult, Verdict};
@@ -60,7 +59,7 @@ impl Expectations {
 /// Whether a case expects the error of this finding from its operation.
 fn expects_error_of(case: &Case, rejection: &Finding) -> bool {
     let error = rejection.got.reply().and_then(|it| it.error.as_deref());
-    calls_in(&case.steps).any(|call| {
+    case.program().calls().any(|call| {
         let mut expectations = call.expect.iter().chain(&call.until);
         call.call == rejection.step.operation()
             && expectations.any(|it| error.is_some_and(|error| it.allows_error(error)))

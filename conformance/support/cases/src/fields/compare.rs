@@ -8,7 +8,7 @@ use super::classes::{Class, Presence, Row, Section};
 use super::values::Memory;
 use super::{Assertion, Source};
 use crate::finding::{Finding, Got, Wanted};
-use crate::json::{Json, set_field};
+use crate::json::Json;
 
 /// The call whose response is compared.
 #[derive(Clone, Copy)]
@@ -293,7 +293,7 @@ impl Walk<'_> {
                 (Part::Element(_, mut selector), Value::Object(fields)) => {
                     fields
                         .into_iter()
-                        .for_each(|(name, it)| set_field(&mut selector, &name, it));
+                        .for_each(|(name, it)| selector.set(&name, it));
                     json!({ "$contains": [selector] })
                 }
                 (Part::Element(..), inner) => json!({ "$contains": [inner] }),

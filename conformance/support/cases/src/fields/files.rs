@@ -4,10 +4,11 @@ use serde_json::{Value, json};
 
 use super::classes::sections_of;
 use super::compare::{Call, finding};
-use super::{Assertion, Shadow};
+use super::{Assertion, Comparison, Differences, Shadow};
 use crate::finding::{Finding, Got};
-use crate::json::{Json, set_field};
+use crate::json::Json;
 use crate::run::observe::env::Env;
+use crate::verdict::trail::NotCompared::{self, *};
 
 const SUMMARY: &str = "manifest-summary.json";
 const FILES: &str = "manifest-files.json";
@@ -35,7 +36,7 @@ fn with_seconds(summary: &Value) -> Value {
         // A number is no time of a manifest (EXPORT-FORMAT-016).
         let as_text = value.is_number().then(|| value.to_string().into());
         if let Some(time) = times_of(Some(summary)).get(name).cloned().or(as_text) {
-            set_field(&mut converted, name, time);
+            converted.set(name, time);
         }
     }
     converted
@@ -112,76 +113,62 @@ fn of_objects(step: usize, document: &Value) -> Vec<Finding> {
 }
 
 impl Shadow {
-    /// Takes the `document` of an `export` step whose files could be read, and returns the differences that are new to the program.
+    /// Takes the `document` of an `export` step whose files could be read.
     pub async fn compare_files(
         &mut self,
         env: Env<'_>,
         step: usize,
         arn: &str,
         document: &Value,
-    ) -> Vec<Finding> {
-        let mut found = of_objects(step, document);
-        self.compare_with_model(env, step, arn, document, &mut found)
-            .await;
-        self.only_new(found)
+    ) -> Vec<Comparison> {
+        let of_model = self.compare_with_model(env, step, arn, document).await;
+        let mut all = vec![Ok(of_objects(step, document))];
+        all.extend(of_model.unwrap_or_else(|why| vec![Err(why)]));
+        all.into_iter().map(|it| self.conclude(it)).collect()
     }
 
+    /// The model's description of an export, and its summary.
+    async fn export_of_model(&self, input: &Value) -> Option<(Value, Value)> {
+        let mut response = self.ask("DescribeExport", input).await?;
+        let model = response.unset("ExportDescription")?;
+        let (bucket, key) = (model.text("S3Bucket")?, model.text("ExportManifest")?);
+        let summary = self.read_object(bucket, key).await?;
+        Some((model, summary))
+    }
+
+    /// The times of records are a comparison of their own.
     async fn compare_with_model(
         &mut self,
         env: Env<'_>,
         step: usize,
         arn: &str,
         document: &Value,
-        found: &mut Vec<Finding>,
-    ) -> Option<()> {
-        let input = json!({ "ExportArn": self.memory.arns.get(arn)? });
-        let response = self.ask("DescribeExport", &input).await?;
-        let (model, shown) = (
-            response.get("ExportDescription")?,
-            document.get("description")?,
-        );
-        let summary = self
-            .read_object(model.text("S3Bucket")?, model.text("ExportManifest")?)
-            .await?;
+    ) -> Result<Vec<Differences>, NotCompared> {
+        let input = json!({ "ExportArn": self.memory.arns.get(arn).ok_or(UnknownToModel)? });
+        let (model, summary) = &self.export_of_model(&input).await.ok_or(UnknownToModel)?;
+        let shown = document.get("description").ok_or(UnusableResponse)?;
         let call = Call::new("DescribeExport", &input, step, self.note_time(env).await?);
-        let line_count = document.pointer("/sums/data");
-        let (section, _) = sections_of(call.operation).next()?;
+        let (line_count, mut found) = (document.pointer("/sums/data"), Vec::new());
         let counts = [model, shown].map(
             |it| json!({ "ItemCount": it.get("ItemCount").unwrap_or(line_count.unwrap_or(it)) }),
         );
-        self.walk(
-            call,
-            section,
-            &["description"],
-            [model, shown],
-            found,
-            |mut walk| {
-                walk.line_count = line_count;
-                walk.compare(counts.first(), counts.last());
-            },
-        );
-        let (section, root) = sections_of(SUMMARY).next()?;
-        let summaries = [Some(&summary), document.get(root)].map(|it| it.map(with_seconds));
-        self.walk(
-            Call {
-                name: SUMMARY,
-                ..call
-            },
-            section,
-            &[root],
-            [model, shown],
-            found,
-            |mut walk| {
-                walk.line_count = line_count;
-                walk.compare(summaries[0].as_ref(), summaries[1].as_ref());
-            },
-        );
-        found.extend(self.writes.first_wrong_time(
-            step,
-            model,
-            document.list("records"),
-            self.memory.latency_s,
-        ));
-        Some(())
+        for (section, _) in sections_of(call.operation).take(1) {
+            let mut walk = self.walk(call, section, &["description"], [model, shown], &mut found);
+            walk.line_count = line_count;
+            walk.compare(counts.first(), counts.last());
+        }
+        for (section, root) in sections_of(SUMMARY).take(1) {
+            let [own, other] = [Some(summary), document.get(root)].map(|it| it.map(with_seconds));
+            let mut walk = self.walk(call, section, &[root], [model, shown], &mut found);
+            (walk.call.name, walk.line_count) = (SUMMARY, line_count);
+            walk.compare(own.as_ref(), other.as_ref());
+        }
+        let (records, latency_s) = (document.list("records"), self.memory.latency_s);
+        let times = || {
+            self.writes
+                .first_wrong_time(step, model, records, latency_s)
+        };
+        let times = (!records.is_empty()).then(times);
+        Ok([Ok(found)].into_iter().chain(times).collect())
     }
 }

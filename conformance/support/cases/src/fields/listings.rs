@@ -2,11 +2,11 @@
 
 use serde_json::{Value, json};
 
-use super::Shadow;
 use super::classes::{Class, sections_of};
 use super::compare::{Call, Part, Wrong, arn_of, is_pending, status_of};
-use crate::finding::Finding;
-use crate::json::{Json, set_field};
+use super::{Differences, Shadow};
+use crate::json::Json;
+use crate::verdict::trail::NotCompared::UnknownToModel;
 
 /// For how long a listing may show a job in progress that has ended.
 const LAG_S: f64 = 60.0;
@@ -26,7 +26,7 @@ impl Shadow {
             let page = self.ask(call.operation, &input).await?;
             entries.extend_from_slice(page.list(list));
             match page.text(cursor) {
-                Some(next) => set_field(&mut input, start, next),
+                Some(next) => input.set(start, next),
                 None => return Some(entries),
             }
         }
@@ -53,9 +53,10 @@ impl Shadow {
         &mut self,
         call: Call<'_>,
         response: &Value,
-    ) -> Option<Vec<Finding>> {
-        let (section, _) = sections_of(call.operation).next()?;
-        let row = section.rows.iter().find(|it| it.class == Class::Entries)?;
+    ) -> Differences {
+        let (section, _) = sections_of(call.operation).next().ok_or(UnknownToModel)?;
+        let row = section.rows.iter().find(|it| it.class == Class::Entries);
+        let row = row.ok_or(UnknownToModel)?;
         let (id, paging, page_clause) = match section.subject {
             "backup" => (
                 "BackupArn",
@@ -65,10 +66,8 @@ impl Shadow {
             "export" => ("ExportArn", ["NextToken"; 2], "EXPORT-API-013"),
             _ => ("ImportArn", ["NextToken"; 2], "IMPORT-043"),
         };
-        let (models, entries) = (
-            self.entries(call, row.path, paging).await?,
-            response.list(row.path),
-        );
+        let models = self.entries(call, row.path, paging).await;
+        let (models, entries) = (models.ok_or(UnknownToModel)?, response.list(row.path));
         let new = (self.new_system_backup(&models, entries))
             .filter(|_| call.input.get("TableName").is_some());
         // The two do not give a backup quite the same time.
@@ -98,7 +97,7 @@ impl Shadow {
                 }
                 continue;
             };
-            let arn = model.text(id)?;
+            let arn = model.text(id).ok_or(UnknownToModel)?;
             let ended_s = self.memory.ended.get(arn).map(|it| it.1);
             if status_of(shown).is_some_and(is_pending)
                 && ended_s.is_none_or(|it| call.now_s < it + LAG_S)
@@ -114,21 +113,13 @@ impl Shadow {
                 Some(_) => json!({ id: "${listed}" }),
                 None => json!({ "BackupType": "SYSTEM" }),
             };
-            self.walk(
-                call,
-                section,
-                &[],
-                [model, shown],
-                &mut found,
-                |mut walk| {
-                    walk.variables.extend(source);
-                    walk.parts = vec![
-                        Part::Field(row.path.to_owned()),
-                        Part::Element(index, selector),
-                    ];
-                    walk.compare(Some(model), Some(shown));
-                },
-            );
+            let mut walk = self.walk(call, section, &[], [model, shown], &mut found);
+            walk.variables.extend(source);
+            walk.parts = vec![
+                Part::Field(row.path.to_owned()),
+                Part::Element(index, selector),
+            ];
+            walk.compare(Some(model), Some(shown));
         }
         for arn in models
             .iter()
@@ -151,23 +142,14 @@ impl Shadow {
                 json!({ "$one_of": lengths }),
             )
             .by(page_clause);
-            self.walk(
-                call,
-                section,
-                &[],
-                [&Value::Null; 2],
-                &mut found,
-                |mut walk| {
-                    let count = entries.len().into();
-                    walk.within(Part::Field(row.path.to_owned()), |it| {
-                        it.report(row, "has too many", wrong, Some(&count))
-                    });
-                },
-            );
+            let mut walk = self.walk(call, section, &[row.path], [&Value::Null; 2], &mut found);
+            walk.root_count = 0;
+            walk.report(row, "has too many", wrong, Some(&entries.len().into()));
         }
         let listed = Value::from_iter(entries.iter().filter_map(|it| it.text(id)));
         for (arn, is_extra) in wrong_entries {
-            let ((own, source), entry) = (self.memory.arn(&arn)?, json!({ id: "${listed}" }));
+            let (own, source) = self.memory.arn(&arn).ok_or(UnknownToModel)?;
+            let entry = json!({ id: "${listed}" });
             let (how, wrong) = match is_extra {
                 true => (
                     "has an extra entry in",
@@ -179,19 +161,10 @@ impl Shadow {
                 ),
             };
             let wrong = wrong.with("listed", source.clone());
-            self.walk(
-                call,
-                section,
-                &[],
-                [&Value::Null; 2],
-                &mut found,
-                |mut walk| {
-                    walk.within(Part::Field(row.path.to_owned()), |it| {
-                        it.report(row, how, wrong, Some(&listed))
-                    });
-                },
-            );
+            let mut walk = self.walk(call, section, &[row.path], [&Value::Null; 2], &mut found);
+            walk.root_count = 0;
+            walk.report(row, how, wrong, Some(&listed));
         }
-        Some(found)
+        Ok(found)
     }
 }

@@ -2,34 +2,34 @@
 
 use std::sync::Arc;
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::compare::{Call, is_pending, status_of};
-use super::shadow::{Copy, description, source_table};
-use super::{Assertion, Shadow};
+use super::shadow::{description, source_table};
+use super::{Assertion, Differences, Shadow};
 use crate::finding::Finding;
-use crate::json::{Json, body_of, set_field};
+use crate::json::{Json, body_of};
 use crate::run::Answer;
 use crate::run::observe::env::Env;
 use crate::target::Request;
+use crate::verdict::trail::NotCompared::{self, *};
 
 impl Shadow {
+    /// The count of a backup is a comparison of its own.
     pub(super) async fn after_read(
         &mut self,
         env: Env<'_>,
         step: usize,
         request: &Request,
         answer: &Answer,
-    ) -> Option<Vec<Finding>> {
-        let (operation, input, shown) = (
-            &*request.operation,
-            &body_of(request),
-            answer.json.as_ref()?,
-        );
-        let (table, status) = (
-            source_table(input).unwrap_or_default(),
-            status_of(description(shown)),
-        );
+    ) -> Result<Vec<Differences>, NotCompared> {
+        let (operation, input) = (&*request.operation, &body_of(request));
+        let table = source_table(input).unwrap_or_default();
+        if operation == "DescribeTable" && !self.copies.contains_key(table) {
+            return Ok(Vec::new());
+        }
+        let shown = answer.json.as_ref().ok_or(UnusableResponse)?;
+        let status = status_of(description(shown));
         let named = ["BackupArn", "ExportArn", "ImportArn"]
             .iter()
             .find_map(|it| input.text(it));
@@ -37,55 +37,47 @@ impl Shadow {
         let has_ended = subject
             .as_ref()
             .is_some_and(|it| self.memory.ended.contains_key(it));
-        let is_wanted = match operation {
-            // Whether a poll sees a job in progress depends on latency, and a finding must not.
-            _ if status.is_some_and(is_pending) => has_ended,
-            "DescribeTable" => {
-                self.copies.contains_key(table) && status.is_some_and(|it| it == "ACTIVE")
+        let is_unknown = self.stale_tables.contains(table) || named.is_some() != subject.is_some();
+        let may_reject = !has_ended || answer.is_throttle() || answer.not_implemented().is_some();
+        match (operation, status) {
+            _ if !answer.is_ok() && may_reject => Err(UnusableResponse),
+            (_, Some(status)) if is_pending(status) => has_ended.then_some(()).ok_or(InProgress),
+            ("DescribeTable", Some(status)) if status == "ACTIVE" => Ok(()),
+            ("DescribeTable", _) => Err(UnusableResponse),
+            ("DescribeContinuousBackups", _) if self.open_windows.contains(table) => {
+                Err(OpenRecoveryPeriod)
             }
-            "DescribeContinuousBackups" if self.open_windows.contains(table) => false,
-            _ => !self.stale_tables.contains(table) && named.is_some() == subject.is_some(),
-        };
-        if !is_wanted
-            || !answer.is_ok()
-                && (!has_ended || answer.is_throttle() || answer.not_implemented().is_some())
-        {
-            return None;
-        }
+            _ if is_unknown => Err(UnknownToModel),
+            _ => Ok(()),
+        }?;
         self.settle().await;
         let now_s = self.note_time(env).await?;
         let call = Call::new(operation, input, step, now_s);
-        self.memory.latency_s = self
-            .memory
-            .latency_s
-            .max(self.started.elapsed().as_secs_f64());
+        let took_s = self.started.elapsed().as_secs_f64();
+        self.memory.latency_s = self.memory.latency_s.max(took_s);
         // The model's clock is at the request, because it is the lower bound of a time.
-        self.advance(now_s - self.started.elapsed().as_secs_f64())
-            .await?;
+        self.advance(now_s - took_s).await.ok_or(UnknownToModel)?;
         if operation.starts_with("List") {
-            return self.compare_listing(call, shown).await;
+            return Ok(vec![self.compare_listing(call, shown).await]);
         }
-        let mut model = self.ask(operation, input).await?;
+        let mut model = self.ask(operation, input).await.ok_or(UnknownToModel)?;
         if !answer.is_ok() {
-            return Some(vec![rejection(call, answer)?]);
+            let rejection = rejection(call, answer).ok_or(UnusableResponse)?;
+            return Ok(vec![Ok(vec![rejection])]);
         }
         let mut open = self.open_fields(input);
         let mut is_imported = false;
-        if let (
-            "DescribeTable",
-            Some(Copy {
-                summary,
-                open: of_copy,
-            }),
-        ) = (operation, self.copies.remove(table))
-        {
-            (open, is_imported) = (of_copy, summary.is_none());
+        let copy = self.copies.remove(table);
+        if let ("DescribeTable", Some(copy)) = (operation, copy) {
+            (open, is_imported) = (copy.open, copy.summary.is_none());
             // An ACTIVE table need not have one (RESTORE-004).
-            if let Some(mut summary) =
-                summary.filter(|_| shown.pointer("/Table/RestoreSummary").is_some())
+            if let Some(mut summary) = copy
+                .summary
+                .filter(|_| shown.pointer("/Table/RestoreSummary").is_some())
             {
-                set_field(&mut summary, "RestoreInProgress", false);
-                set_field(model.get_mut("Table")?, "RestoreSummary", summary);
+                summary.set("RestoreInProgress", false);
+                let table = model.get_mut("Table").ok_or(UnknownToModel)?;
+                table.set("RestoreSummary", summary);
             }
         }
         if status.is_some_and(|it| it == "FAILED") {
@@ -97,27 +89,19 @@ impl Shadow {
             open.push("ContinuousBackupsStatus");
         }
         let mut found = self.compare_as(operation, call, [&model, shown], &open);
-        if operation == "DescribeBackup" && !has_ended {
-            found.extend(
-                self.writes
-                    .wrong_count(step, description(&model), description(shown)),
-            );
-        }
+        let [model, shown] = [&model, shown].map(description);
+        let has_count = operation == "DescribeBackup" && !has_ended;
+        let count = has_count.then(|| self.writes.wrong_count(step, model, shown));
         for finding in found.iter_mut().filter(|_| operation == "DescribeTable") {
             fit_to_copy(finding, is_imported);
         }
-        if let Some((subject, status)) = subject.zip(status.filter(|it| !is_pending(it))) {
-            let is_final = ["AVAILABLE", "COMPLETED", "FAILED"]
-                .iter()
-                .any(|it| status == it);
-            if is_final {
-                self.memory
-                    .ended
-                    .entry(subject)
-                    .or_insert((status.clone(), now_s));
-            }
+        let is_final =
+            |it: &&Value| matches!(it.as_str(), Some("AVAILABLE" | "COMPLETED" | "FAILED"));
+        if let Some((subject, status)) = subject.zip(status.filter(is_final)) {
+            let end = (status.clone(), now_s);
+            self.memory.ended.entry(subject).or_insert(end);
         }
-        Some(found)
+        Ok([Ok(found)].into_iter().chain(count).collect())
     }
 }
 
@@ -165,7 +149,7 @@ fn fit_to_copy(finding: &mut Finding, is_imported: bool) {
     // The model has no summary here, and has to pass the test.
     if let Some(summary) = assertion.pattern.pointer_mut("/Table/RestoreSummary") {
         if summary.is("RestoreInProgress", super::FROM_MODEL) {
-            set_field(summary, "RestoreInProgress", false);
+            summary.set("RestoreInProgress", false);
         }
         *summary = json!({ "$one_of": [{ "$not": { "$any": true } }, summary.take()] });
     }

@@ -11,14 +11,15 @@ use serde_json::{Value, json};
 
 use super::classes::{Section, sections_of};
 use super::compare::{Call, Part, Walk, arn_of, is_pending, status_of};
-use super::table_name;
 use super::values::Memory;
 use super::writes::Writes;
+use super::{Comparison, Differences, table_name};
 use crate::finding::{Finding, Got};
 use crate::json::{Json, body_of};
 use crate::run::Answer;
 use crate::run::observe::env::Env;
 use crate::target::{Caller, Identities, Request, Target};
+use crate::verdict::trail::NotCompared::{self, *};
 
 /// What a SYSTEM backup may or may not record (SYSTEM-BACKUP-011), and what a restore to a time before an update may take from
 /// either time (PITR-RESTORE-021, RESTORED-SETTINGS-005).
@@ -124,14 +125,14 @@ impl Shadow {
         let is_wanted = env
             .options
             .compares_fields_of
-            .is_some_and(|it| env.case.id.starts_with(it));
+            .is_some_and(|it| env.program.id.starts_with(it));
         is_wanted.then(|| {
             Box::new(Self {
                 prefix: prefix.to_owned(),
                 model: None,
                 objects: BTreeMap::new(),
                 memory: Memory::default(),
-                writes: Writes::of(env.case),
+                writes: Writes::of(env.program),
                 unsettled: None,
                 started: Instant::now(),
                 stale_tables: BTreeSet::new(),
@@ -149,12 +150,12 @@ impl Shadow {
     }
 
     /// Reads the service's clock.
-    pub async fn note_time(&mut self, env: Env<'_>) -> Option<f64> {
-        let now_s = env.service_clock_s().await.ok();
+    pub async fn note_time(&mut self, env: Env<'_>) -> Result<f64, NotCompared> {
+        let now_s = env.service_clock_s().await.or(Err(NoClock));
         match now_s {
-            Some(now_s) => self.writes.note_time(now_s),
+            Ok(now_s) => self.writes.note_time(now_s),
             // The model would fall behind.
-            None => (self.model, self.unsettled) = (None, None),
+            Err(_) => (self.model, self.unsettled) = (None, None),
         }
         now_s
     }
@@ -176,7 +177,7 @@ impl Shadow {
         };
         if !self.unsettled.as_ref().is_some_and(is_retry) {
             self.settle().await;
-            let (request, sent_s) = (request.clone(), self.note_time(env).await);
+            let (request, sent_s) = (request.clone(), self.note_time(env).await.ok());
             self.unsettled = sent_s.map(|sent_s| Unsettled { request, sent_s });
         }
     }
@@ -213,53 +214,82 @@ impl Shadow {
                 *value = arn.as_str().into();
             }
         }
-        let answer = self
-            .model
-            .as_ref()?
-            .call(&Request::of(operation, &input))
-            .await;
+        let request = Request::of(operation, &input);
+        let answer = self.model.as_ref()?.call(&request).await;
         let answer = answer.ok().map(Answer::new).filter(Answer::is_ok)?;
         Some(answer.json.unwrap_or_default())
     }
 
     pub(super) async fn read_object(&self, bucket: &str, key: &str) -> Option<Value> {
-        let object = self
-            .model
-            .as_ref()?
-            .buckets()?
-            .get(bucket, key)
-            .await
-            .ok()?;
-        serde_json::from_slice(&object.bytes).ok()
+        let object = self.model.as_ref()?.buckets()?.get(bucket, key).await;
+        serde_json::from_slice(&object.ok()?.bytes).ok()
     }
 
-    /// Takes the last response to a request, and returns the differences that are new to the program.
+    /// Makes the model, which needs the ARN of the first table, and gives it the objects that a request imports.
+    async fn equip(
+        &mut self,
+        env: Env<'_>,
+        input: &Value,
+        shown: &Value,
+        sent_s: f64,
+    ) -> Option<()> {
+        if self.memory.changes.is_empty() {
+            self.model = new_model(arn_of(description(shown)).unwrap_or_default(), sent_s);
+            for name in &env.program.buckets {
+                let bucket = format!("{}-{name}", self.prefix).to_ascii_lowercase();
+                self.model.as_ref()?.buckets()?.create(&bucket).await.ok()?;
+            }
+        }
+        if let Some(source) = input.get("S3BucketSource") {
+            let prefix = source.text("S3KeyPrefix").unwrap_or_default();
+            let objects = self
+                .objects
+                .extract_if(.., |it, _| it.1.starts_with(prefix));
+            for ((bucket, key), bytes) in objects {
+                let buckets = self.model.as_ref()?.buckets()?;
+                buckets.put(&bucket, &key, bytes).await.ok()?;
+            }
+        }
+        Some(())
+    }
+
+    /// Takes the last response to a request. One that says nothing about a recovery gets no comparison.
     pub async fn compare(
         &mut self,
         env: Env<'_>,
         step: usize,
         request: &Request,
         answer: &Answer,
-    ) -> Vec<Finding> {
-        let found = match Access::of(&request.operation) {
-            _ if request.caller != Caller::Own => None,
+    ) -> Vec<Comparison> {
+        let has_fields = sections_of(&request.operation).next().is_some();
+        let mut all = match Access::of(&request.operation) {
+            _ if request.caller != Caller::Own => Vec::new(),
             Access::ItemWrite | Access::Statement => {
                 self.writes.note(step, request, answer.is_ok());
-                None
+                Vec::new()
             }
-            Access::Change if answer.is_ok() => self.after_change(env, step, request, answer).await,
-            Access::Description | Access::Listing
-                if sections_of(&request.operation).next().is_some() =>
-            {
-                self.after_read(env, step, request, answer).await
+            Access::Change if answer.is_ok() => {
+                let differences = self.after_change(env, step, request, answer).await;
+                Vec::from_iter(has_fields.then_some(differences))
             }
-            _ => None,
+            Access::Description | Access::Listing if has_fields => {
+                let read = self.after_read(env, step, request, answer).await;
+                read.unwrap_or_else(|why| vec![Err(why)])
+            }
+            _ => Vec::new(),
         };
-        let found = found.filter(|_| !self.is_disturbed);
-        self.only_new(found.unwrap_or_default())
+        if self.is_disturbed {
+            all.fill(Err(AfterFault));
+        }
+        all.into_iter().map(|it| self.conclude(it)).collect()
     }
 
-    pub(super) fn only_new(&mut self, mut found: Vec<Finding>) -> Vec<Finding> {
+    pub(super) fn conclude(&mut self, differences: Differences) -> Comparison {
+        let mut found = match differences {
+            Ok(found) if found.is_empty() => return Comparison::Equal,
+            Ok(found) => found,
+            Err(why) => return Comparison::NotMade(why),
+        };
         found.retain(|finding| {
             let is_repeated = |(name, got): &(String, _)| {
                 finding.got == *got && finding.pointer().is_some_and(|it| it.ends_with(name))
@@ -267,7 +297,7 @@ impl Shadow {
             let mut titles = finding.assertion.iter().map(|it| it.title.clone());
             !self.flaws.iter().any(is_repeated) && titles.any(|it| self.reported.insert(it))
         });
-        found
+        Comparison::Different(found)
     }
 
     async fn after_change(
@@ -276,46 +306,18 @@ impl Shadow {
         step: usize,
         request: &Request,
         answer: &Answer,
-    ) -> Option<Vec<Finding>> {
-        let (operation, input, shown) = (
-            &*request.operation,
-            &body_of(request),
-            answer.json.as_ref()?,
-        );
-        let sent_s = self.unsettled.take()?.sent_s;
+    ) -> Differences {
+        let (operation, input) = (&*request.operation, &body_of(request));
+        let shown = answer.json.as_ref().ok_or(UnusableResponse)?;
+        let sent_s = self.unsettled.take().ok_or(NoClock)?.sent_s;
         let now_s = self.note_time(env).await?;
-        let given = if self.is_disturbed {
-            &Value::Null
-        } else {
-            input
-        };
-        let call = Call::new(operation, given, step, now_s);
+        let given = Some(input).filter(|_| !self.is_disturbed);
+        let call = Call::new(operation, given.unwrap_or(&Value::Null), step, now_s);
         self.memory.latency_s = self.memory.latency_s.max(now_s - sent_s);
-        if self.memory.changes.is_empty() {
-            self.model = new_model(arn_of(description(shown)).unwrap_or_default(), sent_s);
-            for name in &env.case.buckets {
-                let bucket = format!("{}-{name}", self.prefix).to_ascii_lowercase();
-                self.model.as_ref()?.buckets()?.create(&bucket).await.ok()?;
-            }
-        }
-        if operation == "ImportTable" {
-            let prefix = input
-                .text("/S3BucketSource/S3KeyPrefix")
-                .unwrap_or_default();
-            for ((bucket, key), bytes) in self
-                .objects
-                .extract_if(.., |it, _| it.1.starts_with(prefix))
-            {
-                self.model
-                    .as_ref()?
-                    .buckets()?
-                    .put(&bucket, &key, bytes)
-                    .await
-                    .ok()?;
-            }
-        }
+        let equipped = self.equip(env, input, shown, sent_s).await;
+        equipped.ok_or(UnknownToModel)?;
         let open = self.note_change(operation, input, sent_s).await;
-        let model_s = self.advance(sent_s).await?;
+        let model_s = self.advance(sent_s).await.ok_or(UnknownToModel)?;
         self.memory.changes.push((model_s, step));
         let mut tables = [source_table(input), changed_table(operation, input)]
             .into_iter()
@@ -326,17 +328,16 @@ impl Shadow {
         };
         let Some(model) = model else {
             self.make_stale(operation, input);
-            return None;
+            return Err(UnknownToModel);
         };
         let arns = [&model, shown].map(|it| arn_of(description(it)).unwrap_or_default());
         if input.get("ClientToken").is_some()
             && (self.memory.arn(arns[0]).is_some() || self.memory.arns.contains_key(arns[1]))
         {
-            // A token was repeated. The job is compared where it is described.
             if self.memory.arns.get(arns[1]).is_none_or(|it| it != arns[0]) {
                 self.make_stale(operation, input);
             }
-            return None;
+            return Err(RepeatedToken);
         }
         let made = changed_table(operation, input)
             .unwrap_or_default()
@@ -351,26 +352,22 @@ impl Shadow {
                 let name = |it: &Finding| Some(it.pointer()?.rsplit('/').next()?.to_owned());
                 self.flaws
                     .extend(flaws.filter_map(|it| Some((name(&it)?, it.got))));
-                return None;
             }
             "DeleteBackup" => drop(self.deleted.insert(arns[0].to_owned())),
-            "UpdateContinuousBackups" if self.open_windows.contains(&made) => return None,
+            "UpdateContinuousBackups" if self.open_windows.contains(&made) => {
+                return Err(OpenRecoveryPeriod);
+            }
             "RestoreTableFromBackup" | "RestoreTableToPointInTime" | "ImportTable" => {
                 if open.contains(&SHAPE[0]) {
                     self.make_stale(operation, input);
                 }
                 let summary = model.pointer("/TableDescription/RestoreSummary").cloned();
-                self.copies.insert(
-                    made,
-                    Copy {
-                        summary,
-                        open: open.clone(),
-                    },
-                );
+                let open = open.clone();
+                self.copies.insert(made, Copy { summary, open });
             }
             _ => {}
         }
-        Some(self.compare_as(operation, call, [&model, shown], &open))
+        Ok(self.compare_as(operation, call, [&model, shown], &open))
     }
 
     /// Notes what a change leaves open from now on, and returns the fields that are open in its own response.
@@ -449,23 +446,15 @@ impl Shadow {
             let [own, other] = responses.map(|it| it.pointer(&format!("/{root}")));
             let root = Vec::from_iter(root.split('/'));
             if !root.iter().any(|it| open.contains(it)) {
-                self.walk(
-                    call,
-                    section,
-                    &root,
-                    [model, shown],
-                    &mut found,
-                    |mut walk| {
-                        walk.open = open;
-                        walk.compare(own, other);
-                    },
-                );
+                let mut walk = self.walk(call, section, &root, [model, shown], &mut found);
+                walk.open = open;
+                walk.compare(own, other);
             }
         }
         found
     }
 
-    /// Lets `work` compare a part of two descriptions of one subject.
+    /// Begins to compare a part of two descriptions of one subject.
     pub(super) fn walk<'w>(
         &'w mut self,
         call: Call<'w>,
@@ -473,10 +462,9 @@ impl Shadow {
         root: &[&str],
         [model, shown]: [&'w Value; 2],
         found: &'w mut Vec<Finding>,
-        work: impl FnOnce(Walk<'w>),
-    ) {
+    ) -> Walk<'w> {
         let has_same_status = status_of(model) == status_of(shown);
-        work(Walk {
+        Walk {
             memory: &mut self.memory,
             call,
             prefix: &self.prefix,
@@ -490,6 +478,6 @@ impl Shadow {
             open: &[],
             line_count: None,
             found,
-        });
+        }
     }
 }

@@ -10,12 +10,13 @@ use serde_json::{Value, json};
 use super::classes::sections_of;
 use super::compare::finding;
 use super::values::clock_before;
-use super::{Assertion, table_name};
-use crate::case::{Case, Step, TOGETHER};
-use crate::finding::{Finding, Got};
+use super::{Assertion, Differences, table_name};
+use crate::finding::Got;
 use crate::json::{Json, body_of};
 use crate::pattern::item::{are_equal, canonical_key};
+use crate::program::{self, Overlap, Program};
 use crate::target::Request;
+use crate::verdict::trail::NotCompared::{UnknownToModel, UnusableResponse};
 
 /// By how much the times of an export may differ from the service's clock (CONSISTENCY-010).
 const BAND_S: f64 = 60.0;
@@ -94,21 +95,13 @@ fn actions(request: &Request) -> Vec<Action> {
 }
 
 impl Writes {
-    pub fn of(case: &Case) -> Self {
-        let races = case
-            .source
-            .get(TOGETHER)
-            .and_then(Value::as_object)
-            .into_iter()
-            .flatten();
-        let races = races.filter_map(|(first, count)| {
-            let first: usize = first.parse().ok()?;
-            Some(first..=first + count.as_u64()? as usize)
-        });
-        let is_special = |it: &Step| matches!(it, Step::Call(it) if it.call.starts_with('$'));
+    pub fn of(program: &Program) -> Self {
+        let races = program.groups().filter(|it| it.1 == Overlap::Together);
+        let is_special =
+            |it: &_| matches!(it, program::Action::Round(_) | program::Action::Restart(_));
         Self {
-            are_complete: !case.steps.iter().any(is_special),
-            racing_steps: races.flatten().collect(),
+            are_complete: !program.steps.iter().any(is_special),
+            racing_steps: races.flat_map(|it| it.0..it.0 + it.2.len()).collect(),
             ..Self::default()
         }
     }
@@ -141,18 +134,18 @@ impl Writes {
     }
 
     /// The count may be stale, but the table must have had it in the hours before the backup (BACKUP-CREATE-019).
-    pub fn wrong_count(&mut self, step: usize, model: &Value, shown: &Value) -> Option<Finding> {
-        let source = model.get("SourceTableDetails")?;
-        let count = shown.pointer("/SourceTableDetails/ItemCount")?.as_u64()?;
-        let end_s = model
-            .pointer("/BackupDetails/BackupCreationDateTime")?
-            .as_f64()?;
-        let (created_s, from_s) = (
-            source.get("TableCreationDateTime")?.as_f64()?,
-            end_s - STALE_S_MAX,
+    pub fn wrong_count(&mut self, step: usize, model: &Value, shown: &Value) -> Differences {
+        let count = shown.at("/SourceTableDetails/ItemCount").as_u64();
+        let (count, source) = (
+            count.ok_or(UnusableResponse)?,
+            model.at("SourceTableDetails"),
         );
+        let time_s = |it: &Value| it.as_f64().ok_or(UnknownToModel);
+        let end_s = time_s(model.at("/BackupDetails/BackupCreationDateTime"))?;
+        let created_s = time_s(source.at("TableCreationDateTime"))?;
+        let from_s = end_s - STALE_S_MAX;
         if count == 0 && created_s > from_s {
-            return None;
+            return Ok(Vec::new());
         }
         self.parse();
         let names = source
@@ -197,10 +190,11 @@ impl Writes {
         let max = keys.values().filter(|it| it.1).count() as u64 + statement_count;
         let (wanted, bound) = match count {
             _ if count < min => (format!("at least {min}"), json!({ "$at_least": count + 1 })),
-            _ if count > max && self.empty_tables.contains(source.text("TableId")?) => {
+            _ if count <= max => return Ok(Vec::new()),
+            _ if self.empty_tables.iter().any(|it| source.is("TableId", it)) => {
                 (format!("at most {max}"), json!({ "$at_most": max }))
             }
-            _ => return None,
+            _ => return Err(UnknownToModel),
         };
         let assertion = Assertion {
             title: "DescribeBackup has a wrong ItemCount".to_owned(),
@@ -212,13 +206,8 @@ impl Writes {
         };
         let wanted = format!("{wanted}, as the table had in the 12 hours before the backup");
         let pointer = "/BackupDescription/SourceTableDetails/ItemCount";
-        Some(finding(
-            pointer,
-            "BACKUP-CREATE-019",
-            wanted,
-            Got::of(Some(&count.into())),
-            assertion,
-        ))
+        let (clause, got) = ("BACKUP-CREATE-019", Got::of(Some(&count.into())));
+        Ok(vec![finding(pointer, clause, wanted, got, assertion)])
     }
 
     /// A record has the time of the last write of its key (EXPORT-INCR-017), but one that changes nothing may or may not count
@@ -230,12 +219,12 @@ impl Writes {
         export: &Value,
         records: &[Value],
         latency_s: f64,
-    ) -> Option<Finding> {
-        let names = Vec::from_iter(records.first()?.get("keys")?.as_object()?.keys().cloned());
-        let table = table_name(export.text("TableArn")?);
-        let end_s = export
-            .pointer("/IncrementalExportSpecification/ExportToTime")?
-            .as_f64()?;
+    ) -> Differences {
+        let keys = records.first().into_iter().flat_map(|it| it.fields("keys"));
+        let names = Vec::from_iter(keys.map(|it| it.0.clone()));
+        let table = table_name(export.text("TableArn").ok_or(UnknownToModel)?);
+        let end_s = export.at("/IncrementalExportSpecification/ExportToTime");
+        let end_s = end_s.as_f64().ok_or(UnknownToModel)?;
         self.parse();
         let reading_s = |index| self.reading_s(index);
         let (mut by_key, mut statements, slack_s) =
@@ -260,33 +249,64 @@ impl Writes {
         }
         // An export without an end may stop at the latest restorable time.
         let certain_s = end_s - slack_s - crate::case::LAG_WAIT_S;
-        let row = sections_of("record")
-            .next()?
-            .0
-            .row("Metadata/WriteTimestampMicros")?;
-        records.iter().enumerate().find_map(|(index, record)| {
-            let (keys, new) = (record.get("keys")?, record.get("new"));
-            let of_key = by_key.get(&canonical_key(&names, keys)).map_or(&[][..], Vec::as_slice);
+        let row = sections_of("record").find_map(|it| it.0.row("Metadata/WriteTimestampMicros"));
+        let (row, mut so_far) = (row.ok_or(UnknownToModel)?, Ok(Vec::new()));
+        for (index, record) in records.iter().enumerate() {
+            let (keys, new) = (record.at("keys"), record.get("new"));
+            let of_key = by_key
+                .get(&canonical_key(&names, keys))
+                .map_or(&[][..], Vec::as_slice);
             let is_overwritten = |(write, action): &&(&Write, &Action)| {
                 let left = |it: bool| it.then_some(&action.item_or_key);
-                write.is_accepted && action.leaves_item.is_some_and(|it| !are_equal(left(it), new))
+                write.is_accepted
+                    && action
+                        .leaves_item
+                        .is_some_and(|it| !are_equal(left(it), new))
             };
             let overwritten = of_key.iter().filter(is_overwritten).map(|it| it.0.reading);
-            let since = overwritten.filter(|it| reading_s(it + 1) < certain_s).max().unwrap_or(0);
-            let allowed = of_key.iter().filter(|it| !is_overwritten(it)).map(|it| it.0).chain(statements.iter().copied());
+            let since = overwritten
+                .filter(|it| reading_s(it + 1) < certain_s)
+                .max()
+                .unwrap_or(0);
+            let allowed = of_key
+                .iter()
+                .filter(|it| !is_overwritten(it))
+                .map(|it| it.0)
+                .chain(statements.iter().copied());
             let allowed = Vec::from_iter(allowed.filter(|it| it.reading >= since));
-            let (first, last) = (allowed.iter().min_by_key(|it| it.step)?, allowed.iter().max_by_key(|it| it.step)?);
-            let bounds = |it: &Write| reading_s(it.reading) - slack_s..=reading_s(it.reading + 1) + slack_s;
+            let by_step = |it: &&&Write| it.step;
+            let Some((first, last)) = allowed
+                .iter()
+                .min_by_key(by_step)
+                .zip(allowed.iter().max_by_key(by_step))
+            else {
+                so_far = Err(UnknownToModel);
+                continue;
+            };
+            let bounds =
+                |it: &Write| reading_s(it.reading) - slack_s..=reading_s(it.reading + 1) + slack_s;
             let may_have_expired = self.has_expiry && new.is_none();
             let from_s = *bounds(first).start();
-            let to_s = if may_have_expired { end_s + slack_s } else { *bounds(last).end() };
+            let to_s = if may_have_expired {
+                end_s + slack_s
+            } else {
+                *bounds(last).end()
+            };
             let at_s = record.get("at_s").and_then(Value::as_f64);
             let (pattern, variable) = match at_s {
                 None => (json!({ "$at_least": 1 }), None),
-                Some(at_s) if at_s < from_s => (json!({ "$at_least": "${earliest}" }), Some(("earliest", clock_before(first.step, -BAND_S)))),
-                Some(at_s) if at_s > to_s => (json!({ "$at_most": "${latest}" }), Some(("latest", clock_before(last.step + 1, BAND_S)))),
-                Some(_) => return None,
+                Some(at_s) if at_s < from_s => (
+                    json!({ "$at_least": "${earliest}" }),
+                    Some(("earliest", clock_before(first.step, -BAND_S))),
+                ),
+                Some(at_s) if at_s > to_s => (
+                    json!({ "$at_most": "${latest}" }),
+                    Some(("latest", clock_before(last.step + 1, BAND_S))),
+                ),
+                Some(_) => continue,
             };
+            let escaped = keys.to_string().replace("${", "${repeat:$:1}{");
+            let key: Value = escaped.parse().or(Err(UnusableResponse))?;
             let title = format!("a record of an incremental export has a wrong {}", row.path);
             let assertion = Assertion {
                 topic: title.clone(),
@@ -295,12 +315,16 @@ impl Writes {
                 step,
                 is_of_files: true,
                 value: Value::Null,
-                pattern: json!({ "records": { "$contains": [{ "keys": { "$item": keys.to_string().replace("${", "${repeat:$:1}{").parse::<Value>().ok()? }, "at_s": pattern }] } }),
+                pattern: json!({ "records": { "$contains": [{ "keys": { "$item": key }, "at_s": pattern }] } }),
                 variables: Vec::from_iter(variable.map(|(name, it)| (name.to_owned(), it))),
             };
-            let wanted = format!("the time of the last write of {keys}, from {from_s:.0} to {to_s:.0} in seconds");
+            let wanted = format!(
+                "the time of the last write of {keys}, from {from_s:.0} to {to_s:.0} in seconds"
+            );
             let got = Got::of(record.get("at_us").filter(|it| !it.is_null()));
-            Some(finding(&format!("/records/{index}/at_us"), row.clause, wanted, got, assertion))
-        })
+            let pointer = format!("/records/{index}/at_us");
+            return Ok(vec![finding(&pointer, row.clause, wanted, got, assertion)]);
+        }
+        so_far
     }
 }

@@ -6,11 +6,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::{Fact, Gap, Journal, Stop, Weight};
-use crate::case::kinds::{kind_of, operation, writes};
-use crate::case::paths::{compares_data, flattened};
-use crate::case::{Case, Step};
+use crate::case::paths::compares_data;
 use crate::finding::{Blamed, Finding, Findings, Kind, RecoveryPath, StepId, Wanted};
 use crate::pattern::Difference;
+use crate::program::{Action, Program, flattened};
 use crate::released::{Failure, finding_of};
 use crate::verdict::{CaseResult, Verdict};
 use crate::words;
@@ -47,13 +46,13 @@ impl Default for Mismatches {
 }
 
 impl Mismatches {
-    pub fn of(journal: &Journal, case: &Case) -> Self {
+    pub fn of(journal: &Journal, program: &Program) -> Self {
         let mut all = Self::default();
         for (step, fact) in &journal.0 {
             match fact {
                 Fact::Resumed(earlier, ..) => all = earlier.clone(),
                 Fact::Wrong(Weight::Fails, findings) => all.failures.push(findings.clone()),
-                Fact::NotCompared(gap) => all.skip_comparison(case, step.index, gap.clone()),
+                Fact::NotCompared(gap) => all.skip_comparison(program, step.index, gap.clone()),
                 Fact::Unbound(name) => all.unbound.push(name.clone()),
                 _ => {}
             }
@@ -82,9 +81,9 @@ impl Mismatches {
     /// Records that a comparison of items was skipped. If the case `continues`, only the current step's comparison is
     /// considered; otherwise the first remaining one, preferably of items from a backup, export or import.
     /// `at` is the top-level step, unless the case was being prepared.
-    fn skip_comparison(&mut self, case: &Case, at: Option<usize>, gap: Gap) {
+    fn skip_comparison(&mut self, program: &Program, at: Option<usize>, gap: Gap) {
         let (current_step_index, continues) = (at.unwrap_or(0), gap.continues);
-        let upcoming = case.steps.iter().enumerate().skip(current_step_index);
+        let upcoming = program.steps.iter().enumerate().skip(current_step_index);
         let upcoming = upcoming
             .take(if continues { 1 } else { usize::MAX })
             .filter_map(|(index, step)| {
@@ -92,7 +91,7 @@ impl Mismatches {
                 Some((
                     index,
                     inner.find(|it| compares_data(it))?,
-                    RecoveryPath::last_started(case, index),
+                    RecoveryPath::last_started(program, index),
                 ))
             });
         let Some((index, step, recovery_path)) =
@@ -104,7 +103,7 @@ impl Mismatches {
             position: format!("steps/{index}"),
             index: Some(index),
             label: step.label(),
-            kind: kind_of(step),
+            kind: step.kind(),
         };
         let mut skipped_check = match gap.blocking_cause.filter(|_| recovery_path.is_some()) {
             Some(cause) => {
@@ -116,19 +115,21 @@ impl Mismatches {
             }
             None => Finding::unchecked(step, Kind::NotCompared, "no comparison".to_owned()),
         };
-        let changes_live_table = |step: &Step| {
-            operation(step).is_some_and(|it| TABLE_CHANGES.contains(&it))
-                && RecoveryPath::of_compared_items(case, current_step_index, step).is_none()
+        let changes_live_table = |step: &Action| {
+            step.operation()
+                .is_some_and(|it| TABLE_CHANGES.contains(&it))
+                && RecoveryPath::of_compared_items(program, current_step_index, step).is_none()
         };
-        let stopping = case.steps.get(current_step_index).filter(|_| !continues);
-        let is_stopped_by_write = stopping.is_some_and(|it| writes(it) || changes_live_table(it));
+        let stopping = program.steps.get(current_step_index).filter(|_| !continues);
+        let is_stopped_by_write =
+            stopping.is_some_and(|it| it.writes_items() || changes_live_table(it));
         let last = self.failures.last().and_then(Findings::first);
         let is_unreadable =
             last.is_some_and(|it| it.blamed.is_live_table() && it.step.index == Some(index));
         skipped_check.blamed = match recovery_path {
             // The path that has failed may be an earlier one than that of the comparison.
             Some(path) if skipped_check.kind == Kind::NotReturned => {
-                Blamed::Path(last_started(case, at).unwrap_or(path))
+                Blamed::Path(last_started(program, at).unwrap_or(path))
             }
             Some(_) if is_stopped_by_write || is_unreadable || at.is_none() => Blamed::LiveTable,
             path => path.map_or(Blamed::Step, Blamed::Path),
@@ -141,15 +142,15 @@ impl Mismatches {
     /// Merges all recorded mismatches into the case's outcome, with the most severe step first.
     pub(super) fn merged(
         mut self,
-        case: &Case,
+        program: &Program,
         step: &StepId,
         outcome: Result<(), Stop>,
     ) -> Result<(), Stop> {
         let has_failed = !self.failures.is_empty();
         let early_end = match outcome {
-            Err(Stop::Fail(failure)) if case.unspecified.is_none() => {
+            Err(Stop::Fail(failure)) if program.unspecified.is_none() => {
                 self.failures.push(failure);
-                self.skip_comparison(case, step.index, Gap::default());
+                self.skip_comparison(program, step.index, Gap::default());
                 None
             }
             outcome if !has_failed => return outcome,
@@ -164,7 +165,7 @@ impl Mismatches {
         if let Some((verdict, why)) = early_end {
             let end = Finding::unchecked(step.clone(), Kind::EarlyEnd(verdict), why);
             self.skipped_checks.push(end);
-            self.skip_comparison(case, step.index, Gap::default());
+            self.skip_comparison(program, step.index, Gap::default());
         }
         let (mut failures, blocking) = (self.failures, self.blocking);
         let indexed_failures = failures.iter().enumerate();
@@ -186,42 +187,47 @@ impl Mismatches {
 }
 
 /// The kind of restore, export or import that the case has most recently started.
-fn last_started(case: &Case, at: Option<usize>) -> Option<RecoveryPath> {
-    RecoveryPath::last_started(case, at?)
+fn last_started(program: &Program, at: Option<usize>) -> Option<RecoveryPath> {
+    RecoveryPath::last_started(program, at?)
 }
 
 /// Whether a finding shows that a valid backup, restore, export or import was rejected or did not complete.
-pub fn blocks_recovery(case: &Case, at: Option<usize>, step: &Step, finding: &Finding) -> bool {
-    let is_unfinished = last_started(case, at).is_some()
+pub fn blocks_recovery(
+    program: &Program,
+    at: Option<usize>,
+    step: &Action,
+    finding: &Finding,
+) -> bool {
+    let is_unfinished = last_started(program, at).is_some()
         && (finding.is_wrong_rejection()
             || finding.pointer().is_some_and(|it| it.ends_with("Status")));
     // A read may have failed on a live table: the step's own, or its control.
     let is_of_live_table = || {
         finding.blamed.is_live_table()
             || finding.blamed == Blamed::Unjudged
-            || RecoveryPath::of_compared_items(case, at.unwrap_or(0), step).is_none()
+            || RecoveryPath::of_compared_items(program, at.unwrap_or(0), step).is_none()
     };
-    match (step, operation(step)) {
-        (Step::Table(table), _) => table.becomes == "ACTIVE" && is_unfinished,
+    match (step, step.operation()) {
+        (Action::Table(table), _) => table.becomes == "ACTIVE" && is_unfinished,
         (_, Some("DescribeImport" | "DescribeExport" | "DescribeTable")) => is_unfinished,
-        (Step::Export(_), _) => is_unfinished,
+        (Action::Export(_), _) => is_unfinished,
         (_, Some("CreateBackup" | "DescribeBackup")) => finding.is_wrong_rejection(),
         _ if compares_data(step) => is_unfinished && !is_of_live_table(),
-        _ => finding.is_wrong_rejection() && RecoveryPath::started_by(case, step).is_some(),
+        _ => finding.is_wrong_rejection() && RecoveryPath::started_by(program, step).is_some(),
     }
 }
 
 /// Builds the result of a case that fails at the top-level step `at` and whose later steps are disregarded: `failure`, plus the
 /// differences that `run` has for earlier steps.
 pub fn failure_up_to_step(
-    case: &Case,
+    program: &Program,
     at: Option<usize>,
     mut failure: Findings,
     run: &mut CaseResult,
 ) -> Findings {
     let all = run.failure.iter().flat_map(Findings::counted);
     let is_earlier = |it: &&Finding| it.step.index.is_some() && it.step.index < at;
-    let steps = case.steps.get(at.unwrap_or(usize::MAX));
+    let steps = program.steps.get(at.unwrap_or(usize::MAX));
     let earlier = Vec::from_iter(all.filter(is_earlier).cloned());
 
     // A server error in every attempt is a rejection like any other.
@@ -231,13 +237,13 @@ pub fn failure_up_to_step(
         .filter(|it| it.is_wrong_status_or_error())
         .and_then(|error| {
             let mut steps = flattened(std::slice::from_ref(steps?)).into_iter();
-            let step = steps.find(|it| operation(it) == Some(error.operation()))?;
+            let step = steps.find(|it| it.operation() == Some(error.operation()))?;
             let rejection = Finding {
                 wanted: Wanted::HttpStatus(200),
                 ..error.clone()
             };
-            let is_valid = matches!(step, Step::Call(it) if !it.expects_error());
-            (is_valid && blocks_recovery(case, at, step, &rejection)).then(|| {
+            let is_valid = matches!(step, Action::Call(it) if !it.expects_error());
+            (is_valid && blocks_recovery(program, at, step, &rejection)).then(|| {
                 *error = rejection;
                 words::cause(error)
             })
@@ -247,7 +253,7 @@ pub fn failure_up_to_step(
     failure.0.extend(earlier);
     let mut rest = Mismatches::default();
     rest.skip_comparison(
-        case,
+        program,
         at,
         Gap {
             blocking_cause: cause,

@@ -2,38 +2,38 @@
 
 use super::mismatches::Mismatches;
 use super::{Fact, Journal, Stop, Weight};
-use crate::case::paths::flattened;
 use crate::case::typed::untyped;
-use crate::case::{Case, Step};
 use crate::finding::{Finding, Findings};
+use crate::program::{Action, Program, flattened};
 use crate::verdict::reason::{CONTINUED_LATE, FAULTY_CASE};
 use crate::verdict::{CaseResult, Trail, Verdict};
 use crate::words::summary;
 
 impl Journal {
-    pub fn result(&self, case: &Case) -> CaseResult {
+    pub fn result(&self, program: &Program) -> CaseResult {
         let Some((step, Fact::Ended(outcome))) = self.0.last() else {
-            return CaseResult::new(&case.id, Verdict::Pending, None);
+            return CaseResult::new(&program.id, Verdict::Pending, None);
         };
-        let (mismatches, mut trail) = (Mismatches::of(self, case), self.trail());
+        let (mismatches, mut trail) = (Mismatches::of(self, program), self.trail());
         trail.blocking_steps.clone_from(&mismatches.blocking_steps);
-        let outcome = with_broken_relations(self, mismatches.merged(case, step, outcome.clone()));
+        let outcome =
+            with_broken_relations(self, mismatches.merged(program, step, outcome.clone()));
         if let Err(Stop::Fail(findings)) = &outcome {
             trail.note_findings(&findings.0);
         }
         // Where the right response is not known, no build can be worse than another.
-        if case.unspecified.is_some() {
+        if program.unspecified.is_some() {
             trail = Trail {
                 calls: trail.calls,
                 ..Trail::default()
             };
         }
-        let (verdict, reason, failure) = verdict(case, outcome, self.late_s());
+        let (verdict, reason, failure) = verdict(program, outcome, self.late_s());
         CaseResult {
             failure,
             trail,
             observed: self.observed(),
-            ..CaseResult::new(&case.id, verdict, reason)
+            ..CaseResult::new(&program.id, verdict, reason)
         }
     }
 }
@@ -63,12 +63,12 @@ fn with_broken_relations(journal: &Journal, outcome: Result<(), Stop>) -> Result
 /// Maps the way in which a case ended to its verdict, reason and failure. `late_s` is by how many seconds a suspended case
 /// missed its deadline for resuming.
 fn verdict(
-    case: &Case,
+    program: &Program,
     outcome: Result<(), Stop>,
     late_s: f64,
 ) -> (Verdict, Option<String>, Option<Findings>) {
-    match (outcome, &case.unspecified) {
-        (Ok(()), None) => match why_a_pass_proves_nothing(case) {
+    match (outcome, &program.unspecified) {
+        (Ok(()), None) => match why_a_pass_proves_nothing(program) {
             Some(why) => (
                 Verdict::Indeterminate,
                 Some(format!("{FAULTY_CASE}{why}")),
@@ -106,10 +106,10 @@ fn verdict(
 }
 
 /// The mistake of a case that any service would pass.
-fn why_a_pass_proves_nothing(case: &Case) -> Option<String> {
-    let can_fail = |step: &Step| match step {
-        Step::Call(call) => !call.observe,
-        Step::Items(step) => {
+fn why_a_pass_proves_nothing(program: &Program) -> Option<String> {
+    let can_fail = |step: &Action| match step {
+        Action::Call(call) => !call.observe,
+        Action::Items(step) => {
             step.are.is_some()
                 || step
                     .contain
@@ -117,14 +117,14 @@ fn why_a_pass_proves_nothing(case: &Case) -> Option<String> {
                     .chain(&step.lack)
                     .any(|it| !it.is_empty())
         }
-        Step::Wait(_) | Step::Let(_) | Step::Each(_) => false,
+        Action::Wait(_) | Action::Let(_) | Action::Each(_) => false,
         _ => true,
     };
-    if !flattened(&case.steps).into_iter().any(can_fail) {
+    if !flattened(&program.steps).into_iter().any(can_fail) {
         return Some(
             "no step checks anything; add a check, or give the reason in `unspecified`".to_owned(),
         );
     }
-    let name = *untyped(case).first()?;
+    let name = *untyped(program).first()?;
     Some(format!("{name} has no type, so no item can match it"))
 }

@@ -26,7 +26,7 @@ fn the_verdict_follows_from_the_facts() {
     ] {
         let facts = facts.into_iter().chain([Fact::Ended(end)]);
         let journal = Journal(facts.map(|it| (StepId::default(), it)).collect());
-        let result = journal.result(&crate::baseline::table_probe().unwrap());
+        let result = journal.result(&crate::baseline::table_probe().unwrap().program());
         let found = (result.verdict, result.failure.map_or(0, |it| it.0.len()));
         assert_eq!(found, (verdict, count), "{journal:?}");
     }

@@ -26,6 +26,7 @@ impl Journal {
                 Fact::Wrong(Weight::Relation | Weight::BesideBaseline, findings) => {
                     trail.further_findings.extend_from_slice(&findings.0)
                 }
+                Fact::FieldsNotCompared(why) => trail.fields_not_compared.push(*why),
                 Fact::UnreadExport => drop(trail.unread_exports.insert(position)),
                 Fact::Diverged(keys) => diverged_keys.extend(keys.iter().cloned()),
                 Fact::StartedJob(names) => trail.jobs.push(Job {

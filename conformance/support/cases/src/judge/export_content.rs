@@ -4,7 +4,7 @@ use lookback_formats::Format;
 use serde_json::{Value, json};
 
 use super::export::ExportCheck;
-use crate::json::{Json, set_field};
+use crate::json::Json;
 
 /// The parsed lines of the data files.
 #[derive(Default)]
@@ -54,7 +54,7 @@ pub fn parse_line(key: &str, line: &str, content: &mut ExportContent) -> Result<
         json!({ "keys": keys, "at_us": at_us, "at_s": at_us.map(|it| it as f64 / 1e6) });
     for (name, field) in [("old", "OldImage"), ("new", "NewImage")] {
         if let Some(image) = record.get(field) {
-            set_field(&mut change, name, image.clone());
+            change.set(name, image.clone());
         }
     }
     content.records.push(change);

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use super::export_content::{ExportContent, parse_line};
 use super::insight;
 use crate::finding::{Blamed, Finding, Got, Insight, RecoveryPath, Wanted};
-use crate::json::{Json, set_field};
+use crate::json::Json;
 
 /// The largest object after decompression, in MiB.
 const DECOMPRESSED_MIB_MAX: u64 = 256;
@@ -123,7 +123,7 @@ pub fn correct_destination(asked: Option<&Value>, description: &mut Value) -> Ve
             let expected = Wanted::Words(format!("{asked:?}, as in the request"));
             let at = format!("/ExportDescription/{field}");
             differences.push(Finding::at(&at, expected, Got::of(description.get(field))));
-            set_field(description, field, asked);
+            description.set(field, asked);
         }
     }
     // A resumed case no longer has its request.

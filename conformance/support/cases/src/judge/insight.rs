@@ -10,9 +10,10 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::wrong::Compared;
-use crate::case::{Case, ExportStep, Step};
+use crate::case::ExportStep;
 use crate::finding::{Blamed, Finding, Insight, Mismatch, Place, Read, RecoveryPath};
 use crate::json::Json;
+use crate::program::{Action, Program};
 
 /// The longest call or reason that an insight keeps, in characters.
 const KEPT_CHARS_MAX: usize = 400;
@@ -120,9 +121,11 @@ pub fn of_story(
 }
 
 /// What a story was asking for when its request was rejected.
-pub fn of_rejection(case: &Case, step: &Step, finding: &Finding) -> Option<Insight> {
-    let Step::Call(call) = step else { return None };
-    let is_recovery = case.is_story() && RecoveryPath::started_by(case, step).is_some();
+pub fn of_rejection(program: &Program, step: &Action, finding: &Finding) -> Option<Insight> {
+    let Action::Call(call) = step else {
+        return None;
+    };
+    let is_recovery = program.is_story() && RecoveryPath::started_by(program, step).is_some();
     let subject = call
         .note
         .as_ref()
@@ -131,8 +134,8 @@ pub fn of_rejection(case: &Case, step: &Step, finding: &Finding) -> Option<Insig
 }
 
 /// A story says what it has joined, where an export is right and the records that it is compared with are not.
-pub fn of_joined(case: &Case, step: &ExportStep) -> Option<Insight> {
-    let subject = step.note.as_ref().filter(|_| case.is_story())?;
+pub fn of_joined(program: &Program, step: &ExportStep) -> Option<Insight> {
+    let subject = step.note.as_ref().filter(|_| program.is_story())?;
     Some(Insight::cause(format!(
         "the expected records come from {subject}"
     )))

@@ -10,12 +10,12 @@ use serde_json::{Map, Value};
 use super::generated::{first_change, format_brief};
 use super::wrong::{Compared, Found, Wrong};
 use crate::bind::records;
-use crate::case::Case;
 use crate::finding::{Got, Mismatch, Place, Wanted, checksum};
 use crate::json::elements;
 use crate::judge::agreement::key_names;
 use crate::pattern::difference::shown;
 use crate::pattern::{Difference, item};
+use crate::program::Program;
 
 const WHOLE: Place = Place::Member(String::new());
 
@@ -115,8 +115,8 @@ impl ListedItems {
         self.are.as_array().or(self.contain.as_array())
     }
 
-    pub fn compare(&self, case: &Case, items: &[Value]) -> Compared {
-        let schemas = LazyCell::new(|| key_schemas(case));
+    pub fn compare(&self, program: &Program, items: &[Value]) -> Compared {
+        let schemas = LazyCell::new(|| key_schemas(program));
         let key = |item: &Value| key_of(&schemas, item);
         let all_items = LazyCell::new(|| match items.len() {
             0 => "no items".to_owned(),
@@ -288,8 +288,8 @@ fn record_change(expected: &Value, found: &Value, item_label: &str) -> (String, 
 
 /// The names of the key attributes of each table that a case defines. They come from the case and not from the service,
 /// because an exported table may have been deleted.
-fn key_schemas(case: &Case) -> Vec<Vec<String>> {
-    case.table_definitions().iter().map(key_names).collect()
+fn key_schemas(program: &Program) -> Vec<Vec<String>> {
+    program.table_definitions().iter().map(key_names).collect()
 }
 
 /// The key of an item under the longest schema that fits it, or the whole item if none does.

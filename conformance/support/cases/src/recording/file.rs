@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use super::JournalWriter;
 use super::events::Event;
 use super::redact::Redactor;
-use crate::case::{Case, Need};
+use crate::case::Need;
 use crate::finding::Verdict;
 use crate::sync::lock;
 use crate::verdict::CaseResult;
@@ -117,18 +117,18 @@ impl Recorder {
     /// ran, so the recorded responses prove nothing.
     pub(crate) async fn append(
         self: &Arc<Self>,
-        case: &Case,
+        program: &crate::program::Program,
         run: &CaseResult,
         is_target_broken: bool,
         journal: JournalWriter,
     ) {
         let mut entry = Entry {
-            case: case.id.clone(),
+            case: program.id.clone(),
             verdict: run.verdict,
             invalid_reason: run.reason.clone().filter(|_| is_target_broken),
             events: journal.into_events(),
         };
-        let (recorder, case_text) = (self.clone(), case.source.to_string());
+        let (recorder, case_text) = (self.clone(), program.file().to_string());
         // All cases run in one async task, so redacting and writing a large log there would delay the other cases.
         let written = tokio::task::spawn_blocking(move || {
             let (file, redactor) = &mut *lock(&recorder.output);

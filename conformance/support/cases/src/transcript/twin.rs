@@ -10,7 +10,7 @@ use super::control::Control;
 use super::readings::Lack;
 use super::{Items, Source, State, Transcript};
 use crate::finding::RecoveryPath;
-use crate::json::{Json, elements, set_field};
+use crate::json::{Json, elements};
 use crate::judge::generated::item_json;
 
 /// How many items a sample has: one batch (ITEM-016).
@@ -290,7 +290,7 @@ pub(super) fn with_index_updates(mut definition: Value, update: &Value) -> Optio
         indexes.extend(change.get("Create").cloned());
     }
     let attributes = [&definition, update].map(|it| list(it, "AttributeDefinitions"));
-    set_field(&mut definition, "AttributeDefinitions", attributes.concat());
-    set_field(&mut definition, "GlobalSecondaryIndexes", indexes);
+    definition.set("AttributeDefinitions", attributes.concat());
+    definition.set("GlobalSecondaryIndexes", indexes);
     definition_of(&definition, None)
 }

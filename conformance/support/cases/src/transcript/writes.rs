@@ -8,10 +8,13 @@ use lookback_traffic::story::without_statements;
 use serde_json::Value;
 
 use super::{Items, State, Table, Transcript, key_of, plain_name};
-pub use crate::case::kinds::writes_items;
 use crate::finding::RecoveryPath;
 use crate::json::{Json, elements};
 use crate::pattern::item::{Canonical, canonical_item, canonical_key};
+
+pub fn writes_items(operation: &str) -> bool {
+    lookback_client::access::Access::of(operation).writes_items()
+}
 
 /// What a key has to hold after a write.
 #[derive(Clone, Debug, PartialEq)]

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use lookback_client::{Answer, Request};
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::finding::{Aspect, Finding, Place, Read};
@@ -163,6 +164,26 @@ pub enum Ending {
     At(String),
 }
 
+/// Why the fields of a response were not compared with those of the reference model.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum NotCompared {
+    /// Whether a poll sees a job in progress depends on latency, and a finding must not.
+    InProgress,
+    /// The response is an error, or lacks what the comparison starts from. The steps judge that.
+    UnusableResponse,
+    /// It may be that of a retry with another token, or put together after a fault.
+    AfterFault,
+    /// The job is compared where it is described.
+    RepeatedToken,
+    /// The model does not know the table, the backup, the job or the write, or not in its present state.
+    UnknownToModel,
+    /// The recovery period of the table is not known (PITR-CFG-013).
+    OpenRecoveryPeriod,
+    /// The service's clock could not be read.
+    NoClock,
+}
+
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Trail {
     pub checks: BTreeMap<CheckId, Check>,
@@ -170,7 +191,9 @@ pub struct Trail {
     pub exchanges: BTreeMap<String, Exchange>,
     /// What the verdict leaves out: an operation that is not offered, the cause of a detour or a retry, and the like.
     pub further_findings: Vec<Finding>,
-
+    pub fields_not_compared: Vec<NotCompared>,
+    /// The variables after the last step, if the options ask for them.
+    pub variables: Option<BTreeMap<String, Value>>,
     pub jobs: Vec<Job>,
     /// The positions of the steps whose failure has kept a job from returning its items.
     pub blocking_steps: BTreeSet<String>,

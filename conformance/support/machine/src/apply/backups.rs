@@ -1,17 +1,17 @@
 //! Backups, and restores from them or to a point in time.
 
-use lookback_cases::case::CallStep;
+use lookback_cases::program::Call;
 use serde_json::json;
 
 use super::WITHIN_S;
 use crate::operation::{Name, Number, Overrides, Source};
 use crate::state::{BAND_S, Backup, CHANGE_S_MAX, JOB_S_MAX, Job, Snapshot};
-use crate::step::{Checks, body, call, full_name, merged, status, variable};
+use crate::step::{body, call, full_name, merged, status, variable};
 use crate::{Feature, Known, Machine, Path};
 
 impl Machine {
     /// A request that a running job may hold up.
-    fn beside_jobs(&mut self, step: CallStep) -> CallStep {
+    fn beside_jobs(&mut self, step: Call) -> Call {
         if self.state.jobs.is_empty() {
             return step;
         }
@@ -40,7 +40,8 @@ impl Machine {
             "CreateBackup",
             json!({ "TableName": full_name(name), "BackupName": backup_name }),
         );
-        let step = self.beside_jobs(step.bind("backup", number, "/BackupDetails/BackupArn"));
+        let step =
+            self.beside_jobs(step.bind(format!("backup{number}"), "/BackupDetails/BackupArn"));
         self.about_path(Path::Backup, "backup", "BACKUP-CREATE-008");
         self.request(step);
         self.state.pass(0, CHANGE_S_MAX);
@@ -131,9 +132,9 @@ impl Machine {
         }
         let encryption =
             json!({ "SSESpecificationOverride": overrides.options.table_encryption() });
-        step.input = merged(step.input, encryption);
+        step.plain.input = merged(step.plain.input, encryption);
         if shape.is_complete {
-            step.input = merged(step.input, shape.definition.override_with(overrides));
+            step.plain.input = merged(step.plain.input, shape.definition.override_with(overrides));
         }
         // No program writes to a copy without a name.
         if let (Some(units), None) = (

@@ -1,12 +1,12 @@
 //! The time to live: its setting, the times that items get, and the checks after their deletion.
 
-use lookback_cases::case::Expectation;
+use lookback_cases::program::build::absent;
 use serde_json::json;
 
 use crate::operation::Name;
 use crate::state::TIME_TO_LIVE_CHANGE_S;
 use crate::state::expiry::Spelling;
-use crate::step::{Checks, body, call, define, full_name, variable};
+use crate::step::{body, call, define, full_name, variable};
 use crate::{Item, Machine};
 
 impl Machine {
@@ -52,10 +52,7 @@ impl Machine {
     /// A service that has accepted a time to live offers it, so an item that stays is a defect. Only the probe reports that.
     pub(super) fn see_expiry(&mut self, name: Name, key: &Item) {
         let input = json!({ "TableName": full_name(name), "Key": key, "ConsistentRead": true });
-        let is_gone = Expectation {
-            absent: vec!["/Item/pk".to_owned()],
-            ..Expectation::default()
-        };
+        let is_gone = absent("/Item/pk");
         self.about("time to live", "TTL-006");
         self.send(match call("GetItem", input).expect(is_gone) {
             step if self.is_probe => step,

@@ -1,12 +1,12 @@
 //! Full and incremental exports.
 
-use lookback_cases::case::{CallStep, Step};
+use lookback_cases::program::{Action, Call};
 use serde_json::{Value, json};
 
 use crate::operation::{Export, Name, Number, Scope};
 use crate::state::tokens::Kind;
 use crate::state::{BAND_S, Exported, JOB_S_MAX, Job, Snapshot};
-use crate::step::{BUCKET, Checks, binding, body, call, files_of, full_name, merged, variable};
+use crate::step::{BUCKET, body, call, files_of, full_name, merged, variable};
 use crate::{Known, Machine, Path};
 
 impl Machine {
@@ -23,7 +23,7 @@ impl Machine {
         );
     }
 
-    pub(super) fn export_request(&self, export: Export, token: &str) -> CallStep {
+    pub(super) fn export_request(&self, export: Export, token: &str) -> Call {
         let options = export.options;
         let times = match export.scope {
             Scope::Present => json!({}),
@@ -74,7 +74,7 @@ impl Machine {
             let kind = Kind::Export(export, variable("export", number), Some(number));
             self.remember(token, &request, kind);
         }
-        let mut step = request.bind("export", number, "/ExportDescription/ExportArn");
+        let mut step = request.bind(format!("export{number}"), "/ExportDescription/ExportArn");
         if export.filter.is_some() {
             let echo = json!({ "ExportDescription": { "FilterSpecification": { "$any": true } } });
             step = step
@@ -88,7 +88,7 @@ impl Machine {
             first_read: None,
             created: self.state.now,
         });
-        self.program.has_bucket = true;
+        self.use_bucket();
         self.about_export(export);
         self.request(step);
         self.state.jobs.push(Job::Export(number));
@@ -113,7 +113,7 @@ impl Machine {
                 records.is_empty()
             }
             (Scope::Period { .. }, None) => {
-                step.bind = binding("records", number, "/records");
+                step.bind = [(format!("records{number}"), "/records".to_owned())].into();
                 true
             }
             _ => {
@@ -138,6 +138,6 @@ impl Machine {
             self.origin.subject = "export, read again".to_owned();
             self.origin.clause = "SURVIVAL-011";
         }
-        self.compare(Step::Export(Box::new(step)), may_be_empty);
+        self.compare(Action::Export(step), may_be_empty);
     }
 }

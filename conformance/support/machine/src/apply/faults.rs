@@ -1,8 +1,8 @@
 //! Faults. The runner tries a call again until it has taken effect, so a fault changes nothing in the expected state but the time.
 
-use lookback_cases::case::fault::{Fault, RESTART};
+use lookback_cases::case::fault::{Fault, RestartInput};
 use lookback_cases::case::operations::Access;
-use lookback_cases::case::{CallStep, Step};
+use lookback_cases::program::{self, Action, Call};
 use lookback_traffic::rng::SeededRng;
 use serde_json::{Value, json};
 
@@ -38,7 +38,7 @@ impl Machine {
     }
 
     /// The fault of a request that is about to be sent. The network fails again and again, and a restart comes once.
-    pub(super) fn fault_of(&mut self, step: &CallStep) -> Option<Fault> {
+    pub(super) fn fault_of(&mut self, step: &Call) -> Option<Fault> {
         let Disturbance { fault, rng } = self.disturbance.as_mut()?;
         let (fault, access) = (*fault, Access::of(&step.call));
         let is_plain_write = access.writes_items() && step.call != "TransactWriteItems";
@@ -72,10 +72,10 @@ impl Machine {
         if let Some((_, definition)) = &restart.load {
             self.create_for_load(&table, definition);
         }
-        let load = restart.load.as_ref().map(|it| json!({ it.0: table }));
+        let load = restart.load.as_ref().map(|it| it.0(table.clone()));
         self.about("restart", "");
-        let step = call(RESTART, json!({ "keeps": keeps, "load": load }));
-        self.push_with(Step::Call(Box::new(step)), Some(restart.fault));
+        let (fault, input) = (restart.fault, RestartInput { keeps, load });
+        self.push(Action::Restart(program::Restart { fault, input }));
         self.state.pass(0, RESTART_S);
         if restart.load.is_some() {
             self.about("deletion of a table", "TABLE-012");
@@ -105,16 +105,8 @@ impl Machine {
                 reads.extend(has_recovery.then(|| json!({ "DescribeContinuousBackups": by_name })));
             }
         }
-        let bindings = self
-            .program
-            .steps
-            .iter()
-            .rev()
-            .filter_map(|it| match &it.0 {
-                Step::Call(call) => Some(&call.bind),
-                _ => None,
-            });
-        let jobs = bindings.flatten().filter_map(|(name, pointer)| {
+        let calls = self.program.steps.iter().rev().filter_map(Action::call);
+        let jobs = calls.flat_map(|it| &it.bind).filter_map(|(name, pointer)| {
             let (field, operation) = DESCRIBED.iter().find(|it| pointer.ends_with(it.0))?;
             Some(json!({ *operation: { *field: format!("${{{name}}}") } }))
         });

@@ -1,7 +1,7 @@
 //! Imports of uploaded objects, and of the files of exports.
 
 use lookback_cases::case::files::Compress;
-use lookback_cases::case::{CallStep, ExportStep, Step};
+use lookback_cases::program::{Action, Call};
 use serde_json::json;
 
 use super::WITHIN_S;
@@ -11,7 +11,7 @@ use crate::operation::{Files, Name, Number};
 use crate::options::Options;
 use crate::state::tokens::Kind;
 use crate::state::{Job, Shape};
-use crate::step::{BUCKET, Checks, binding, body, call, define, files_of, merged, variable};
+use crate::step::{BUCKET, body, call, define, files_of, merged, variable};
 use crate::{Known, Machine, Path};
 
 /// A service may reject such an object, but must not import a part of it.
@@ -24,7 +24,7 @@ pub(super) fn import_request(
     target: &str,
     options: Options,
     token: &str,
-) -> CallStep {
+) -> Call {
     let mut table = merged(
         definition.input(target),
         json!({ "SSESpecification": options.table_encryption() }),
@@ -49,9 +49,9 @@ pub(super) fn import_request(
 impl Machine {
     pub(super) fn upload(&mut self, object: &Object) {
         self.await_jobs_if(|it| matches!(it, Job::Import(..)));
-        self.program.has_bucket = true;
+        self.use_bucket();
         self.about("upload", "");
-        self.push(Step::Put(object.step()));
+        self.push(Action::Put(object.step()));
         self.state
             .objects
             .insert(object.key.clone(), object.clone());
@@ -85,11 +85,9 @@ impl Machine {
         let (first_read, format) = (export.first_read, export.request.format());
         self.about("export, read again", "SURVIVAL-011");
         self.origin.first_read = first_read;
-        let bind = binding("file", number, "/data/0/key");
-        self.push(Step::Export(Box::new(ExportStep {
-            bind,
-            ..files_of(number)
-        })));
+        let mut files = files_of(number);
+        files.bind = [(format!("file{number}"), "/data/0/key".to_owned())].into();
+        self.push(Action::Export(files));
         self.push(define(
             "folder",
             number,
@@ -139,7 +137,10 @@ impl Machine {
         }
         let kind = Kind::Import(name, target.clone(), variable("import", number));
         self.remember(token, &request, kind);
-        self.request(request.bind("import", number, "/ImportTableDescription/ImportArn"));
+        self.request(request.bind(
+            format!("import{number}"),
+            "/ImportTableDescription/ImportArn",
+        ));
         let describe = || {
             call(
                 "DescribeImport",
@@ -156,10 +157,10 @@ impl Machine {
         polls.extend(
             is_valid.then(|| match describe().expect(status(json!("COMPLETED"))) {
                 step if has_parts && self.is_probe => step.or_unsupported(SEVERAL_PARTS),
-                step => CallStep {
-                    not_promised: has_parts.then(|| SEVERAL_PARTS.to_owned()),
-                    ..step
-                },
+                mut step => {
+                    step.not_promised = has_parts.then(|| SEVERAL_PARTS.to_owned());
+                    step
+                }
             }),
         );
         let table = self.new_table(target, name, Shape::of(definition));

@@ -1,11 +1,13 @@
 //! The steps that compare items.
 
-use lookback_cases::case::{ITSELF, Step};
+use lookback_cases::case::ITSELF;
+use lookback_cases::program::Action;
+use lookback_cases::program::build::PAGES_OF_ITEMS;
 use serde_json::{Value, json};
 
 use crate::definition::Definition;
 use crate::history::{Contents, Expected, canonical, number};
-use crate::step::{Checks, body, call, pages, scan};
+use crate::step::{body, call, pages, scan};
 use crate::{Known, Machine, Path};
 
 /// The most items that a Query is expected to return. Patterns are slower to match than lists of items.
@@ -13,7 +15,7 @@ const QUERIED_MAX: usize = 60;
 
 impl Machine {
     /// Adds the step that says whether a path has brought the items back.
-    pub(crate) fn compare(&mut self, step: Step, may_be_empty: bool) {
+    pub(crate) fn compare(&mut self, step: Action, may_be_empty: bool) {
         self.origin.compares_items = self.origin.is_needed_for_recovery;
         self.origin.may_be_empty = may_be_empty;
         let position = self.program.steps.len();
@@ -91,7 +93,6 @@ impl Machine {
             "ExpressionAttributeNames": { "#k": hash },
             "ExpressionAttributeValues": { ":k": item.get(hash) },
         });
-        let paging = ["/Items", "/LastEvaluatedKey", "ExclusiveStartKey"];
-        self.push(pages("Query", input, paging, expected));
+        self.push(pages("Query", input, PAGES_OF_ITEMS, Some(expected)));
     }
 }

@@ -1,6 +1,7 @@
 //! Requests that are sent again with their token, and jobs that fail before they are tried again.
 
-use lookback_cases::case::{CallStep, Expectation, OneOrMany};
+use lookback_cases::case::{Expectation, OneOrMany};
+use lookback_cases::program::Call;
 use serde_json::json;
 
 use super::WITHIN_S;
@@ -8,11 +9,11 @@ use super::imports::import_request;
 use crate::operation::{Cause, Name, Number, Operation};
 use crate::state::tokens::{Kind, Memory, Sent};
 use crate::state::{JOB_S_MAX, Job};
-use crate::step::{Checks, body, call, error, full_name, merged, pages, variable};
+use crate::step::{body, call, error, full_name, merged, pages, variable};
 use crate::write::Action;
 use crate::{Feature, Known, Machine};
 
-fn edited(mut request: CallStep, pointer: &str, text: String) -> CallStep {
+fn edited(mut request: Call, pointer: &str, text: String) -> Call {
     *request.input.pointer_mut(pointer).known("a field") = text.into();
     request
 }
@@ -35,7 +36,7 @@ impl Machine {
     }
 
     /// Lets later operations repeat a request that is about to be sent.
-    pub(super) fn remember(&mut self, token: String, request: &CallStep, kind: Kind) {
+    pub(super) fn remember(&mut self, token: String, request: &Call, kind: Kind) {
         let sent = Sent {
             token,
             request: call(&request.call, request.input.clone()),
@@ -64,8 +65,7 @@ impl Machine {
         match (sent.kind, memory) {
             (Kind::Transaction(write), Some(Memory::HasForgotten)) => {
                 self.write(&write, false);
-                let (_, origin) = self.program.steps.last_mut().known("a write");
-                origin.clause = "ITEM-019";
+                self.origins.last_mut().known("a write").clause = "ITEM-019";
             }
             (Kind::Transaction(write), _) if write.condition == Some(false) => {
                 self.reject(sent.request, "repeated transaction", "ITEM-014");
@@ -137,8 +137,8 @@ impl Machine {
                     (0, false) if self.has(Feature::IonExports) => json!({ "ExportFormat": "ION" }),
                     _ => json!({ "S3Prefix": "elsewhere" }),
                 };
-                let input = merged(sent.request.input, change);
-                (call(&sent.request.call, input), "EXPORT-API-002")
+                let input = merged(sent.request.plain.input, change);
+                (call(&sent.request.plain.call, input), "EXPORT-API-002")
             }
             Kind::Import(..) => {
                 let name = full_name(&format!("copy{}", self.next_number()));
@@ -199,12 +199,8 @@ impl Machine {
                 );
                 self.about("listing of jobs", clause);
                 let paging = [list, "/NextToken", "NextToken"];
-                self.push(pages(
-                    operation,
-                    input,
-                    paging,
-                    json!({ "$contains": jobs }),
-                ));
+                let pattern = json!({ "$contains": jobs });
+                self.push(pages(operation, input, paging, Some(pattern)));
             }
         }
     }
@@ -242,8 +238,11 @@ impl Machine {
             }
             _ => unreachable!("only exports and imports are made to fail"),
         };
-        self.program.has_bucket = true;
-        self.request(request.bind("failed", number, &format!("/{description}/{job}Arn")));
+        self.use_bucket();
+        self.request(request.bind(
+            format!("failed{number}"),
+            &format!("/{description}/{job}Arn"),
+        ));
         let describe = || call(describe, json!({ format!("{job}Arn"): arn }));
         let status = |it| body(json!({ description: { format!("{job}Status"): it } }));
         self.send(describe().until(status(has_ended), WITHIN_S));

@@ -1,6 +1,6 @@
 //! Changes of a table's settings, none of which may cost it an item or a backup.
 
-use lookback_cases::case::CallStep;
+use lookback_cases::program::Call;
 use serde_json::{Value, json};
 
 use super::{NOT_READY_ERRORS, WITHIN_S};
@@ -8,9 +8,9 @@ use crate::Machine;
 use crate::definition::{CAPACITY_UNITS, Index};
 use crate::operation::{Name, Setting};
 use crate::state::{BAND_S, CHANGE_S_MAX, JOB_S_MAX, RETENTION_DAYS, Recovery};
-use crate::step::{Checks, body, call, full_name, merged, status};
+use crate::step::{body, call, full_name, merged, status};
 
-fn update_table(name: Name, input: Value) -> CallStep {
+fn update_table(name: Name, input: Value) -> Call {
     call(
         "UpdateTable",
         merged(input, json!({ "TableName": full_name(name) })),

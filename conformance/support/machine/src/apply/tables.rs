@@ -1,7 +1,8 @@
 //! Tables come and go.
 
 use lookback_cases::case::step::OtherCaller;
-use lookback_cases::case::{CallStep, Need, OneOrMany, Step, TableStep};
+use lookback_cases::case::{Need, OneOrMany};
+use lookback_cases::program::build;
 use serde_json::json;
 
 use super::{NOT_READY_ERRORS, WITHIN_S};
@@ -9,19 +10,12 @@ use crate::definition::Definition;
 use crate::history::Contents;
 use crate::operation::Name;
 use crate::state::{BAND_S, Backup, CHANGE_S_MAX, JOB_S_MAX, Job, Shape, Snapshot};
-use crate::step::{
-    Checks, body, call, define, error, full_name, merged, seconds, status, variable,
-};
+use crate::step::{body, call, define, error, full_name, merged, status, variable};
 use crate::{Feature, Known, Machine, Path};
 
 impl Machine {
     pub(super) fn await_table(&mut self, table: &str, status: &str, slack_s: i64) {
-        self.push(Step::Table(TableStep {
-            table: table.to_owned(),
-            becomes: status.to_owned(),
-            within_s: Some(seconds(WITHIN_S)),
-            note: None,
-        }));
+        self.push(build::table(table, status, WITHIN_S));
         self.state.pass(0, slack_s);
     }
 
@@ -29,7 +23,7 @@ impl Machine {
     pub(super) fn add_table(&mut self, name: Name, shape: Shape, contents: Contents) {
         let step = call("DescribeTable", json!({ "TableName": full_name(name) }));
         self.about("new table", "TABLE-001");
-        self.send(step.bind("arn", self.state.tables.len(), "/Table/TableArn"));
+        self.send(step.bind(format!("arn{}", self.state.tables.len()), "/Table/TableArn"));
         self.state.add_table(name, shape, contents);
     }
 
@@ -93,7 +87,7 @@ impl Machine {
             let listed =
                 body(json!({ "BackupSummaries": { "$contains": [{ "BackupType": "SYSTEM" }] } }));
             let poll = call("ListBackups", input).until(listed, CHANGE_S_MAX);
-            self.send(poll.bind("backup", number, "/BackupSummaries/0/BackupArn"));
+            self.send(poll.bind(format!("backup{number}"), "/BackupSummaries/0/BackupArn"));
             self.state.pass(0, CHANGE_S_MAX);
             let snapshot = Snapshot {
                 table: position,
@@ -141,15 +135,15 @@ impl Machine {
             ))),
         ]);
         self.about("table of the same name elsewhere", "TABLE-004");
-        self.program.needs.insert(match place {
+        self.program.needs.push(match place {
             OtherCaller::OtherRegion => Need::TwoRegions,
             OtherCaller::OtherAccount => Need::TwoAccounts,
         });
-        for step in steps {
-            self.send(CallStep {
-                caller: Some(place),
-                ..step
-            });
+        self.program.needs.sort();
+        self.program.needs.dedup();
+        for mut step in steps {
+            step.caller = Some(place);
+            self.send(step);
         }
         self.state.pass(0, 3 * CHANGE_S_MAX);
     }

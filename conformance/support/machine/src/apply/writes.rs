@@ -3,18 +3,18 @@
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use lookback_cases::case::{CallStep, MEANWHILE, TOGETHER};
+use lookback_cases::program::{self, Call, Group, Overlap};
 use serde_json::json;
 
 use crate::history::key_id;
 use crate::operation::Name;
 use crate::state::tokens::Kind;
-use crate::step::{Checks, body, call, full_name, variable};
+use crate::step::{body, call, full_name, variable};
 use crate::write::{Action, Edit, Route, Write};
 use crate::{Item, Known, Machine};
 
 impl Machine {
-    pub(super) fn request_of(&self, write: &Write, token: &str) -> CallStep {
+    pub(super) fn request_of(&self, write: &Write, token: &str) -> Call {
         let table = |name| match write.by_arn {
             true => self.arn(name),
             false => full_name(name),
@@ -56,6 +56,20 @@ impl Machine {
         self.reject(step, "live table", clause);
     }
 
+    /// Lets all steps since the one at `first` overlap with it. The runner sends them ahead of their turn, and only once.
+    fn overlap_from(&mut self, overlap: Overlap, first: usize) {
+        let steps = self
+            .program
+            .steps
+            .get_mut(first..)
+            .filter(|it| it.len() > 1);
+        for step in steps.into_iter().flatten() {
+            if let program::Action::Call(call) = step {
+                (call.group, call.fault) = (Some(Group { overlap, first }), None);
+            }
+        }
+    }
+
     /// Adds those writes of the other clients that can overlap with the last step. No two have a key in common, so their order does
     /// not matter.
     pub(super) fn write_beside(&mut self, deleted: Option<Name>) {
@@ -74,8 +88,10 @@ impl Machine {
                 self.write(write, is_late);
             }
         }
-        self.program
-            .overlap_from(if writers.at_once { TOGETHER } else { MEANWHILE }, first);
+        match writers.at_once {
+            true => self.overlap_from(Overlap::Together, first),
+            false => self.overlap_from(Overlap::Meanwhile, first),
+        }
         self.origin = origin;
     }
 
@@ -104,7 +120,7 @@ impl Machine {
             };
             self.write(&write, false);
         }
-        self.program.overlap_from(TOGETHER, first);
+        self.overlap_from(Overlap::Together, first);
         let read = call(
             "GetItem",
             json!({ "TableName": full_name(name), "Key": key, "ConsistentRead": true }),
@@ -112,7 +128,7 @@ impl Machine {
         let any_version = json!({ "Item": { "v": { "S": { "$regex": format!("^client . of race {number}[.]*$") } } } });
         self.send(
             read.expect(body(any_version))
-                .bind("race", number, "/Item/v/S"),
+                .bind(format!("race{number}"), "/Item/v/S"),
         );
         let (winner, now_s) = (
             with_version(&variable("race", number)),

@@ -6,14 +6,14 @@
 //! | a restart at rest | changes with restarts after them; one restart under writes, and one between a request and its retry |
 //! | a restart during jobs | every kind of job, each interrupted; on much data in every other such program |
 
-use lookback_cases::case::fault::Fault;
+use lookback_cases::case::fault::{Fault, Load};
 
 use super::values::numbered_key;
 use super::{Burst, Choice, Draw, Plan};
 use crate::definition::{Attribute, Definition};
 use crate::object::{Encoding, Format};
 use crate::operation::Operation::{self, Await};
-use crate::operation::{Name, Restart};
+use crate::operation::{Name, Restart, Writer};
 use crate::state::{DAY_S, EXPIRY_WAIT_S};
 use crate::write::Action;
 use crate::{Feature, Known};
@@ -195,7 +195,7 @@ impl Draw {
         Some(())
     }
 
-    fn restart(&mut self, fault: Fault, compares: bool, load: Option<(&'static str, Definition)>) {
+    fn restart(&mut self, fault: Fault, compares: bool, load: Option<(Writer, Definition)>) {
         self.apply(Operation::Restart(Restart {
             fault,
             compares,
@@ -204,14 +204,14 @@ impl Draw {
     }
 
     /// A table for the writes of a load, and their operation.
-    fn load(&mut self) -> Option<(&'static str, Definition)> {
+    fn load(&mut self) -> Option<(Writer, Definition)> {
         let (schema, _) = self.rng.choose(&self.world.schemas)?;
         let percent = std::mem::replace(&mut self.world.index_percent, 100);
         let mut definition = self.definition(&schema);
         (self.world.index_percent, definition.capacity_units) = (percent, None);
         match self.maybe(Feature::Transactions, 50) {
-            true => Some(("TransactWriteItems", definition)),
-            false => Some(("PutItem", definition)),
+            true => Some((Load::TransactWriteItems, definition)),
+            false => Some((Load::PutItem, definition)),
         }
     }
 

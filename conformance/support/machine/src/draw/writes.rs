@@ -207,12 +207,7 @@ impl Draw {
             return self.apply(Operation::Write(Write::new(Route::Legacy, table, [update])));
         }
         // Only a case that takes a path gets past a service without PartiQL, and a saved case may end at any step.
-        let has_recovered = self
-            .machine
-            .program
-            .steps
-            .iter()
-            .any(|it| it.1.compares_items);
+        let has_recovered = self.machine.origins.iter().any(|it| it.compares_items);
         (has_recovered && key.keys().eq(["pk", "sk"])).then_some(())?;
         let actions = self.rng.sample(
             vec![

@@ -1,6 +1,6 @@
 //! The requests that were sent with a token, and whether the service still has to know them.
 
-use lookback_cases::case::CallStep;
+use lookback_cases::program::Call;
 
 use super::{BAND_S, HOUR_S, Job, State, Time};
 use crate::operation::{Export, Name, Number};
@@ -10,7 +10,7 @@ use crate::write::Write;
 pub(crate) struct Sent {
     pub token: String,
     /// Without what was demanded or kept of its response.
-    pub request: CallStep,
+    pub request: Call,
     pub kind: Kind,
     pub first: Time,
     pub last: Time,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::case::Step;
+use lookback_cases::program::Action;
 use lookback_protocol::shape::{self, Kind, Member, Shape};
 use serde_json::{Value, json};
 
@@ -110,16 +110,16 @@ impl Paths {
 }
 
 /// The requests that a step stands for.
-fn requests(step: &Step) -> Vec<(&str, Value)> {
+fn requests(step: &Action) -> Vec<(&str, Value)> {
     match step {
-        Step::Call(it) if it.expect.as_ref().is_some_and(|it| it.wants_error()) => Vec::new(),
-        Step::Call(it) => vec![(&it.call, it.input.clone())],
-        Step::Pages(it) => {
+        Action::Call(it) if it.expect.as_ref().is_some_and(|it| it.wants_error()) => Vec::new(),
+        Action::Call(it) => vec![(&it.call, it.input.clone())],
+        Action::Pages(it) => {
             let next = merged(it.input.clone(), json!({ &it.as_input: "" }));
             vec![(&it.pages, it.input.clone()), (&it.pages, next)]
         }
-        Step::Export(it) => vec![("DescribeExport", json!({ "ExportArn": it.export }))],
-        Step::Wait(it) if it.wait_s.number().is_none() => {
+        Action::Export(it) => vec![("DescribeExport", json!({ "ExportArn": it.export }))],
+        Action::Wait(it) if it.wait_s.number().is_none() => {
             vec![("DescribeContinuousBackups", json!({ "TableName": "" }))]
         }
         _ => Vec::new(),
@@ -154,8 +154,8 @@ fn every_field_of_a_recovery_request_is_drawn_with_the_others_and_left_out_or_is
     }
     // Chance decides how many programs it takes. Only the cheap ones are drawn: those with small data, and those about retries.
     for number in 0..400 {
-        let program = Plan::new(7, number, number % 16 != 10).draw();
-        for (name, input) in program.steps.iter().flat_map(|it| requests(&it.0)) {
+        let program = Plan::new(7, number, number % 16 != 10).script();
+        for (name, input) in program.program.steps.iter().flat_map(requests) {
             if let Some((_, operation)) = operations.iter().find(|it| it.0 == name) {
                 drawn.note(name, &operation.input, Some(&input));
             }

@@ -39,11 +39,13 @@ pub fn each_in(value: &mut Value, fields: &[&str], visit: &mut dyn FnMut(&mut It
 
 pub fn each_item(sequence: &mut Sequence, visit: &mut dyn FnMut(&mut Item)) {
     for step in &mut sequence.steps {
-        let mut lists = [step.are.take(), step.contain.take(), step.lack.take()];
+        // The name of an attribute in a list of items means nothing, whatever it is.
+        let mut lists = [const { None }; 4];
+        step.change_lists(|it| lists = std::mem::take(it));
         step.parts_mut().for_each(|it| each_in(it, &HOLDERS, visit));
-        let items = lists.iter_mut().filter_map(Value::as_array_mut).flatten();
+        let items = lists.iter_mut().take(3).flatten().flatten();
         items.filter_map(Value::as_object_mut).for_each(&mut *visit);
-        [step.are, step.contain, step.lack] = lists;
+        step.change_lists(|it| *it = lists);
     }
     if let Some(subject) = &mut sequence.subject {
         visit(&mut subject.key);
@@ -54,7 +56,7 @@ pub fn each_item(sequence: &mut Sequence, visit: &mut dyn FnMut(&mut Item)) {
 /// The items and keys that a step sends.
 pub fn sent_items(step: &Step) -> Vec<Item> {
     let mut items = Vec::new();
-    each_in(&mut step.input.clone(), &HOLDERS, &mut |it| {
+    each_in(&mut step.sent().into(), &HOLDERS, &mut |it| {
         items.push(std::mem::take(it))
     });
     items
@@ -75,7 +77,7 @@ pub fn without_attributes(sequence: &Sequence) -> Vec<Edit> {
     const PUTS_MAX: usize = 4;
     let names = other_names(sequence);
     let puts =
-        Vec::from_iter(sequence.select(|it| it.input.has("Item") && !sequence.is_concurrent()));
+        Vec::from_iter(sequence.select(|it| it.input().has("Item") && !sequence.is_concurrent()));
     let mut edits = Vec::new();
     // One version of an item may need an attribute that the other does not.
     for (position, put) in puts
@@ -85,7 +87,7 @@ pub fn without_attributes(sequence: &Sequence) -> Vec<Edit> {
         let pointers = names
             .iter()
             .map(|it| child("/Item", it))
-            .filter(|it| put.input.has(it));
+            .filter(|it| put.input().has(it));
         edits.extend(pointers.map(|it| super::remove(*position, &it)));
     }
     edits.extend(
@@ -112,7 +114,7 @@ pub fn plain_keys(sequence: &Sequence) -> Vec<Edit> {
             && definition
                 .list("AttributeDefinitions")
                 .iter()
-                .all(|it| it.text("AttributeType") == "S");
+                .all(|it| it.is("AttributeType", "S"));
         if keys.len() <= values::LETTERS.len() && !is_plain {
             let letters = values::LETTERS.iter().map(|it| json!({ "S": it }));
             edits.push(with_one_key(

@@ -9,15 +9,15 @@ use super::{Edit, both, delete, edit, names, remove, waits};
 use crate::json::{Json, only_field};
 use crate::literal::substituted;
 use crate::sequence::Sequence;
-use crate::step::{self, Access, Step, Verb};
+use crate::step::{self, Access, Step};
 
 /// Sends overlapping steps one after the other.
 pub fn without_overlap(sequence: &Sequence) -> Vec<Edit> {
-    let groups = sequence.groups().filter_map(|it| it.first()?.marks.group);
+    let groups = sequence.groups().filter_map(|it| it.first()?.group());
     let dissolve = |group| {
         edit(move |it| {
             for step in &mut it.steps {
-                step.marks.group.take_if(|it| *it == group);
+                step.change_call(|it| it.group = it.group.filter(|it| *it != group));
             }
         })
     };
@@ -28,7 +28,7 @@ pub fn without_overlap(sequence: &Sequence) -> Vec<Edit> {
 fn is_precondition(sequence: &Sequence, step: &Step) -> bool {
     sequence.is_scenario
         && step.is_read()
-        && step.bind.is_empty()
+        && step.bound().next().is_none()
         && (step.excuse().is_some() || step.polls())
 }
 
@@ -40,7 +40,7 @@ pub fn sliced(_: &Sequence) -> Vec<Edit> {
 fn slice(sequence: &mut Sequence) {
     let mut tables_of_arns = BTreeMap::<_, BTreeSet<_>>::new();
     for step in &sequence.steps {
-        for (name, _) in step.bind.iter().filter(|(_, it)| it.ends_with("TableArn")) {
+        for (name, _) in step.bound().filter(|(_, it)| it.ends_with("TableArn")) {
             tables_of_arns
                 .entry(name.clone())
                 .or_default()
@@ -60,43 +60,41 @@ fn slice(sequence: &mut Sequence) {
         names
     };
     let winners = BTreeSet::from_iter(sequence.iter().filter_map(|it| it.marks.winner.clone()));
-    let (mut needed, mut removals) = (names(sequence.check()), Vec::new());
-    let is_listing = sequence.check().access() == Access::Listing;
+    let (mut needed, mut removals) = (names(sequence.check()), BTreeSet::new());
+    let is_listing = sequence.check().access() == Some(Access::Listing);
     for (position, step) in sequence.setup().iter().enumerate().rev() {
-        let is_capture = matches!(
-            step.operation(),
-            "CreateBackup" | "ExportTableToPointInTime"
-        ) && !is_listing;
+        let is_capture =
+            step.calls_any(&["CreateBackup", "ExportTableToPointInTime"]) && !is_listing;
         let changes_needed = match step.created_table() {
             Some(table) => needed.contains(table),
             None => {
                 !step.is_read()
                     && !is_capture
-                    && !step.is(Verb::Let)
+                    && !step.is_let()
                     && !names(step).is_disjoint(&needed)
             }
         };
         let is_premise = sequence.is_scenario
-            && step.is(Verb::Call)
-            && !step.is_read()
+            && step.is_change()
             && !step.writes_items()
             && !step.wants_error()
-            && step.operation() != "CreateTable";
+            && !step.calls("CreateTable");
         let tells_winner = step
             .defined_variables()
             .any(|it| winners.contains(it.as_str()));
         if changes_needed || is_premise || step.defined_variables().any(|it| needed.contains(it)) {
             needed.extend(names(step));
-        } else if !(step.is(Verb::Wait)
+        } else if !(step.is_wait()
             || step.is_restart()
             || step.awaits_work()
             || tells_winner
             || is_precondition(sequence, step))
         {
-            removals.push(delete(position));
+            removals.insert(position);
         }
     }
-    removals.iter().for_each(|it| it(sequence));
+    let mut is_removed = (0..).map(|it| removals.contains(&it));
+    sequence.steps.retain(|_| is_removed.next() == Some(false));
 }
 
 /// Removes each action that `is_removed` selects, given its step.
@@ -108,12 +106,8 @@ fn without_actions(sequence: &Sequence, is_removed: impl Fn(&Step, &Value) -> bo
             continue;
         }
         if position < sequence.setup().len() || actions.len() > 1 {
-            edits.extend(
-                actions
-                    .iter()
-                    .filter(|it| is_removed(step, step.input.at(it)))
-                    .map(|it| remove(position, it)),
-            );
+            let selected = actions.iter().filter(|it| is_removed(step, it.1));
+            edits.extend(selected.map(|it| remove(position, &it.0)));
         }
     }
     edits
@@ -160,9 +154,9 @@ pub fn without_steps(sequence: &Sequence) -> Vec<Edit> {
 
 fn is_removable(sequence: &Sequence, step: &Step) -> bool {
     // What another caller waits for is no work on the tables of the check.
-    let is_poll = step.awaits_work() && step.caller.is_none();
-    let is_derived = step.is(Verb::Wait) || step.is(Verb::Let) || is_poll || step.writes_items();
-    let is_optional = step.is_read() || step.wants_error() || step.operation() == "CreateTable";
+    let is_poll = step.awaits_work() && step.caller().is_none();
+    let is_derived = step.is_wait() || step.is_let() || is_poll || step.writes_items();
+    let is_optional = step.is_read() || step.wants_error() || step.calls("CreateTable");
     !is_derived && !is_precondition(sequence, step) && (is_optional || !sequence.is_scenario)
 }
 
@@ -176,14 +170,15 @@ pub fn without_ancestors(sequence: &Sequence) -> Vec<Edit> {
         let earlier = || sequence.iter().take(position + 1).rev();
         if let Some(mut definition) = earlier().find_map(Step::definition).cloned() {
             definition.set("TableName", copy);
-            let create =
-                Step::call("CreateTable", definition).with(|it| it.marks = step.marks.clone());
+            let mut create = step::call("CreateTable", definition);
+            create.marks = step.marks.clone();
+            create.change_call(|it| it.group = step.group());
             edits.push(both(super::replace(position, create), edit(slice)));
         }
         if let Some(source) = earlier().skip(1).find_map(Step::created_table) {
             let new_names = BTreeMap::from([(copy.to_owned(), source.to_owned())]);
             edits.push(edit(move |it| {
-                delete(position)(it);
+                it.steps.remove(position);
                 let later = it.iter_mut().skip(position);
                 later.for_each(|it| names::rename_tables_of(it, &new_names));
                 slice(it);
@@ -195,11 +190,11 @@ pub fn without_ancestors(sequence: &Sequence) -> Vec<Edit> {
 
 /// A case that lets a restore be rejected as too early computes which table to read. A test waits until it is accepted.
 pub fn without_branches(sequence: &Sequence) -> Vec<Edit> {
-    let check = Some(sequence.check()).filter(|it| it.is(Verb::Items));
-    let Some(variable) = check.and_then(|it| step::variables(&json!(it.name)).pop_first()) else {
+    let table = sequence.check().scanned();
+    let Some(variable) = table.and_then(|it| step::variables(&json!(it.0)).pop_first()) else {
         return Vec::new();
     };
-    let restores = sequence.select(|it| it.observe && crate::margins::names_time(it));
+    let restores = sequence.select(|it| it.observes() && crate::margins::names_time(it));
     let edits = restores.map(|(position, restore)| {
         let (variable, copy) = (variable.clone(), json!(restore.created_table()));
         edit(move |it| {

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::requests::requests;
 use super::{Edit, edit_step};
-use crate::json::{Json, child, only_field};
+use crate::json::{Json, as_text, child, only_field};
 use crate::sequence::Sequence;
 use crate::step::Step;
 
@@ -21,16 +21,14 @@ fn tokens(text: &str) -> Vec<String> {
 }
 
 fn expressions(request: &Value) -> impl Iterator<Item = (&String, &str)> {
-    request
-        .fields("")
-        .filter(|(name, _)| name.ends_with("Expression"))
-        .map(|(name, it)| (name, it.text("")))
+    let fields = request.fields("").filter(|it| it.0.ends_with("Expression"));
+    fields.filter_map(|(name, it)| Some((name, it.as_str()?)))
 }
 
 /// Removes the placeholders that no expression uses.
 pub fn prune_placeholders(step: &mut Step) {
     for pointer in requests(step) {
-        let Some(request) = step.input.pointer_mut(&pointer) else {
+        let Some(request) = step.input_mut(&pointer) else {
             continue;
         };
         let used = Vec::from_iter(expressions(request).flat_map(|it| tokens(it.1)));
@@ -87,10 +85,9 @@ fn without_each(text: &str, separators: &[&str]) -> Vec<String> {
 
 fn with_text(position: usize, pointer: String, text: String) -> Edit {
     edit_step(position, move |step| {
-        step.input
-            .pointer_mut(&pointer)
-            .into_iter()
-            .for_each(|it| *it = text.as_str().into());
+        if let Some(expression) = step.input_mut(&pointer) {
+            *expression = text.as_str().into();
+        }
         prune_placeholders(step);
     })
 }
@@ -99,7 +96,7 @@ pub fn shorter(sequence: &Sequence) -> Vec<Edit> {
     let mut edits = Vec::new();
     for (position, step) in sequence.iter().enumerate() {
         for request in requests(step) {
-            for (field, text) in expressions(step.input.at(&request)) {
+            for (field, text) in expressions(step.input().at(&request)) {
                 let mut texts = without_each(text, &[&CLAUSES[..], &[",", "AND", "OR"]].concat());
                 texts.extend(split(text, &["NOT"]).pop().map(|it| it.1));
                 texts.extend(
@@ -123,10 +120,10 @@ pub fn shorter(sequence: &Sequence) -> Vec<Edit> {
 /// Writes plain names into their expressions.
 pub fn without_name_placeholders(sequence: &Sequence) -> Vec<Edit> {
     let mut edits = Vec::new();
-    for (position, step) in sequence.select(|it| it.input.has("ExpressionAttributeNames")) {
-        for (field, text) in expressions(&step.input) {
+    for (position, step) in sequence.select(|it| it.input().has("ExpressionAttributeNames")) {
+        for (field, text) in expressions(step.input()) {
             let name = |token: &String| {
-                step.input
+                step.input()
                     .at("ExpressionAttributeNames")
                     .get(token)?
                     .as_str()
@@ -149,21 +146,18 @@ fn is_attribute_name(token: &str) -> bool {
 
 /// The attributes that a step's expressions name, directly or by a placeholder.
 pub fn attribute_names(step: &Step) -> Vec<String> {
-    let direct = expressions(&step.input)
+    let direct = expressions(step.input())
         .flat_map(|it| tokens(it.1))
         .filter(|it| is_attribute_name(it));
-    direct
-        .chain(
-            step.input
-                .fields("ExpressionAttributeNames")
-                .map(|it| it.1.text("").to_owned()),
-        )
-        .collect()
+    let named = step.input().fields("ExpressionAttributeNames");
+    direct.chain(named.map(|it| as_text(it.1))).collect()
 }
 
 /// Replaces a word in a step's expressions.
 pub fn rename(step: &mut Step, old: &str, new: &str) {
-    let input = &mut step.input;
+    let Some(input) = step.input_mut("") else {
+        return;
+    };
     let renamed = |text| {
         String::from_iter(
             tokens(text)
@@ -181,7 +175,7 @@ pub fn rename(step: &mut Step, old: &str, new: &str) {
 /// Calls the only value of a request `:v`.
 pub fn rename_values(sequence: &mut Sequence) {
     for step in &mut sequence.steps {
-        if let Some(values) = step.input.pointer_mut("/ExpressionAttributeValues")
+        if let Some(values) = step.input_mut("/ExpressionAttributeValues")
             && let Some((old, value)) = only_field(&values.clone())
         {
             *values = json!({ ":v": value });

@@ -2,25 +2,25 @@
 
 use lookback_cases::case::fault::Fault;
 
-use super::{Edit, edit_step};
+use super::{Edit, edit_or_delete, edit_step};
 use crate::json::Json;
 use crate::sequence::Sequence;
-use crate::step::{Step, Verb};
+use crate::step::{Action, Step};
 
 /// The lines that are tried for an object whose import is interrupted, the fewest first.
 const LINE_COUNTS: [usize; 2] = [1, 100];
 
 fn faults(sequence: &Sequence) -> impl Iterator<Item = (usize, &Step, Fault)> {
     let steps = sequence.iter().enumerate();
-    steps.filter_map(|(position, it)| Some((position, it, it.fault?)))
+    steps.filter_map(|(position, it)| Some((position, it, it.fault()?)))
 }
 
 pub fn without_faults(sequence: &Sequence) -> Vec<Edit> {
-    let remove = |step: &mut Step| match step.is_restart() {
-        true => *step = Step::default(),
-        false => step.fault = None,
+    let remove = |step: &mut Step| {
+        step.change_call(|it| it.fault = None);
+        !step.is_restart()
     };
-    faults(sequence).map(|it| edit_step(it.0, remove)).collect()
+    Vec::from_iter(faults(sequence).map(|it| edit_or_delete(it.0, remove)))
 }
 
 /// A lost response needs no special client, a clean stop is what most services promise to survive, and rest is simpler than load.
@@ -32,10 +32,19 @@ pub fn milder(sequence: &Sequence) -> Vec<Edit> {
             Fault::Duplicate | Fault::Disconnect => Some(Fault::LostResponse),
             _ => None,
         };
-        edits.extend(milder.map(|it| edit_step(position, move |step| step.fault = Some(it))));
-        if step.input.has("load") {
-            edits.push(edit_step(position, |step| drop(step.input.unset("load"))));
-        }
+        edits.extend(milder.map(|milder| {
+            edit_step(position, move |step| match &mut step.action {
+                Action::Restart(it) => it.fault = milder,
+                _ => step.change_call(|it| it.fault = Some(milder)),
+            })
+        }));
+        edits.extend(step.is_under_load().then(|| {
+            edit_step(position, |step| {
+                if let Action::Restart(it) = &mut step.action {
+                    it.input.load = None;
+                }
+            })
+        }));
     }
     edits
 }
@@ -43,10 +52,8 @@ pub fn milder(sequence: &Sequence) -> Vec<Edit> {
 /// Whether a step uploads what keeps an import busy until its restart. With just enough lines, a test would depend on chance.
 pub fn feeds_interrupted_job(sequence: &Sequence, step: &Step) -> bool {
     let is_interrupted =
-        |it: (usize, &Step, Fault)| it.2.shutdown().is_some() && it.1.input.has("InputFormat");
-    step.is(Verb::Put)
-        && step.input.list("").len() >= LINE_COUNTS[1]
-        && faults(sequence).any(is_interrupted)
+        |it: (usize, &Step, Fault)| it.2.shutdown().is_some() && it.1.input().has("InputFormat");
+    step.is_put() && step.sent().len() >= LINE_COUNTS[1] && faults(sequence).any(is_interrupted)
 }
 
 pub fn shorter_jobs(sequence: &Sequence) -> Vec<Edit> {
@@ -55,7 +62,7 @@ pub fn shorter_jobs(sequence: &Sequence) -> Vec<Edit> {
     let edits = uploads.flat_map(|(position, _)| {
         LINE_COUNTS.map(|count| {
             edit_step(position, move |step| {
-                step.input = step.input.list("").iter().take(count).cloned().collect();
+                step.set_lines(step.sent().iter().take(count).cloned().collect())
             })
         })
     });

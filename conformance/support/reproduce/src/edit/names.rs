@@ -9,7 +9,7 @@ use crate::json::{Json, segments};
 use crate::literal::substituted;
 use crate::pytest::snake_case;
 use crate::sequence::Sequence;
-use crate::step::{self, OWN, Step, Verb};
+use crate::step::{self, Action, OWN, Step};
 
 type NewNames = BTreeMap<String, String>;
 
@@ -58,14 +58,14 @@ pub fn rename_tables_of(step: &mut Step, new_names: &NewNames) {
 
 fn rename_tables(sequence: &mut Sequence) {
     let names = numbered(sequence.iter().filter_map(|step| {
-        let role = match step.operation() {
+        let role = match step.operation()? {
             "CreateTable" => "table",
             "ImportTable" => "imported",
             _ => "restored",
         };
         let table = step
             .created_table()
-            .or(step.input.at("TargetTableName").as_str())?;
+            .or(step.input().text("TargetTableName"))?;
         Some((table.to_owned(), format!("{OWN}{role}")))
     }));
     sequence
@@ -80,24 +80,24 @@ fn rename_labels(sequence: &mut Sequence) {
         ("/ClientRequestToken", "${case}-token"),
         ("/S3Prefix", "exports"),
     ] {
-        let labels = sequence
-            .iter()
-            .filter_map(|it| it.input.at(pointer).as_str());
+        let labels = sequence.iter().filter_map(|it| it.input().text(pointer));
         let names = numbered(labels.map(|it| (it.to_owned(), role.to_owned())));
         let inputs = sequence.iter_mut().filter(|_| names.len() <= 2);
-        for label in inputs.filter_map(|it| it.input.pointer_mut(pointer)) {
-            *label = names.get(label.text("")).cloned().into();
+        for label in inputs.filter_map(|it| it.input_mut(pointer)) {
+            if let Some(new) = label.as_str().and_then(|it| names.get(it)) {
+                *label = new.as_str().into();
+            }
         }
     }
 }
 
 fn rename_objects(sequence: &mut Sequence) {
-    let is_renamed = sequence.select(|it| it.is(Verb::Put)).count() == 1 && !sequence.is_scenario;
+    let is_renamed = sequence.select(|it| it.is_put()).count() == 1 && !sequence.is_scenario;
     for step in sequence.iter_mut().filter(|_| is_renamed) {
-        if step.is(Verb::Put) {
-            step.name = "source/data".into();
+        if let Action::Put(put) = &mut step.action {
+            put.put = "source/data".into();
         }
-        if let Some(prefix) = step.input.pointer_mut("/S3BucketSource/S3KeyPrefix") {
+        if let Some(prefix) = step.input_mut("/S3BucketSource/S3KeyPrefix") {
             *prefix = "source/".into();
         }
     }
@@ -107,7 +107,7 @@ fn rename_index(sequence: &mut Sequence) {
     let indexes = sequence
         .definitions()
         .flat_map(|it| it.list("GlobalSecondaryIndexes"));
-    let names = Vec::from_iter(indexes.map(|it| it.text("IndexName").to_owned()));
+    let names = Vec::from_iter(indexes.filter_map(|it| Some(it.text("IndexName")?.to_owned())));
     if let [name] = &names[..]
         && !sequence.is_scenario
     {
@@ -116,19 +116,22 @@ fn rename_index(sequence: &mut Sequence) {
     }
 }
 
+fn rename_keys<T>(map: &mut BTreeMap<String, T>, names: &NewNames) {
+    let renamed = |(name, it)| (names.get(&name).cloned().unwrap_or(name), it);
+    *map = std::mem::take(map).into_iter().map(renamed).collect();
+}
+
 fn rename_variables(sequence: &mut Sequence) {
     let names = numbered(sequence.iter().flat_map(|step| {
         let bound = step
-            .bind
-            .iter()
+            .bound()
             .map(|(name, pointer)| match segments(pointer).pop() {
-                _ if step.operation() == "GetItem" => (name, "stored".to_owned()),
+                _ if step.calls("GetItem") => (name, "stored".to_owned()),
                 Some(field) if field.ends_with("Arn") => (name, snake_case(&field)),
                 _ => (name, name.clone()),
             });
         let computed = step
-            .values
-            .iter()
+            .computed()
             .map(|(name, value)| match value == "${now}" {
                 true => (name, "instant".to_owned()),
                 false => (name, name.trim_end_matches(char::is_numeric).to_owned()),
@@ -141,16 +144,10 @@ fn rename_variables(sequence: &mut Sequence) {
     let value_of = |name: &str| Some(format!("${{{}}}", names.get(name)?).into());
     for step in &mut sequence.steps {
         step.map_strings(&|it| substituted(it, &value_of));
-        step.bind = step
-            .bind
-            .iter()
-            .map(|it| (renamed(it.0), it.1.clone()))
-            .collect();
-        step.values = step
-            .values
-            .iter()
-            .map(|it| (renamed(it.0), it.1.clone()))
-            .collect();
+        step.change_bindings(|it| rename_keys(it, &names));
+        if let Action::Let(it) = &mut step.action {
+            rename_keys(&mut it.values, &names);
+        }
         step.marks.winner = step.marks.winner.as_ref().map(renamed);
     }
 }

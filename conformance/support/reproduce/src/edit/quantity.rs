@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::{Edit, edit};
 use crate::json::{Json, only_field};
 use crate::sequence::Sequence;
-use crate::step::{self, Step, Verb};
+use crate::step::{self, Step};
 
 /// Fewer items are listed one by one.
 const MANY: usize = 9;
@@ -25,7 +25,7 @@ enum Kept {
 
 pub fn numbered(sequence: &Sequence) -> Vec<Edit> {
     let (mut edits, mut first) = (Vec::new(), 0);
-    let is_write = |it: &Step| it.writes_items() && it.marks.group.is_none();
+    let is_write = |it: &Step| it.writes_items() && it.group().is_none();
     for run in sequence.setup().chunk_by(|one, next| {
         is_write(one) && is_write(next) && step::tables(one) == step::tables(next)
     }) {
@@ -94,9 +94,9 @@ fn copies(sequence: &Sequence, items: &[Value], kept: Kept) -> Option<Vec<Value>
 
 /// The steps that bring items to the place where `like` has written.
 fn writes(like: &Step, items: Vec<Value>, kept: Kept) -> Option<Vec<Step>> {
-    if like.is(Verb::Put) {
+    if like.is_put() {
         let mut put = like.clone();
-        put.input = items.iter().map(|it| json!({ "Item": it })).collect();
+        put.set_lines(items.iter().map(|it| json!({ "Item": it })).collect());
         return (kept != Kept::Versions).then(|| vec![put]);
     }
     let table = step::tables(like).pop_first()?;
@@ -104,7 +104,7 @@ fn writes(like: &Step, items: Vec<Value>, kept: Kept) -> Option<Vec<Step>> {
         [item] if kept == Kept::Versions => ("PutItem", json!({ "TableName": table, "Item": item })),
         _ => ("BatchWriteItem", json!({ "RequestItems": { &table: Value::from_iter(items.iter().map(|it| json!({ "PutRequest": { "Item": it } }))) } })),
     });
-    let steps = requests.map(|(operation, input)| Step::call(operation, input));
+    let steps = requests.map(|(operation, input)| step::call(operation, input));
     let steps = steps.map(|it| it.with(|it| it.marks.at_s = like.marks.at_s));
     Some(steps.collect())
 }

@@ -6,7 +6,7 @@ use super::{Edit, both, edit, edit_step, expressions, remove, replace};
 use crate::json::{Json, child, only_field, segments};
 use crate::sequence::Sequence;
 use crate::source;
-use crate::step::{self, Access, Step, Verb};
+use crate::step::{self, Access, Action, Step};
 
 /// The fields without which a response is as well specified as with them.
 const OPTIONS: [&str; 37] = [
@@ -53,14 +53,15 @@ const LEGACY_MAPS: [&str; 4] = ["AttributeUpdates", "Expected", "QueryFilter", "
 
 /// Reads the objects of imports as items. CSV then has commas and a header line.
 pub fn decoded_sources(sequence: &Sequence) -> Vec<Edit> {
-    let puts =
-        sequence.select(|it| it.is(Verb::Put) && it.input.is_array() && !sequence.is_scenario);
+    let puts = sequence.select(|it| it.is_put() && !sequence.is_scenario);
     let decoded = puts.filter_map(|(position, put)| {
-        let start = |it: &Step| it.input.text("/S3BucketSource/S3KeyPrefix").to_owned();
-        let imports =
-            sequence.select(|it| it.name == "ImportTable" && put.name.starts_with(&start(it)));
-        let (reader, import) = { imports }.find(|it| it.0 > position)?;
-        let decode = replace(position, source::decoded(put, &import.input)?);
+let reads_it = |it: &Step| {
+let start = it.input().text("/S3BucketSource/S3KeyPrefix");
+matches!(&put.action, Action::Put(it) if start.is_none_or(|start| it.put.starts_with(start)))
+};
+let imports = sequence.select(|it| it.calls("ImportTable") && reads_it(it));
+let (reader, import) = { imports }.find(|it| it.0 > position)?;
+        let decode = replace(position, source::decoded(put, import.input())?);
         Some(both(decode, remove(reader, "/InputFormatOptions")))
     });
     decoded.collect()
@@ -68,11 +69,11 @@ pub fn decoded_sources(sequence: &Sequence) -> Vec<Edit> {
 
 /// The pointers to the request of a step, and to those within its transaction or its batch of reads.
 pub fn requests(step: &Step) -> Vec<String> {
-    let actions = step.input.list("TransactItems").iter().enumerate();
+    let actions = step.input().list("TransactItems").iter().enumerate();
     let actions = actions
         .filter_map(|(index, it)| Some(format!("/TransactItems/{index}/{}", only_field(it)?.0)));
     let reads = step
-        .input
+        .input()
         .fields("RequestItems")
         .map(|(table, _)| child("/RequestItems", table));
     actions.chain(reads).chain([String::new()]).collect()
@@ -81,11 +82,10 @@ pub fn requests(step: &Step) -> Vec<String> {
 pub fn without_options(sequence: &Sequence) -> Vec<Edit> {
     let mut edits = Vec::new();
     for (position, step) in sequence.iter().enumerate() {
-        for index in 0..step.contain.list("").len() {
-            edits.push(without_listed(position, index, |it| &mut it.contain));
-        }
-        for index in 0..step.lack.list("").len() {
-            edits.push(without_listed(position, index, |it| &mut it.lack));
+        // The partial items of `contain` and `lack`.
+        for (list, items) in step.lists().into_iter().enumerate().take(3).skip(1) {
+            let indexes = 0..items.map_or(0, Vec::len);
+            edits.extend(indexes.map(|it| without_listed(position, list, it)));
         }
         if sequence.is_scenario {
             continue;
@@ -94,10 +94,10 @@ pub fn without_options(sequence: &Sequence) -> Vec<Edit> {
             let options = OPTIONS
                 .iter()
                 .map(|it| format!("{request}/{it}"))
-                .filter(|it| step.input.has(it));
+                .filter(|it| step.input().has(it));
             let maps = LEGACY_MAPS.map(|it| child(&request, it));
             let entries = maps.iter().flat_map(|map| {
-                step.input
+                step.input()
                     .fields(map)
                     .map(move |(name, _)| child(map, name))
             });
@@ -115,21 +115,21 @@ pub fn without_options(sequence: &Sequence) -> Vec<Edit> {
             edits.push(edit_step(position, |it| it.marks.format = None));
         }
         edits.extend(
-            step.input
+            step.input()
                 .has("InputCompressionType")
                 .then(|| edit(|it| it.steps.iter_mut().for_each(decompress))),
         );
-        edits.extend(step.input.has("BillingModeOverride").then(|| {
+        edits.extend(step.input().has("BillingModeOverride").then(|| {
             edit_step(position, |step| {
-                step.input.unset("BillingModeOverride");
-                step.input.unset("ProvisionedThroughputOverride");
+                step.unset("BillingModeOverride");
+                step.unset("ProvisionedThroughputOverride");
             })
         }));
         // The present has the same items as an instant after the last write.
-        let mut since_instant = sequence.iter().skip_while(|it| !it.is(Verb::Let));
-        let is_as_present = step.input.has("ExportTime")
-            && !sequence.check().are.is_null()
-            && !since_instant.any(Step::writes_items);
+        let mut since_instant = sequence.iter().skip_while(|it| !it.is_let());
+        let is_as_present = step.input().has("ExportTime")
+            && sequence.check().lists()[0].is_some()
+            && !since_instant.any(|it| it.writes_items());
         edits.extend(is_as_present.then(|| remove(position, "/ExportTime")));
         edits.extend(
             first_page(step)
@@ -141,26 +141,31 @@ pub fn without_options(sequence: &Sequence) -> Vec<Edit> {
     edits
 }
 
-fn without_listed(position: usize, index: usize, list: fn(&mut Step) -> &mut Value) -> Edit {
+fn without_listed(position: usize, list: usize, index: usize) -> Edit {
     edit_step(position, move |step| {
-        list(step).unset(&format!("/{index}"));
-        if !list(step).has("/0") {
-            list(step).take();
-        }
+        step.change_lists(|lists| {
+            let Some(list) = lists.get_mut(list) else {
+                return;
+            };
+            list.iter_mut().for_each(|it| drop(it.remove(index)));
+            list.take_if(|it| it.is_empty());
+        })
     })
 }
 
 /// Reads the only page of a Query.
 fn first_page(step: &Step) -> Option<Step> {
-    let is_query = step.is(Verb::Pages) && step.name == "Query" && !step.input.has("Limit");
-    let items = step.expect.get("body").filter(|_| is_query)?;
-    let query = Step::call("Query", step.input.clone()).expecting(json!({ "Items": items }));
+    let is_query = step.call().is_none() && step.calls("Query") && !step.input().has("Limit");
+    let items = step.expectation()?.body.as_ref().filter(|_| is_query)?;
+    let query = step::call("Query", step.input().clone()).expecting(json!({ "Items": items }));
     Some(query.with(|it| it.marks.at_s = step.marks.at_s))
 }
 
 fn decompress(step: &mut Step) {
-    step.compress = None;
-    step.input.unset("InputCompressionType");
+    if let Action::Put(put) = &mut step.action {
+        put.compress = None;
+    }
+    step.unset("InputCompressionType");
 }
 
 /// Addresses a table by its name instead of its ARN.
@@ -171,17 +176,14 @@ fn by_name(sequence: &Sequence, position: usize, step: &Step) -> Option<Edit> {
             ("TableName", "TableName"),
             ("SourceTableArn", "SourceTableName"),
         ] {
-            let variable = step::variables(step.input.at(&pointer).at(old)).pop_first();
+            let variable = step::variables(step.input().at(&pointer).at(old)).pop_first();
             let mut earlier = sequence.iter().take(position);
-            let origin = variable.and_then(|name| earlier.rfind(|it| it.bind.contains_key(&name)));
-            if let Some((origin, request)) = origin.zip(named.input.pointer_mut(&pointer)) {
+            let origin =
+                variable.and_then(|name| earlier.rfind(|it| it.bound().any(|it| *it.0 == name)));
+            if let Some((origin, request)) = origin.zip(named.input_mut(&pointer)) {
                 request.unset(old);
-                request.set(
-                    new,
-                    origin
-                        .created_table()
-                        .or(origin.input.at("TableName").as_str())?,
-                );
+                let table = origin.created_table().or(origin.input().text("TableName"));
+                request.set(new, table?);
             }
         }
     }
@@ -193,19 +195,17 @@ fn with_request(step: &Step, operation: &str, input: Value) -> Step {
     if !step.wants_error() {
         step.remove_checks();
     }
-    (step.name, step.input) = (operation.to_owned(), input);
+    step.change_call(|it| (it.call, it.input) = (operation.to_owned(), input));
     step
 }
 
 /// Replaces PartiQL by the equivalent transaction.
 pub fn without_statements(sequence: &Sequence) -> Vec<Edit> {
-    let steps = sequence.select_setup(|it| it.access() == Access::Statement);
+    let steps = sequence.select_setup(|it| it.access() == Some(Access::Statement));
     let edits = steps.filter_map(|(position, step)| {
-        let transaction = super::as_transaction(&step.input)?;
-        Some(replace(
-            position,
-            with_request(step, "TransactWriteItems", transaction),
-        ))
+        let transaction = super::as_transaction(step.input())?;
+        let plain = with_request(step, "TransactWriteItems", transaction);
+        Some(replace(position, plain))
     });
     edits.collect()
 }
@@ -213,21 +213,17 @@ pub fn without_statements(sequence: &Sequence) -> Vec<Edit> {
 /// Sends the writes of a small batch or transaction one by one.
 pub fn single_writes(sequence: &Sequence) -> Vec<Edit> {
     const ACTIONS_MAX: usize = 3;
-    let steps =
-        sequence.select(|it| matches!(it.operation(), "BatchWriteItem" | "TransactWriteItems"));
+    let steps = sequence.select(|it| it.calls_any(&["BatchWriteItem", "TransactWriteItems"]));
     let edits = steps.filter_map(|(position, step)| {
         let actions = Some(step.actions()).filter(|it| (1..=ACTIONS_MAX).contains(&it.len()))?;
-        let writes = actions.iter().map(|pointer| {
-            let (verb, input) = only_field(step.input.at(pointer))?;
+        let writes = actions.iter().map(|(pointer, action)| {
+            let (verb, input) = only_field(action)?;
             let mut input = input.clone();
             if !input.has("TableName") {
                 input.set("TableName", segments(pointer).get(1)?.as_str());
             }
-            Some(with_request(
-                step,
-                &format!("{}Item", verb.trim_end_matches("Request")),
-                input,
-            ))
+            let operation = format!("{}Item", verb.trim_end_matches("Request"));
+            Some(with_request(step, &operation, input))
         });
         let writes = writes.collect::<Option<Vec<_>>>()?;
         Some(edit(move |it| {
@@ -239,19 +235,12 @@ pub fn single_writes(sequence: &Sequence) -> Vec<Edit> {
 
 /// Replaces an update by a put of its key, with an attribute that tells it from other versions.
 pub fn plain_puts(sequence: &Sequence) -> Vec<Edit> {
-    let updates =
-        sequence.select_setup(|it| it.operation() == "UpdateItem" && it.marks.winner.is_none());
+    let updates = sequence.select_setup(|it| it.calls("UpdateItem") && it.marks.winner.is_none());
     let edits = updates.map(|(position, step)| {
-        let mut item = step.input.at("Key").clone();
+        let mut item = step.input().at("Key").clone();
         item.set("version", json!({ "S": format!("version {position}") }));
-        replace(
-            position,
-            with_request(
-                step,
-                "PutItem",
-                json!({ "TableName": step.input.at("TableName"), "Item": item }),
-            ),
-        )
+        let input = json!({ "TableName": step.input().at("TableName"), "Item": item });
+        replace(position, with_request(step, "PutItem", input))
     });
     edits.collect()
 }

@@ -2,13 +2,13 @@
 
 use serde_json::{Value, json};
 
-use super::{Edit, edit_step};
+use super::{Edit, replace};
 use crate::json::Json;
 use crate::sequence::Sequence;
 
 /// The table and the attributes of an INSERT whose values are all parameters.
 fn insertion(input: &Value) -> Option<(&str, Vec<(&str, &Value)>)> {
-    let rest = input.text("Statement").strip_prefix("INSERT INTO \"")?;
+    let rest = input.text("Statement")?.strip_prefix("INSERT INTO \"")?;
     let (table, fields) = rest.strip_suffix('}')?.split_once("\" VALUE {")?;
     let names = fields.split(", ").map(|it| {
         let name = it.strip_prefix('\'')?.strip_suffix("': ?")?;
@@ -31,7 +31,7 @@ pub fn as_transaction(input: &Value) -> Option<Value> {
 pub fn shorter(sequence: &Sequence) -> Vec<Edit> {
     let mut edits = Vec::new();
     for (position, step) in sequence.iter().enumerate() {
-        let Some((table, attributes)) = insertion(&step.input) else {
+        let Some((table, attributes)) = insertion(step.input()) else {
             continue;
         };
         let plain = json!({ "S": "a" });
@@ -43,7 +43,9 @@ pub fn shorter(sequence: &Sequence) -> Vec<Edit> {
                 let text = format!("INSERT INTO \"{table}\" VALUE {{{}}}", fields.join(", "));
                 let values = Vec::from_iter(rest.iter().map(|it| it.1));
                 let input = json!({ "Statement": text, "Parameters": values });
-                edits.push(edit_step(position, move |it| it.input.clone_from(&input)));
+                let mut shorter = step.clone();
+                shorter.change_call(|it| it.input = input);
+                edits.push(replace(position, shorter));
             }
         }
     }

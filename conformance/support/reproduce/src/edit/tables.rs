@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use super::{Edit, both, edit, edit_step, remove};
+use super::{Edit, both, edit_step, remove};
 use crate::json::{Json, any_string, child};
 use crate::sequence::Sequence;
 use crate::step::{self, Step};
@@ -19,7 +19,7 @@ pub fn prune_definitions(definition: &mut Value) {
         .chain([&*definition]);
     let used = BTreeSet::from_iter(owners.flat_map(step::key_names).map(str::to_owned));
     if let Some(Value::Array(attributes)) = definition.get_mut("AttributeDefinitions") {
-        attributes.retain(|it| used.contains(it.text("AttributeName")));
+        attributes.retain(|it| used.iter().any(|name| it.is("AttributeName", name)));
     }
 }
 
@@ -30,7 +30,7 @@ fn definitions(sequence: &Sequence) -> impl Iterator<Item = (usize, &'static str
         let pointer = step.definition_pointer()?;
         let lists = INDEX_LISTS.map(|it| child(pointer, it)).into_iter();
         let indexes = lists.flat_map(|list| {
-            (0..step.input.list(&list).len()).map(move |it| format!("{list}/{it}"))
+            (0..step.input().list(&list).len()).map(move |it| format!("{list}/{it}"))
         });
         Some((position, pointer, indexes.collect()))
     })
@@ -55,26 +55,29 @@ pub fn without_indexes(sequence: &Sequence) -> Vec<Edit> {
 
 /// Makes tables on demand, gives each key one attribute, and drops projections and unused definitions.
 pub fn plainer(sequence: &Sequence) -> Vec<Edit> {
-    let mut edits = vec![edit(|it| it.steps.iter_mut().for_each(on_demand))];
+    let mut edits: Vec<Edit> = vec![Box::new(|sequence, removed| {
+        for (position, step) in sequence.iter_mut().enumerate() {
+            removed.extend((!on_demand(step)).then_some(position));
+        }
+    })];
     for (position, pointer, indexes) in definitions(sequence) {
         let mut set = |owner: &str, field: &'static str, value: Value| {
             let owner = owner.to_owned();
             let set = edit_step(position, move |step| {
-                let owner = step.input.pointer_mut(&owner);
-                owner
-                    .into_iter()
-                    .for_each(|it| it.set(field, value.clone()));
+                if let Some(owner) = step.input_mut(&owner) {
+                    owner.set(field, value.clone());
+                }
             });
             edits.push(pruned(position, set));
         };
-        let input = &sequence.steps.get(position).unwrap_or(&step::NO_STEP).input;
+        let input = sequence
+            .steps
+            .get(position)
+            .map_or(&Value::Null, Step::input);
         for owner in indexes.iter().map(String::as_str).chain([pointer]) {
             for name in step::key_names(input.at(owner)) {
-                set(
-                    owner,
-                    "KeySchema",
-                    json!([{ "AttributeName": name, "KeyType": "HASH" }]),
-                );
+                let schema = json!([{ "AttributeName": name, "KeyType": "HASH" }]);
+                set(owner, "KeySchema", schema);
             }
         }
         for index in &indexes {
@@ -89,10 +92,10 @@ pub fn plainer(sequence: &Sequence) -> Vec<Edit> {
         }
     }
     for (position, step) in sequence.iter().enumerate() {
-        let updates = step.input.at("GlobalSecondaryIndexUpdates");
-        let attributes = step.input.list("AttributeDefinitions").iter().enumerate();
+        let updates = step.input().at("GlobalSecondaryIndexUpdates");
+        let attributes = step.input().list("AttributeDefinitions").iter().enumerate();
         let unused = attributes.filter(|(_, attribute)| {
-            updates.is_array() && !any_string(updates, |it| it == attribute.text("AttributeName"))
+            updates.is_array() && !any_string(updates, |it| attribute.is("AttributeName", it))
         });
         edits.extend(unused.map(|it| remove(position, &format!("/AttributeDefinitions/{}", it.0))));
     }
@@ -100,8 +103,8 @@ pub fn plainer(sequence: &Sequence) -> Vec<Edit> {
     edits
 }
 
-/// The billing mode of a table and the throughput of its indexes have to change together.
-fn on_demand(step: &mut Step) {
+/// The billing mode of a table and the throughput of its indexes have to change together. Returns whether the step still does anything.
+fn on_demand(step: &mut Step) -> bool {
     fn without_throughput(value: &mut Value) {
         value.unset("ProvisionedThroughput");
         match value {
@@ -110,17 +113,15 @@ fn on_demand(step: &mut Step) {
             _ => {}
         }
     }
-    let is_update = step.operation() == "UpdateTable";
+    let is_update = step.calls("UpdateTable");
     let pointer = step.definition_pointer().or(is_update.then_some(""));
-    let Some(fields) = pointer.and_then(|it| step.input.pointer_mut(it)) else {
-        return;
+    let Some(fields) = pointer.and_then(|it| step.input_mut(it)) else {
+        return true;
     };
     without_throughput(fields);
-    if !is_update {
-        return fields.set("BillingMode", "PAY_PER_REQUEST");
+    match is_update {
+        true => drop(fields.unset("BillingMode")),
+        false => fields.set("BillingMode", "PAY_PER_REQUEST"),
     }
-    fields.unset("BillingMode");
-    if fields.fields("").all(|it| it.0 == "TableName") {
-        *step = Step::default();
-    }
+    fields.fields("").any(|it| it.0 != "TableName")
 }

@@ -29,7 +29,7 @@ fn sent_values(sequence: &Sequence) -> Vec<(Value, bool)> {
     // Its value identifies the winner of a race.
     for step in sequence.iter().filter(|it| it.marks.winner.is_none()) {
         let mut maps = sent_items(step);
-        each_in(&mut step.input.clone(), &PLACEHOLDERS, &mut |it| {
+        each_in(&mut step.input().clone(), &PLACEHOLDERS, &mut |it| {
             maps.push(it.clone())
         });
         for (name, value) in maps.into_iter().flatten() {
@@ -42,15 +42,15 @@ fn sent_values(sequence: &Sequence) -> Vec<(Value, bool)> {
     // Another time to live might fall into the days in which an item may or may not be there.
     let names = sequence
         .iter()
-        .map(|it| it.input.at("TimeToLiveSpecification"));
-    let expiring = Vec::from_iter(names.filter_map(|it| it.at("AttributeName").as_str()));
+        .map(|it| it.input().at("TimeToLiveSpecification"));
+    let expiring = Vec::from_iter(names.filter_map(|it| it.text("AttributeName")));
     by_name
         .retain(|name, values| values.len() <= LETTERS.len() && !expiring.contains(&name.as_str()));
     let keys = Vec::from_iter(
         sequence
             .definitions()
             .flat_map(|it| it.list("AttributeDefinitions"))
-            .map(|it| it.text("AttributeName")),
+            .filter_map(|it| it.text("AttributeName")),
     );
     let mut named = Vec::from_iter(by_name);
     named.sort_by_key(|(name, _)| !keys.contains(&name.as_str()));

@@ -1,30 +1,31 @@
 //! Shortens waits, which a standalone test may have to sleep through.
 
-use super::{Edit, edit, edit_step};
+use lookback_cases::program::build;
+
+use super::{Edit, edit_or_delete, edit_step};
 use crate::json::Json;
 use crate::margins::{self, BAND_S, INSTANT_S, LAG_S};
 use crate::sequence::Sequence;
 use crate::step::Step;
-use crate::tidy::seconds;
 
 /// The lengths that are tried. 900 s is the shortest period of an incremental export.
 const LENGTHS_S: [f64; 7] = [0.0, INSTANT_S, BAND_S, LAG_S, 900.0, 7200.0, 2.0 * 86_400.0];
 
 pub fn retry_until_restorable(step: &mut Step) {
-    let too_early = if step.input.has("RestoreDateTime") {
+    let too_early = if step.input().has("RestoreDateTime") {
         "InvalidRestoreTimeException"
     } else {
         "InvalidExportTimeException"
     };
     step.retry(
         &[too_early, "PointInTimeRecoveryUnavailableException"],
-        (LAG_S + BAND_S) as u32,
+        (LAG_S + BAND_S) as i64,
     );
 }
 
 /// Repeats a request until its time is restorable, which makes the wait for the longest lag needless.
 pub fn polling_for_lag(sequence: &Sequence) -> Vec<Edit> {
-    let is_plain = |it: &Step| it.wants_only_success() && !it.observe;
+    let is_plain = |it: &Step| it.wants_only_success() && !it.observes();
     let steps = sequence.select_setup(|it| margins::names_time(it) && is_plain(it));
     Vec::from_iter(steps.map(|it| edit_step(it.0, retry_until_restorable)))
 }
@@ -41,40 +42,40 @@ fn alternatives(sequence: &Sequence) -> Vec<(usize, f64)> {
     lengths.collect()
 }
 
-fn with_length((position, length_s): (usize, f64)) -> Edit {
-    edit(move |sequence| {
-        let has_window = sequence.calls("UpdateContinuousBackups");
-        sequence.change(position, |step| match length_s {
-            0.0 => *step = Step::default(),
-            LAG_S if has_window => step.wait_s = "lag".into(),
-            _ => step.wait_s = seconds(length_s),
-        });
-    })
+fn set_length(wait: &mut Step, length_s: f64, has_window: bool) {
+    wait.action = match length_s {
+        LAG_S if has_window => build::wait_for_lag(),
+        _ => build::wait(length_s),
+    };
 }
 
 /// Cuts all waits down to their margins at once.
 pub fn shortest(_: &Sequence) -> Vec<Edit> {
-    vec![edit(|sequence| {
+    vec![Box::new(|sequence, removed| {
+        let has_window = sequence.calls("UpdateContinuousBackups");
         for (position, length_s) in alternatives(sequence) {
-            let Some(wait) = sequence
-                .steps
-                .get(position)
-                .filter(|it| length_s < it.length_s())
-                .cloned()
-            else {
+            let wait = sequence.steps.get(position);
+            let Some(wait) = wait.filter(|it| length_s < it.length_s()).cloned() else {
                 continue;
             };
-            with_length((position, length_s))(sequence);
-            if !margins::are_kept(sequence) {
-                sequence.steps.splice(position..=position, [wait]);
+            sequence.change(position, |it| set_length(it, length_s, has_window));
+            match margins::are_kept(sequence) {
+                true => removed.extend((length_s == 0.0).then_some(position)),
+                false => sequence.change(position, |it| *it = wait),
             }
         }
     })]
 }
 
 pub fn shorter(sequence: &Sequence) -> Vec<Edit> {
-    alternatives(sequence)
+    let has_window = sequence.calls("UpdateContinuousBackups");
+    let edits = alternatives(sequence)
         .into_iter()
-        .map(with_length)
-        .collect()
+        .map(|(position, length_s)| {
+            edit_or_delete(position, move |wait| {
+                set_length(wait, length_s, has_window);
+                length_s > 0.0
+            })
+        });
+    edits.collect()
 }

@@ -2,6 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use lookback_cases::case::{LetStep, OneOrMany, PutStep};
+use lookback_cases::program::Round;
+use lookback_cases::program::build::{error, status};
 use lookback_cases::run::generated_objects;
 use lookback_protocol::value::Item;
 use lookback_protocol::wire::AnswerItem;
@@ -12,7 +15,7 @@ use serde_json::{Value, json};
 use super::Speller;
 use crate::json::{Json, escaped, map_strings};
 use crate::source;
-use crate::step::{Step, Verb};
+use crate::step::{self, Action, Step};
 
 /// These stand for the table's name and for a time to live, which are variables, while the data is generated.
 const TABLE: &str = "the table of this request";
@@ -42,13 +45,11 @@ impl Speller<'_> {
         let at_s = EXPIRY_S + number as i64;
         for (name, offset_s) in [("expiry", 0), ("future", YEAR_S), ("ancient", -6 * YEAR_S)] {
             let (exact, whole) = (format!("{name}{number}"), format!("{name}{number}_s"));
-            let mut step = Step::new(Verb::Let, "");
-            step.values.insert(
-                whole.clone(),
-                json!({ "$first": [format!("${{{exact}}}."), "."] }),
-            );
-            step.values.insert(exact, json!({ "$add": [at, offset_s] }));
-            self.steps.push(step);
+            let seconds = json!({ "$first": [format!("${{{exact}}}."), "."] });
+            let sum = json!({ "$add": [at, offset_s] });
+            let (values, note) = ([(whole.clone(), seconds), (exact, sum)].into(), None);
+            self.steps
+                .push(Action::Let(LetStep { values, note }).into());
             self.times
                 .insert((at_s + offset_s).to_string(), format!("${{{whole}}}"));
         }
@@ -57,14 +58,14 @@ impl Speller<'_> {
         at_s.unsigned_abs()
     }
 
-    pub(super) fn add_writes(&mut self, step: &Step) -> Option<()> {
-        let (data, mut table) = (dataset(step.input.at("data"))?, step.input.text("table"));
-        let activity = match step.input.pointer("/expiring_at") {
+    pub(super) fn add_writes(&mut self, step: &Round) -> Option<()> {
+        let (data, mut table) = (dataset(&step.input.data)?, &*step.input.table);
+        let activity = match &step.input.expiring_at {
             Some(at) => Activity::PutExpiring(self.add_times(at)),
-            None => Activity::deserialize(step.input.at("activity")).unwrap_or(Activity::Write),
+            None => step.input.activity.unwrap_or(Activity::Write),
         };
         if activity == Activity::ByArn {
-            let describe = Step::call("DescribeTable", json!({ "TableName": table }));
+            let describe = step::call("DescribeTable", json!({ "TableName": table }));
             self.steps
                 .push(describe.binding("table_arn", "/Table/TableArn"));
             table = "${table_arn}";
@@ -72,7 +73,7 @@ impl Speller<'_> {
         let (mut writes, mut omitted) = (data.next_writes(activity), BTreeSet::new());
         // Like the runner, only a case that waits for the service's timer puts items whose time has long passed.
         if let Activity::PutExpiring(at_s) = activity
-            && !self.case.waits_for_expiry()
+            && !self.program.waits_for_expiry()
         {
             for (position, effect) in std::mem::take(&mut writes)
                 .into_iter()
@@ -80,7 +81,8 @@ impl Speller<'_> {
                 .enumerate()
             {
                 let time = json!(effect.1.as_deref().and_then(|it| it.get("expires_s")));
-                match time.text("N").parse::<u64>().is_ok_and(|it| it < at_s) {
+                let time_s = time.text("N").and_then(|it| it.parse::<u64>().ok());
+                match time_s.is_some_and(|it| it < at_s) {
                     true => omitted.extend([position]),
                     false => writes.push(Write::single(effect)),
                 }
@@ -92,15 +94,16 @@ impl Speller<'_> {
             if input.has("ClientRequestToken") {
                 input.set("ClientRequestToken", format!("${{case}}-{round}"));
             }
-            let mut call = Step::call(write.operation, input);
+            let mut call = step::call(write.operation, input);
+            let named = |name: &str| error(OneOrMany::One(name.to_owned()));
             match (write.expected, write.operation) {
                 (Expected::ConditionFails, "TransactWriteItems") => {
-                    call.expect = json!({ "error": "TransactionCanceledException" })
+                    call.expect_only(named("TransactionCanceledException"))
                 }
                 (Expected::ConditionFails, _) => {
-                    call.expect = json!({ "error": "ConditionalCheckFailedException" })
+                    call.expect_only(named("ConditionalCheckFailedException"))
                 }
-                (Expected::Invalid, _) => call.expect = json!({ "status": 400 }),
+                (Expected::Invalid, _) => call.expect_only(status(400)),
                 _ => call.expect_success(),
             }
             self.steps.push(call);
@@ -115,32 +118,27 @@ impl Speller<'_> {
         Some(())
     }
 
-    pub(super) fn add_objects(&mut self, step: &Step) -> Option<()> {
-        let reference = step.input.at("/0");
+    pub(super) fn add_objects(&mut self, step: &PutStep, reference: &Value) -> Option<()> {
         let part_count = reference.at("members").as_u64().unwrap_or(1) as usize;
         for (name, bytes) in generated_objects(reference, None).ok()? {
             let text = escaped(&String::from_utf8(bytes).ok()?);
-            let rows = Vec::from_iter(
-                source::rows(&text, reference.text("format") == "CSV")
-                    .into_iter()
-                    .map(Value::from),
-            );
+            let rows = source::rows(&text, reference.is("format", "CSV"));
+            let rows = Vec::from_iter(rows.into_iter().map(Value::from));
             let parts = Vec::from_iter(rows.chunks(rows.len().div_ceil(part_count).max(1)));
             let mut put = step.clone();
-            put.name += &name;
-            put.input = parts.join(&json!({ source::FLUSH: true })).into();
+            put.put += &name;
+            put.lines = Some(parts.join(&json!({ source::FLUSH: true })));
+            let mut put = Step::from(Action::Put(put));
             put.marks.has_open_end = !text.ends_with('\n') && part_count == 1;
             self.steps.push(put);
         }
         Some(())
     }
 
-    pub(super) fn add_comparison(&mut self, mut step: Step) -> Option<()> {
-        let reference = [step.are.take(), step.changes.take()]
-            .iter_mut()
-            .find_map(|it| it.unset("/0"))?;
+    pub(super) fn add_comparison(&mut self, mut step: Step, reference: &Value) -> Option<()> {
+        let [mut are, mut contain, mut lack, mut changes] = [const { None }; 4];
         if !self.lists_items {
-            step.contain = json!([]);
+            step.change_lists(|it| *it = [None, Some(Vec::new()), None, None]);
             self.steps.push(step);
             return Some(());
         }
@@ -164,7 +162,7 @@ impl Speller<'_> {
                 let images = [("keys", Some(&keys)), ("old", old), ("new", new)].into_iter();
                 Value::from_iter(images.filter_map(|(name, it)| Some((name, self.item(it?)))))
             });
-            step.changes = Value::from_iter(records);
+            changes = Some(records.collect());
         } else if let Some(oldest) = dataset(reference.at("or_since")) {
             // An item that was written since then may have any of its versions.
             let open =
@@ -177,16 +175,16 @@ impl Speller<'_> {
             let deleted = settled()
                 .filter(|it| it.1.is_none())
                 .map(|(key, _)| self.item(&schema.key_item(key)));
-            step.lack = Value::from_iter(deleted);
-            step.contain = Value::from_iter(settled().filter_map(|it| Some(self.item(it.1?))));
+            lack = Some(deleted.collect());
+            contain = Some(settled().filter_map(|it| Some(self.item(it.1?))).collect());
         } else {
-            step.are = Value::from_iter(contents.items().map(|(_, it)| self.item(it)));
+            are = Some(contents.items().map(|(_, it)| self.item(it)).collect());
         }
-        let has_reads =
-            step.is(Verb::Items) && step.are.is_array() && reference.at("scan_only") != true;
-        let table = has_reads.then(|| step.name.clone());
+        let has_reads = are.is_some() && reference.at("scan_only") != true;
+        let table = step.scanned().map(|it| it.0.to_owned());
+        step.change_lists(|it| *it = [are, contain, lack, changes]);
         self.steps.push(step);
-        if let Some(table) = table {
+        if let Some(table) = table.filter(|_| has_reads) {
             self.add_reads(&table, &schema, &contents, reference.text("indexes"));
         }
         Some(())

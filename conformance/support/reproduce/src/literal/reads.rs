@@ -3,16 +3,17 @@
 use std::collections::BTreeMap;
 
 use lookback_cases::finding::{Read, ReadBy};
+use lookback_cases::program::build;
 use lookback_protocol::value::Item;
 use lookback_traffic::dataset::{Contents, Index, Scalar, Schema};
 use serde_json::{Value, json};
 
 use super::Speller;
 use crate::json::{Json, any_string};
-use crate::step::Step;
+use crate::step::{self, Step};
 
 /// How long a global index may lag, in seconds.
-const INDEX_LAG_S: u32 = 30;
+const INDEX_LAG_S: f64 = 30.0;
 /// The most keys of a BatchGetItem (ITEM-017).
 const BATCH_KEYS_MAX: usize = 100;
 
@@ -36,7 +37,7 @@ impl Speller<'_> {
         table: &str,
         schema: &Schema,
         contents: &Contents,
-        indexes: &str,
+        indexes: Option<&str>,
     ) {
         let items = Vec::from_iter(contents.items().map(|it| it.1));
         let keys = Vec::from_iter(
@@ -48,19 +49,19 @@ impl Speller<'_> {
         if let Some((key, item)) = keys.first().zip(items.first()) {
             let input = json!({ "TableName": table, "Key": key, "ConsistentRead": true });
             let body = json!({ "Item": { "$item": self.item(item) } });
-            let get = Step::call("GetItem", input).expecting(body);
+            let get = step::call("GetItem", input).expecting(body);
             self.add_read(ReadBy::GetItem, None, get);
             let input =
                 json!({ "RequestItems": { table: { "Keys": keys, "ConsistentRead": true } } });
             let body = json!({ "Responses": { table: { "$unordered": self.patterns(items.iter().copied().take(keys.len())) } } });
-            let get =
-                Step::call("BatchGetItem", input).with(|it| it.until = json!({ "body": body }));
+            let mut get = step::call("BatchGetItem", input);
+            get.change_call(|it| it.until = Some(build::body(body)));
             self.add_read(ReadBy::BatchGetItem, None, get);
         }
         // Which segment has an item is unspecified, unless there is only one.
         for (segment, total) in [(0, 1), (1, 2)] {
             let input = json!({ "TableName": table, "ConsistentRead": true, "Segment": segment, "TotalSegments": total, "Limit": 97 });
-            let mut step = Step::pages("Scan", input);
+            let mut step = step::pages("Scan", input);
             if total == 1 {
                 step =
                     step.expecting(json!({ "$unordered": self.patterns(items.iter().copied()) }));
@@ -74,21 +75,23 @@ impl Speller<'_> {
             &items,
         );
         for index in &schema.indexes {
-            let is_defined = any_string(&self.case.source, |it| it == index.name);
-            if !is_defined || indexes == "none" || (indexes == "global" && index.is_local) {
+            let is_named = |value: &Value| any_string(value, |it| it == index.name);
+            let is_left_out =
+                indexes == Some("none") || (indexes == Some("global") && index.is_local);
+            if is_left_out || !self.program.any_value(is_named) {
                 continue;
             }
             let (whole, entries): (Vec<_>, Vec<_>) = items
                 .iter()
                 .filter_map(|it| Some((*it, schema.project(index, it)?)))
                 .unzip();
-            let mut scan = Step::items(table).with(|it| it.index = Some(index.name.to_owned()));
-            scan.are = entries.iter().map(|it| self.item(it)).collect();
+            let expected = entries.iter().map(|it| self.item(it)).collect();
+            let scan = step::items(table, Some(index.name), expected);
             self.add_read(ReadBy::Scan, Some(index), scan);
             let mut input = json!({ "TableName": table, "IndexName": index.name });
             match index.is_local {
                 true => input.set("ConsistentRead", true),
-                false => self.steps.push(Step::wait(INDEX_LAG_S)),
+                false => self.steps.push(step::wait(INDEX_LAG_S)),
             }
             self.add_queries(
                 input.clone(),
@@ -160,7 +163,7 @@ impl Speller<'_> {
                 body = json!({ "$all": [body, Value::from_iter(sort_keys)] });
             }
         }
-        let step = Step::pages("Query", input.clone()).expecting(body);
+        let step = step::pages("Query", input.clone()).expecting(body);
         self.add_read(ReadBy::Query, index, step);
     }
 }

@@ -4,8 +4,8 @@ use lookback_cases::pattern::item;
 use serde_json::{Value, json};
 
 use super::Broken;
-use crate::json::{Json, any_string, escaped, operator};
-use crate::step::{Step, Verb};
+use crate::json::{Json, any_string, as_text, escaped, operator};
+use crate::step::{self, Action, Step};
 
 pub use lookback_cases::finding::FROM_MODEL;
 
@@ -13,32 +13,28 @@ pub use lookback_cases::finding::FROM_MODEL;
 type Templates<'t> = [(&'t Value, &'t String)];
 
 fn has_lists(check: &Step) -> bool {
-    check.lists().iter().any(|it| it.is_array()) && !check.are.has("/0/$itself")
+    let is_of_itself = matches!(&check.action, Action::Items(it) if it.is_of_itself());
+    check.lists().iter().any(Option::is_some) && !is_of_itself
 }
 
 fn has_items_in_body(check: &Step) -> bool {
-    let body = check.expectation().at("body");
+    let body = check.expected_body();
     let is_about_items = (check.reads_items() || check.writes_items()) && !body.is_null();
     (is_about_items && !check.wants_error()) || any_string(body, |it| it == FROM_MODEL)
 }
 
 /// The step that binds to `name` what a check looks at. A check that cannot be updated stays a check.
 pub fn read_of(check: &Step, name: &str) -> Step {
-    let (mut read, mut pointer) = (check.clone(), "");
-    if has_lists(check) && check.is(Verb::Items) {
-        read = check.scan();
-    } else if has_lists(check) {
-        read = Step::new(Verb::Export, &check.name);
-        pointer = if !check.changes.is_null() {
-            "/records"
-        } else {
-            "/items"
-        };
-    } else if has_items_in_body(check) {
-        read.remove_checks();
-    } else if !check.wants_error() || !check.is(Verb::Call) || !check.raw.is_null() {
-        return read;
-    }
+    let (read, pointer) = match &check.action {
+        Action::Items(it) if has_lists(check) => (step::scan(it), ""),
+        Action::Export(it) if has_lists(check) => {
+            let pointer = it.changes.as_ref().map_or("/items", |_| "/records");
+            (step::export(&it.export, None), pointer)
+        }
+        _ if has_items_in_body(check) => (check.clone().with(Step::remove_checks), ""),
+        Action::Call(it) if check.wants_error() && it.raw.is_none() => (check.clone(), ""),
+        _ => return check.clone(),
+    };
     read.binding(name, pointer)
 }
 
@@ -53,21 +49,21 @@ pub fn update(check: &mut Step, found: &Value, templates: &Templates<'_>) -> Res
         }
         let found = templated(found, templates);
         let is_found = |part: &Value| found.list("").iter().any(|it| item::has(part, it));
-        if let Value::Array(list) = &mut check.contain {
-            list.retain(is_found);
-        }
-        if let Value::Array(list) = &mut check.lack {
-            list.retain(|it| !is_found(it));
-        }
-        if let Value::Array(list) = &mut check.are {
-            *list = sorted(found.list("").to_vec());
-        }
-        if let Value::Array(list) = &mut check.changes {
-            *list = sorted(found.list("").iter().map(without_times).collect());
-        }
+        check.change_lists(|[are, contain, lack, changes]| {
+            contain.iter_mut().for_each(|it| it.retain(is_found));
+            lack.iter_mut().for_each(|it| it.retain(|it| !is_found(it)));
+            if let Some(list) = are {
+                *list = sorted(found.list("").to_vec());
+            }
+            if let Some(list) = changes {
+                *list = sorted(found.list("").iter().map(without_times).collect());
+            }
+        });
     } else if has_items_in_body(check) {
-        let is_ordered = check.operation() == "Query" && !check.input.has("IndexName");
-        let body = check.expectation_mut().get_mut("body");
+        let is_ordered = check.calls("Query") && !check.input().has("IndexName");
+        let body = check
+            .expectation_mut()
+            .and_then(|it| it.as_mut()?.body.as_mut());
         let refilled = body.and_then(|it| refill(it, &templated(found, templates), is_ordered));
         return Ok(refilled.is_some());
     }
@@ -97,7 +93,7 @@ fn templated(value: &Value, templates: &Templates<'_>) -> Value {
         (_, Value::String(text)) => escaped(text).into(),
         (_, Value::Array(list)) => list.iter().map(|it| templated(it, templates)).collect(),
         (_, Value::Object(fields)) => {
-            let name = |name: &str| templated(&name.into(), templates).text("").to_owned();
+            let name = |name: &str| as_text(&templated(&name.into(), templates));
             fields
                 .iter()
                 .map(|(it, inner)| (name(it), templated(inner, templates)))

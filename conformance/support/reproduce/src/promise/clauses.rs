@@ -94,9 +94,7 @@ pub fn general_clause(operation: &str, sequence: &Sequence) -> Option<&'static s
         "CreateBackup" => "BACKUP-CREATE-002",
         "DescribeBackup" => "BACKUP-DESCRIBE-001",
         "DeleteBackup" => "BACKUP-DELETE-001",
-        "ListBackups" if sequence.check().input.text("BackupType") == "SYSTEM" => {
-            "SYSTEM-BACKUP-001"
-        }
+        "ListBackups" if sequence.check().input().is("BackupType", "SYSTEM") => "SYSTEM-BACKUP-001",
         "ListBackups" => "LIST-BACKUPS-001",
         "RestoreTableFromBackup" | "RestoreTableToPointInTime" => "RESTORE-002",
         "UpdateContinuousBackups" => "PITR-CFG-005",

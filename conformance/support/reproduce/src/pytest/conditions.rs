@@ -1,5 +1,6 @@
 //! The patterns and expectations of a case as Python conditions, all of which have to hold.
 
+use lookback_cases::case::{Crc, Expectation, OneOrMany};
 use serde_json::{Value, json};
 
 use super::values::{Names, joined};
@@ -124,13 +125,8 @@ pub fn negation(conditions: &[String]) -> String {
         .unwrap_or_else(|| format!("not {only}"))
 }
 
-/// One text or several, as a list.
-pub fn texts(value: &Value) -> &[Value] {
-    if value.is_string() {
-        std::slice::from_ref(value)
-    } else {
-        value.list("")
-    }
+fn texts(texts: &OneOrMany) -> Vec<Value> {
+    texts.texts().map(Value::from).collect()
 }
 
 impl Names {
@@ -189,7 +185,7 @@ impl Names {
     }
 
     fn has_element(&self, subject: &Subject, pattern: &Value) -> String {
-        if pattern.has("$any") || pattern.text("$type") == "object" {
+        if pattern.has("$any") || pattern.is("$type", "object") {
             return format!("{} != []", subject.or("[]"));
         }
         let name = format!("it{}", "_".repeat(subject.depth));
@@ -283,13 +279,13 @@ impl Names {
                 self.value(argument.at("/0")),
                 self.value(argument.at("/1"))
             ),
-            "$type" => match argument.text("") {
-                "null" => return self.is_null(subject),
-                "string" => format!("isinstance({value}, str)"),
-                "boolean" => format!("isinstance({value}, bool)"),
-                "object" => format!("isinstance({value}, dict)"),
-                "array" => format!("isinstance({value}, list)"),
-                "integer" => {
+            "$type" => match argument.as_str() {
+                Some("null") => return self.is_null(subject),
+                Some("string") => format!("isinstance({value}, str)"),
+                Some("boolean") => format!("isinstance({value}, bool)"),
+                Some("object") => format!("isinstance({value}, dict)"),
+                Some("array") => format!("isinstance({value}, list)"),
+                Some("integer") => {
                     return vec![
                         format!("isinstance({value}, (int, float))"),
                         format!("{number} % 1 == 0"),
@@ -312,13 +308,11 @@ impl Names {
     }
 
     /// The conditions on the body of a response.
-    pub fn of_body(&self, body: &Subject, expectation: &Value) -> Vec<String> {
-        let mut conditions = expectation
-            .get("body")
-            .map(|it| self.matches(body, it))
-            .unwrap_or_default();
-        for pointer in expectation.list("absent") {
-            let mut path = segments(pointer.text(""));
+    pub fn of_body(&self, body: &Subject, expectation: &Expectation) -> Vec<String> {
+        let patterns = expectation.body.iter();
+        let mut conditions = Vec::from_iter(patterns.flat_map(|it| self.matches(body, it)));
+        for pointer in &expectation.absent {
+            let mut path = segments(pointer);
             let Some(last) = path.pop() else { continue };
             let parent =
                 path.iter()
@@ -331,7 +325,7 @@ impl Names {
                 Err(_) => format!("{} not in {}", self.text(&last), parent.container),
             });
         }
-        let variants = expectation.list("any_of");
+        let variants = &expectation.any_of;
         if !variants.is_empty() && body.value != "reply.body" {
             conditions.push(any(variants
                 .iter()
@@ -341,11 +335,9 @@ impl Names {
     }
 
     /// The conditions on the type and the message of an error.
-    pub fn of_error(&self, [code, message]: [&str; 2], expectation: &Value) -> Vec<String> {
-        let code = expectation
-            .get("error")
-            .map(|it| self.is_one_of(code, texts(it)));
-        let message = match texts(expectation.at("message")) {
+    pub fn of_error(&self, [code, message]: [&str; 2], expectation: &Expectation) -> Vec<String> {
+        let code = (expectation.error.as_ref()).map(|it| self.is_one_of(code, &texts(it)));
+        let message = match &*Vec::from_iter(expectation.message.iter().flat_map(texts)) {
             [] => None,
             [only] => Some(self.search(message, only)),
             several => Some(any(several.iter().map(|it| vec![self.search(message, it)]))),
@@ -354,17 +346,19 @@ impl Names {
     }
 
     /// The conditions on the `reply` of the helper `send`. `has_status` says that an outer expectation has settled the status.
-    pub fn of_reply(&self, expectation: &Value, is_lenient: bool, has_status: bool) -> Vec<String> {
-        let variants = expectation.list("any_of");
-        let default = if expectation.has("error") {
-            Some(json!(400))
-        } else {
-            variants.is_empty().then(|| json!(200))
+    pub fn of_reply(
+        &self,
+        expectation: &Expectation,
+        is_lenient: bool,
+        has_status: bool,
+    ) -> Vec<String> {
+        let variants = &expectation.any_of;
+        let default = match expectation.error {
+            Some(_) => Some(json!(400)),
+            None => variants.is_empty().then(|| json!(200)),
         };
-        let status = expectation
-            .get("status")
-            .cloned()
-            .or(default.filter(|_| !has_status));
+        let status = expectation.status.as_ref().map(|it| json!(it));
+        let status = status.or(default.filter(|_| !has_status));
         let subject = |name| Subject {
             is_lenient,
             ..Subject::named(name)
@@ -376,24 +370,17 @@ impl Names {
         );
         conditions.extend(self.of_error(["reply.error", "reply.message"], expectation));
         conditions.extend(self.of_body(&subject("reply.body"), expectation));
-        conditions.extend(
-            expectation
-                .get("headers")
-                .into_iter()
-                .flat_map(|it| self.matches(&subject("reply.headers"), it)),
-        );
-        conditions.extend(
-            expectation
-                .at("empty")
-                .as_bool()
-                .map(|it| format!("{}reply.content", if it { "not " } else { "" })),
-        );
-        conditions.extend(expectation.get("crc").filter(|it| **it != false).map(|it| {
-            format!(
-                "reply.headers.get(\"x-amz-crc32\") in [reply.crc32{}]",
-                if it == true { ", None" } else { "" }
-            )
-        }));
+        if !expectation.headers.is_empty() {
+            conditions.extend(self.matches(&subject("reply.headers"), &json!(expectation.headers)));
+        }
+        let content = |is_empty| format!("{}reply.content", if is_empty { "not " } else { "" });
+        conditions.extend(expectation.empty.map(content));
+        let allowed = match expectation.crc {
+            Some(Crc::Named(_)) => Some("[reply.crc32]"),
+            Some(Crc::IfPresent(true)) => Some("[reply.crc32, None]"),
+            Some(Crc::IfPresent(false)) | None => None,
+        };
+        conditions.extend(allowed.map(|it| format!("reply.headers.get(\"x-amz-crc32\") in {it}")));
         if !variants.is_empty() {
             conditions.push(any(variants
                 .iter()

@@ -1,8 +1,7 @@
 //! The errors after which a test repeats a request.
 
-use super::conditions::texts;
 use super::steps::Writer;
-use crate::json::{Json, any_string};
+
 use crate::step::Step;
 
 /// The errors by which DynamoDB asks any caller to slow down.
@@ -60,32 +59,32 @@ const RETRY_S: f64 = 800.0;
 
 /// Whether a step polls only to get past some errors.
 pub fn is_retry(step: &Step) -> bool {
-    step.always.has("/error") && step.wants_only_success()
+    step.retried_errors().is_some() && step.wants_only_success()
 }
 
 impl Writer<'_> {
     /// Notes the errors after which the client repeats this step's request. If it must not, or not for long enough, returns the
     /// seconds for which the step has to poll.
     pub(super) fn note_delays(&mut self, step: &Step) -> Option<f64> {
-        let (operation, mut polls_s) = (step.operation(), None);
-        let within_s = step
-            .within_s
-            .as_f64()
-            .filter(|_| !step.marks.timing.is_stuck)
-            .unwrap_or(DELAY_S);
-        let own = texts(step.always.at("/error"))
-            .iter()
-            .filter(|_| is_retry(step));
+        let (operation, mut polls_s) = (step.operation()?, None);
+        let within_s = step.within_s().filter(|_| !step.marks.timing.is_stuck);
+        let within_s = within_s.unwrap_or(DELAY_S);
+        let own = step.retried_errors().filter(|_| is_retry(step));
         let usual = DELAYS.iter().filter(|(_, ending, cause)| {
-            let calls = self.sequence.iter().filter(|it| it.operation() == *cause);
+            let calls = self.sequence.iter().filter(|it| it.calls(cause));
             operation.ends_with(ending) && calls.count() > usize::from(operation == *cause)
         });
-        let own = own.map(|it| (it.text(""), true));
+        let own = own
+            .into_iter()
+            .flat_map(|it| it.texts())
+            .map(|it| (it, true));
         for (error, is_own) in Vec::from_iter(own.chain(usual.map(|it| (it.0, false)))) {
             let is_expected = self.sequence.any(|it| {
-                let is_open =
-                    it.operation() == operation && (it.expect.at("/status") == 400 || it.observe);
-                any_string(it.expectation(), |it| it == error)
+                let status = it
+                    .expected_once()
+                    .and_then(|it| it.status.as_ref()?.number());
+                let is_open = it.calls(operation) && (status == Some(400.0) || it.observes());
+                it.expects_text(|it| it == error)
                     || (is_open && !error.starts_with("ContinuousBackups"))
             });
             if step.marks.timing.has_short_period && error == "InvalidExportTimeException" {

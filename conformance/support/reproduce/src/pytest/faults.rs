@@ -2,31 +2,34 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::case::fault::{Fault, Shutdown, errors_of_overlap, errors_of_repetition};
+use lookback_cases::case::fault::{Fault, Load, errors_of_overlap, errors_of_repetition};
 use lookback_cases::finding::{Finding, Harm};
+use lookback_cases::program::Restart;
 use serde_json::{Value, json};
 
 use super::steps::Writer;
 use super::values::{joined, quoted};
 use crate::json::{Json, only_field, segments};
 use crate::sequence::Sequence;
-use crate::step::{OWN, Step};
+use crate::step::{self, OWN, Step};
 
 /// The variable with the command that restarts the emulator.
 pub const RESTART_VARIABLE: &str = "DYNAMODB_RESTART";
 const INDEX_WITHIN_S: f64 = 30.0;
 
-fn signal(step: &Step) -> Option<&'static str> {
-    Some(match step.fault?.shutdown()? {
-        Shutdown::Clean => "\"TERM\"",
-        Shutdown::Kill => "\"KILL\"",
-    })
+fn signal(fault: Fault) -> &'static str {
+    match fault {
+        Fault::Kill => "\"KILL\"",
+        _ => "\"TERM\"",
+    }
 }
 
 /// The value of `REPETITION_ERRORS`.
 pub fn repetition_errors(sequence: &Sequence) -> Value {
-    let steps = sequence.iter().filter(|it| it.fault.is_some());
-    let errors = steps.flat_map(|it| errors_of_repetition(it.operation()));
+    let steps = sequence.iter().filter(|it| it.fault().is_some());
+    let errors = steps
+        .flat_map(|it| it.operation())
+        .flat_map(errors_of_repetition);
     json!(BTreeSet::from_iter(errors))
 }
 
@@ -35,16 +38,15 @@ pub fn with_fault(
     step: &Step,
     (function, arguments): (String, Vec<String>),
 ) -> (String, Vec<String>) {
-    let (helper, first) = match step.fault {
+    let (helper, first) = match step.fault() {
         None => return (function, arguments),
         Some(Fault::LostResponse) => ("with_lost_response", vec![]),
         Some(Fault::Duplicate) => ("with_duplicate", vec![]),
         Some(Fault::LostRequest) => ("with_lost_request", vec!["ddb"]),
         Some(Fault::Disconnect) => ("with_disconnect", vec!["ddb"]),
-        Some(Fault::CleanStop | Fault::Kill) => (
-            "with_restart",
-            ["ddb"].into_iter().chain(signal(step)).collect(),
-        ),
+        Some(stop @ (Fault::CleanStop | Fault::Kill)) => {
+            ("with_restart", vec!["ddb", signal(stop)])
+        }
     };
     let first = first.into_iter().map(str::to_owned);
     (
@@ -53,41 +55,36 @@ pub fn with_fault(
     )
 }
 
-impl Writer<'_> {
-    pub(super) fn step_with_fault(&mut self, step: &Step) {
-        let (operation, finding) = (step.operation(), self.finding.filter(|_| self.is_check));
+impl<'s> Writer<'s> {
+    /// What the current step has done, if it is the check.
+    fn harm(&self) -> Option<&'s Harm> {
+        self.finding.filter(|_| self.is_check)?.harm()
+    }
+
+    pub(super) fn call_with_fault(&mut self, step: &Step, operation: &str) {
         let overlaps = errors_of_overlap(operation).iter();
         self.transient_errors
             .extend(overlaps.map(|it| (*it).to_owned()));
-        let harm = finding.and_then(Finding::harm);
+        let harm = self.harm();
         if let Some(Harm::StuckJob { .. }) = harm {
             self.words.insert("lookback_stuck".to_owned());
         }
-        let Some(signal) = signal(step) else {
+        let Some(stop) = step.fault().filter(|it| it.shutdown().is_some()) else {
             self.call(step);
             if harm == Some(&Harm::Crash) {
                 self.line("assert \"TableNames\" in ddb.list_tables()");
             } else if operation == "CreateBackup" {
                 self.words.insert("lookback_unseen_backups".to_owned());
-                let table = self.names.value(step.input.at("TableName"));
+                let table = self.names.value(step.input().at("TableName"));
                 self.line(&format!(
                     "wait_for_end(lambda: ddb.list_backups(TableName={table}))"
                 ));
             }
             return;
         };
-        let restart = format!("restart(ddb, {signal})");
-        let plain = step.clone().with(|it| it.fault = None);
+        let restart = format!("restart(ddb, {})", signal(stop));
+        let plain = step.clone().with(|it| it.change_call(|it| it.fault = None));
         match harm {
-            _ if step.input.has("load") => self.load(step, signal, harm),
-            Some(Harm::ChangedDescription { position, .. }) => {
-                let read = step.input.list("keeps").get(*position).and_then(only_field);
-                let (operation, input) =
-                    read.unwrap_or_else(|| unreachable!("a restart has lost its read"));
-                let pointer = finding.and_then(Finding::pointer).unwrap_or_default();
-                self.description(&Step::call(operation, input.clone()), pointer, &restart);
-            }
-            _ if step.is_restart() => self.line(&restart),
             Some(Harm::StuckJob { .. }) if operation != "ImportTable" => {
                 self.note_delays(step);
                 self.line(&format!("response = {}", self.request(&plain)));
@@ -100,7 +97,28 @@ impl Writer<'_> {
             }
             _ => self.call(step),
         }
-        if let Some(Harm::LostTable { table, .. }) = harm {
+        self.assert_table();
+    }
+
+    pub(super) fn restart(&mut self, Restart { fault, input }: &Restart) {
+        let restart = format!("restart(ddb, {})", signal(*fault));
+        match (&input.load, self.harm()) {
+            (Some(load), harm) => self.load(load, signal(*fault), harm),
+            (_, Some(Harm::ChangedDescription { position, .. })) => {
+                let read = input.keeps.iter().flatten().nth(*position);
+                let Some((operation, input)) = read.and_then(only_field) else {
+                    unreachable!("a restart has lost its read");
+                };
+                let pointer = self.finding.and_then(Finding::pointer).unwrap_or_default();
+                self.description(&step::call(operation, input.clone()), pointer, &restart);
+            }
+            _ => self.line(&restart),
+        }
+        self.assert_table();
+    }
+
+    fn assert_table(&mut self) {
+        if let Some(Harm::LostTable { table, .. }) = self.harm() {
             let table = self.names.value(&format!("{OWN}{table}").into());
             self.line(&format!(
                 "assert \"Table\" in response_of(ddb.describe_table, TableName={table})"
@@ -129,15 +147,10 @@ impl Writer<'_> {
         self.line("assert in_any_order(after) == in_any_order(before)");
     }
 
-    fn load(&mut self, step: &Step, signal: &str, harm: Option<&Harm>) {
-        let Some((operation, table)) = only_field(step.input.at("load")) else {
-            unreachable!("a load has no table");
-        };
-        let table = self.names.value(table);
-        let size = if operation == "PutItem" {
-            ""
-        } else {
-            ", items_per_write=2"
+    fn load(&mut self, load: &Load, signal: &str, harm: Option<&Harm>) {
+        let (table, size) = match load {
+            Load::PutItem(table) => (self.names.text(table), ""),
+            Load::TransactWriteItems(table) => (self.names.text(table), ", items_per_write=2"),
         };
         let call = format!("restart_under_writes(ddb, {signal}, {table}{size})");
         let (names, condition) = match harm {

@@ -4,13 +4,14 @@
 
 use std::collections::BTreeSet;
 
+use lookback_cases::case::fault::Load;
 use lookback_client::Request;
 use lookback_client::ledger::reach::{self, Reached};
 use serde_json::Value;
 
 use crate::json::Json;
 use crate::sequence::Sequence;
-use crate::step::{OWN, Step, Verb};
+use crate::step::{Action, OWN, Step};
 
 /// Stands for `${case}`, because a statement is understood only if its table has a legal name.
 const PREFIX: &str = "lookback-own-prefix";
@@ -21,17 +22,13 @@ const OWN_ARNS: [&str; 3] = [
     "/BackupDetails/BackupArn",
 ];
 
-fn request(step: &Step, body: &str) -> Request {
-    let text = |value: &Value| value.as_str().map(str::to_owned);
-    let mut request = Request::of(step.operation(), &Value::Null);
+fn request(step: &Step, operation: &str, body: &str) -> Request {
+    let raw = step.raw().cloned().unwrap_or_default();
+    let mut request = Request::of(operation, &Value::Null);
     request.body = body.replace("${case}", PREFIX).into_bytes();
-    request.target = step.raw.pointer("/target").map_or(request.target, text);
-    request.headers = step
-        .raw
-        .fields("/headers")
-        .map(|(name, it)| (name.clone(), text(it)))
-        .collect();
-    (request.method, request.path) = (text(step.raw.at("/method")), text(step.raw.at("/path")));
+    request.target = raw.target.unwrap_or(request.target);
+    request.headers = raw.headers.into_iter().collect();
+    (request.method, request.path) = (raw.method, raw.path);
     request
 }
 
@@ -39,33 +36,33 @@ fn request(step: &Step, body: &str) -> Request {
 fn of_step(step: &Step, own: &BTreeSet<String>) -> Result<Vec<(String, Value)>, String> {
     let input = step.wire_body();
     let body = crate::json::as_text(&input);
-    let reached = match step.operation() {
-        _ if step.is(Verb::Put) => vec![Reached::Files {
-            bucket: step.bucket.clone().unwrap_or_default(),
-            prefix: step.name.clone(),
+    let reached = match (&step.action, step.operation()) {
+        (Action::Put(it), _) => vec![Reached::Files {
+            bucket: it.bucket.clone(),
+            prefix: it.put.clone(),
         }],
-        "" => Vec::new(),
-        _ if step.is_restart() => {
-            let tables = step.input.fields("load");
-            Vec::from_iter(tables.map(|it| Reached::Table(it.1.text("").to_owned())))
-        }
+        (Action::Restart(it), _) => match &it.input.load {
+            Some(Load::PutItem(it) | Load::TransactWriteItems(it)) => {
+                vec![Reached::Table(it.clone())]
+            }
+            None => Vec::new(),
+        },
+        (_, None) => Vec::new(),
         _ if body.contains(PREFIX) => return Err(format!("it has the text {PREFIX}")),
         // `check` would delete the backup by its ledger, but could not undo that a foreign table was read into it.
-        "CreateBackup" if step.raw.is_null() => Vec::from_iter(
-            input
-                .at("TableName")
-                .as_str()
-                .map(|it| Reached::Table(it.to_owned())),
-        ),
-        _ => reach::of(&request(step, &body))?,
+        (_, Some("CreateBackup")) if step.raw().is_none() => {
+            Vec::from_iter(input.text("TableName").map(|it| Reached::Table(it.into())))
+        }
+        (_, Some(operation)) => reach::of(&request(step, operation, &body))?,
     };
     let mut guards = Vec::new();
     // A variable may turn out to be the field that names a table.
     let has_open_field = input.fields("").any(|it| it.0.contains("${"));
-    if (has_open_field || step.raw.text("/body").contains("${")) && !step.is_read() {
+    let raw_body = step.raw().and_then(|it| it.body.as_ref());
+    if (has_open_field || raw_body.is_some_and(|it| it.contains("${"))) && !step.is_read() {
         guards.push(("request".into(), input.clone()));
     }
-    let creates = step.definition_pointer().is_some() || step.input.has("TargetTableName");
+    let creates = step.definition_pointer().is_some() || step.input().has("TargetTableName");
     for it in reached {
         let (kind, name) = match it {
             Reached::Table(name) => (if creates { "new table" } else { "table" }, name),
@@ -101,21 +98,19 @@ pub fn mark(sequence: &Sequence, steps: &mut [Step]) -> Result<(), String> {
     let mut own = BTreeSet::from_iter(sequence.buckets.iter().map(template));
     for step in steps {
         let guards = of_step(step, &own).map_err(|why| {
-            let operation = Some(step.operation())
-                .filter(|it| !it.is_empty())
-                .unwrap_or("PutObject");
+            let operation = step.operation().unwrap_or("PutObject");
             format!(
                 "{operation} could change something that this test has not created, because {why}"
             )
         })?;
         for name in step.defined_variables() {
-            let table = step
-                .input
-                .pointer("/TargetTableName")
-                .unwrap_or(step.input.at("TableName"));
-            match table.text("").starts_with(OWN)
-                && OWN_ARNS.contains(&step.bind.get(name).map_or("", String::as_str))
-            {
+            let input = step.input();
+            let table = input.get("TargetTableName").or(input.get("TableName"));
+            let is_own = table
+                .and_then(Value::as_str)
+                .is_some_and(|it| it.starts_with(OWN));
+            let is_arn = |it: (_, &String)| it.0 == name && OWN_ARNS.contains(&it.1.as_str());
+            match is_own && step.bound().any(is_arn) {
                 true => own.insert(template(name)),
                 false => own.remove(&template(name)),
             };

@@ -5,13 +5,13 @@ use serde_json::Value;
 use super::snake_case;
 use super::steps::Writer;
 use super::values::{joined, quoted};
-use crate::json::{Json, any_string};
-use crate::step::{self, Step, Verb};
+use crate::json::Json;
+use crate::step::{self, Action, Step};
 
 impl Writer<'_> {
     pub(super) fn client(&self, step: &Step) -> String {
-        let caller = step.caller.as_ref();
-        caller.map_or("ddb".to_owned(), |it| format!("{it}_ddb"))
+        let caller = step.caller();
+        caller.map_or("ddb".to_owned(), |it| format!("{}_ddb", it.name()))
     }
 
     /// The call of the helper `definition` that gives these fields of CreateTable.
@@ -24,12 +24,10 @@ impl Writer<'_> {
             .unset("BillingMode")
             .filter(|it| it == "PAY_PER_REQUEST")?;
         let roles = Vec::from_iter(schema.list("").iter().map(|it| it.text("KeyType")));
-        matches!(roles[..], ["HASH"] | ["HASH", "RANGE"]).then_some(())?;
+        matches!(roles[..], [Some("HASH")] | [Some("HASH"), Some("RANGE")]).then_some(())?;
         let attributes = fields.list("AttributeDefinitions");
         let keys = step::key_names(fields).into_iter().map(|name| {
-            let attribute = attributes
-                .iter()
-                .find(|it| it.text("AttributeName") == name)?;
+            let attribute = attributes.iter().find(|it| it.is("AttributeName", name))?;
             Some(format!(
                 "{}: {}",
                 self.names.text(name),
@@ -82,8 +80,11 @@ impl Writer<'_> {
     }
 
     fn plain_invocation(&self, step: &Step) -> (String, Vec<String>) {
-        let (operation, input, client) = (step.operation(), &step.input, self.client(step));
-        let method = match super::shapes::is_known(operation, &step.fields()) {
+        let Some((operation, input)) = step.request() else {
+            unreachable!("{} is no request", step.label());
+        };
+        let client = self.client(step);
+        let method = match super::shapes::is_known(step) {
             true => format!("{client}.{}", snake_case(operation)),
             false => format!("sender({client}, {})", quoted(operation)),
         };
@@ -92,12 +93,10 @@ impl Writer<'_> {
             .filter(|_| operation == "CreateTable")
         {
             Some(definition) => (method, vec![format!("**{definition}")]),
-            None if step.is(Verb::Pages) => {
+            None if let Action::Pages(pages) = &step.action => {
                 let mut arguments = vec![method];
-                if step.collect.as_deref() != Some("/Items") {
-                    let fields = [&step.collect, &step.cursor, &step.as_input]
-                        .into_iter()
-                        .flatten();
+                if pages.collect != "/Items" {
+                    let fields = [&pages.collect, &pages.cursor, &pages.as_input];
                     arguments.extend(fields.map(|it| quoted(it.trim_start_matches('/'))));
                 }
                 (
@@ -125,22 +124,22 @@ impl Writer<'_> {
     /// Whether the token that boto3 makes up is as good as the step's.
     fn makes_token(&self, step: &Step) -> bool {
         let mut steps = self.sequence.iter();
-        let is_about_tokens = steps
-            .any(|it| it.wants_error() || any_string(it.expectation(), |it| it == "ClientToken"));
+        let is_about_tokens =
+            steps.any(|it| it.wants_error() || it.expects_text(|it| it == "ClientToken"));
         let tokens = self
             .sequence
             .iter()
-            .filter(|it| it.input.has("ClientToken"));
+            .filter(|it| it.input().has("ClientToken"));
         tokens.count() == 1
             && !is_about_tokens
-            && step.fault.is_none()
-            && super::shapes::is_known("ImportTable", &step.input)
+            && step.fault().is_none()
+            && super::shapes::is_known(step)
     }
 
     pub(super) fn is_repeated_batch(&self, step: &Step) -> bool {
-        step.operation() == "BatchWriteItem"
+        step.calls("BatchWriteItem")
             && step.polls()
-            && step.bind.is_empty()
+            && step.bound().next().is_none()
             && !step.wants_error()
             && !self.is_check
     }

@@ -5,6 +5,7 @@ use lookback_protocol::shape::{Kind, Shape, api};
 use serde_json::Value;
 
 use crate::json::Json;
+use crate::step::{Access, Step};
 
 const STATEMENT_FIELDS: [&str; 6] = [
     "Statement",
@@ -16,22 +17,19 @@ const STATEMENT_FIELDS: [&str; 6] = [
 ];
 
 /// The API model lacks the operations of PartiQL, whose requests are only ever valid ones.
-pub fn is_known(operation: &str, input: &Value) -> bool {
-    match api().ok().and_then(|it| it.operations.get(operation)) {
-        Some(operation) => fits(&operation.input, input),
-        None => {
-            matches!(
-                operation,
-                "ExecuteStatement" | "BatchExecuteStatement" | "ExecuteTransaction"
-            ) && input
-                .fields("")
-                .all(|it| STATEMENT_FIELDS.contains(&it.0.as_str()))
-        }
+pub fn is_known(step: &Step) -> bool {
+    let operation = step
+        .operation()
+        .and_then(|it| api().ok()?.operations.get(it));
+    let is_usual = |it: (&String, _)| STATEMENT_FIELDS.contains(&it.0.as_str());
+    match operation {
+        Some(operation) => fits(&operation.input, step.input()),
+        None => step.access() == Some(Access::Statement) && step.input().fields("").all(is_usual),
     }
 }
 
 fn is_variable(value: &Value) -> bool {
-    value.text("").starts_with("${")
+    value.as_str().is_some_and(|it| it.starts_with("${"))
 }
 
 fn fits(shape: &Shape, value: &Value) -> bool {

@@ -14,10 +14,10 @@ use super::delays::THROTTLES;
 use super::guard;
 use super::values::{Names, joined, quoted};
 use super::{layout, loops};
-use crate::json::{Json, Strings, any_string, only_field, segments};
+use crate::json::{Json, Strings, any_string, as_text, only_field, segments};
 
 use crate::sequence::Sequence;
-use crate::step::{self, Group, OWN, Step, Verb};
+use crate::step::{self, Action, OWN, Step};
 use crate::timing::PATIENCE_S;
 
 pub use time::needs_movable_clock;
@@ -55,16 +55,15 @@ pub(super) struct Writer<'s> {
 
 /// `finding` is what the last step has found.
 pub fn body(sequence: &Sequence, finding: Option<&Finding>) -> Body {
-    let has_time = |value: &Value| any_string(value, |it| it.ends_with("Time"));
+    let is_time = |it: &str| it.ends_with("Time");
     let mut writer = Writer {
         sequence,
         finding,
         names: Names::default(),
         level: 1,
         is_check: false,
-        reads_times: sequence.any(|it| {
-            it.bind.values().any(|it| it.ends_with("Time")) || has_time(it.expectation())
-        }),
+        reads_times: sequence
+            .any(|it| it.bound().any(|it| is_time(it.1)) || it.expects_text(is_time)),
         transient_errors: BTreeSet::new(),
         words: words(sequence),
         used_variables: sequence.iter().flat_map(step::variables).collect(),
@@ -93,10 +92,10 @@ pub fn body(sequence: &Sequence, finding: Option<&Finding>) -> Body {
     let own = Vec::from_iter(sequence.iter().filter(|it| !it.marks.is_sequel));
     let sequel = plain.split_off(own.len());
     let mut plain = plain.into_iter();
-    for steps in own.chunk_by(|one, next| one.marks.group == next.marks.group) {
+    for steps in own.chunk_by(|one, next| one.group() == next.group()) {
         let mut group = Vec::from_iter(plain.by_ref().take(steps.len()));
-        match steps.first().and_then(|it| it.marks.group) {
-            Some(Group(overlap, _)) => writer.overlap(overlap.name(), &group),
+        match steps.first().and_then(|it| it.group()) {
+            Some(it) => writer.overlap(it.overlap.name(), &group),
             None => {
                 let check = group.pop_if(|_| plain.len() == 0);
                 writer.steps(&group);
@@ -124,13 +123,14 @@ pub fn body(sequence: &Sequence, finding: Option<&Finding>) -> Body {
 }
 
 pub fn is_statement(step: &Step) -> bool {
-    step.operation().contains("Execute")
+    step.access() == Some(step::Access::Statement)
 }
 
 /// A step with only the marks that say how to wait.
 fn with_timing(step: &Step) -> Step {
     let mut plain = crate::source::encoded(step);
     plain.marks.timing = std::mem::take(&mut plain.marks).timing;
+    plain.change_call(|it| it.group = None);
     plain
 }
 
@@ -138,6 +138,12 @@ fn with_timing(step: &Step) -> Step {
 fn words(sequence: &Sequence) -> BTreeSet<String> {
     let mut words = BTreeSet::new();
     for step in &sequence.steps {
+        words.extend(
+            any_string(&json!([step.expectation(), step.always()]), |it| {
+                it == "crc"
+            })
+            .then(|| "crc".to_owned()),
+        );
         step.each_string(&mut |text| {
             let parts = text.split(|it: char| !it.is_ascii_alphanumeric() && !"_${}".contains(it));
             words.extend(
@@ -153,14 +159,14 @@ fn words(sequence: &Sequence) -> BTreeSet<String> {
 /// The table and the items of a batch that only puts items into one table.
 fn batch_of_puts(step: &Step) -> Option<(&str, Vec<Value>)> {
     if step.wants_error()
-        || step.caller.is_some()
-        || !step.bind.is_empty()
+        || step.caller().is_some()
+        || step.bound().next().is_some()
         || !step.marks.guards.is_empty()
-        || step.fault.is_some()
+        || step.fault().is_some()
     {
         return None;
     }
-    let (table, writes) = only_field(step.input.at("RequestItems"))?;
+    let (table, writes) = only_field(step.input().at("RequestItems"))?;
     Some((
         table,
         writes
@@ -235,7 +241,9 @@ impl Writer<'_> {
     /// Writes the leading steps as a loop, and returns their number.
     fn repeated(&mut self, steps: &[Step], forms: &[Value]) -> Option<usize> {
         let twice = || match steps {
-            [first, second, ..] if first == second && first.is(Verb::Call) => {
+            [first, second, ..]
+                if first == second && (first.call().is_some() || first.is_restart()) =>
+            {
                 Some((vec![first.clone()], 2))
             }
             _ => None,
@@ -244,8 +252,8 @@ impl Writer<'_> {
             .find_map(|it| loops::leading_steps(forms, it))
             .or_else(twice)?;
         let counts = |step: &Step| any_string(step, |it| it.contains("${count:"));
-        let mut pointers = round.iter().flat_map(|it| it.bind.values());
-        (!pointers.any(|it| it.contains("${count:"))).then_some(())?;
+        let mut pointers = round.iter().flat_map(|it| it.bound());
+        (!pointers.any(|it| it.1.contains("${count:"))).then_some(())?;
         self.line(&format!(
             "for {} in range({count}):",
             if round.iter().any(counts) { "i" } else { "_" }
@@ -262,11 +270,13 @@ impl Writer<'_> {
             self.note_delays(step);
             self.guard(step);
         }
-        let request =
-            |step: &Step| match step.wants_error() || step.observe || step.expect.has("/any_of") {
-                true => format!("response_of(lambda: {})", self.request(step)),
-                false => self.request(step),
-            };
+        let request = |step: &Step| match step.wants_error()
+            || step.observes()
+            || (step.has_alternatives() && !step.polls())
+        {
+            true => format!("response_of(lambda: {})", self.request(step)),
+            false => self.request(step),
+        };
         let requests =
             match loops::leading_steps(json!(steps).list(""), 1).filter(|it| it.1 == steps.len()) {
                 Some((round, count)) => format!(
@@ -275,12 +285,15 @@ impl Writer<'_> {
                 ),
                 None => joined(steps.iter().map(|it| format!("lambda: {}", request(it)))),
             };
-        self.check_body(first, &format!("{helper}({requests})"), &Value::Null);
+        self.check_body(first, &format!("{helper}({requests})"), None);
     }
 
     fn guard(&mut self, step: &Step) {
         for (kind, subject) in &step.marks.guards {
-            let (client, name) = (self.client(step), self.names.interpolated(subject.text("")));
+            let (client, name) = (
+                self.client(step),
+                self.names.interpolated(&as_text(subject)),
+            );
             self.line(&match &**kind {
                 "table" => format!("guard_table({client}, prefix, {name})"),
                 "new table" => format!("guard_table({client}, prefix, {name}, creates=True)"),
@@ -297,38 +310,41 @@ impl Writer<'_> {
     fn step(&mut self, step: &Step) {
         self.guard(step);
         self.wait_before(step);
-        let [name, bucket, start] = [Some(&step.name), step.bucket.as_ref(), step.prefix.as_ref()]
-            .map(|it| self.names.text(it.map_or("", String::as_str)));
-        match step.verb {
-            Verb::Wait => self.wait(step),
-            Verb::Let => self.assign(step),
-            Verb::Table => {
+        match &step.action {
+            Action::Wait(it) => self.wait(step, &it.wait_s),
+            Action::Let(_) => self.assign(step),
+            Action::Table(it) => {
                 self.note_stuck(step);
-                self.line(&match step.becomes.as_deref() {
-                    Some("ACTIVE") | None => format!("wait_for_table(ddb, {name})"),
-                    Some(status) => format!("wait_for_table(ddb, {name}, {})", quoted(status)),
+                let name = self.names.text(&it.table);
+                self.line(&match &*it.becomes {
+                    "ACTIVE" => format!("wait_for_table(ddb, {name})"),
+                    status => format!("wait_for_table(ddb, {name}, {})", quoted(status)),
                 });
             }
-            Verb::Items => self.items(step),
-            Verb::Export => self.export(step),
-            Verb::Put => {
-                let is_large = step.input.list("").len() >= LARGE_IMPORT_LINES;
+            Action::Items(it) => self.items(step, it),
+            Action::Export(it) => self.export(step, it),
+            Action::Put(it) => {
+                let is_large = step.sent().len() >= LARGE_IMPORT_LINES;
                 (self.words).extend(is_large.then(|| "lookback_large_import".to_owned()));
-                self.put(step);
+                self.put(step, it);
             }
-            Verb::Object => self.check_body(
-                step,
-                &format!("describe_object(s3, {bucket}, {name})"),
-                &step.expect,
-            ),
-            Verb::Objects => self.check_body(
-                step,
-                &format!("list_objects(s3, {name}, {start})"),
-                &step.expect,
-            ),
-            Verb::Call if step.fault.is_some() => self.step_with_fault(step),
-            Verb::Call | Verb::Pages => self.call(step),
-            Verb::Removed => {}
+            Action::Object(it) => {
+                let [bucket, key] = [&it.bucket, &it.object].map(|it| self.names.text(it));
+                let request = format!("describe_object(s3, {bucket}, {key})");
+                self.check_body(step, &request, step.expectation());
+            }
+            Action::Objects(it) => {
+                let start = self.names.text(it.prefix.as_deref().unwrap_or_default());
+                let request = format!(
+                    "list_objects(s3, {}, {start})",
+                    self.names.text(&it.objects)
+                );
+                self.check_body(step, &request, step.expectation());
+            }
+            Action::Restart(it) => self.restart(it),
+            Action::Call(it) if it.fault.is_some() => self.call_with_fault(step, &it.call),
+            Action::Call(_) | Action::Pages(_) => self.call(step),
+            Action::Round(_) | Action::Each(_) => unreachable!("a sequence is spelled out"),
         }
     }
 
@@ -339,7 +355,9 @@ impl Writer<'_> {
             Got::Status(status) => !has_ended(status),
             got => got
                 .string()
-                .map_or(step.is(Verb::Table), |it| !has_ended(&it)),
+                .map_or(matches!(step.action, Action::Table(_)), |it| {
+                    !has_ended(&it)
+                }),
         };
         if self.is_check && self.finding.is_some_and(is_stuck) {
             self.words.insert("lookback_stuck".to_owned());
@@ -353,7 +371,7 @@ impl Writer<'_> {
     }
 
     fn assign(&mut self, step: &Step) {
-        let mut open = Vec::from_iter(step.values.iter());
+        let mut open = Vec::from_iter(step.computed());
         if open
             .iter()
             .filter(|it| step::variables(it.1).contains("now"))
@@ -374,10 +392,8 @@ impl Writer<'_> {
     }
 
     pub fn used_bindings<'v>(&self, step: &'v Step) -> Vec<(&'v String, &'v String)> {
-        step.bind
-            .iter()
-            .filter(|it| self.used_variables.contains(it.0))
-            .collect()
+        let is_used = |it: &(&String, _)| self.used_variables.contains(it.0);
+        step.bound().filter(is_used).collect()
     }
 
     pub fn bind(&mut self, step: &Step, response: &str) {
@@ -386,13 +402,13 @@ impl Writer<'_> {
                 it.parse::<usize>()
                     .map_or_else(|_| quoted(&it), |it| it.to_string())
             });
-            let value = match step.observe {
+            let value = match step.observes() {
                 true => format!("optional({response}, [{}])", joined(path)),
                 false => path.fold(response.to_owned(), |value, it| format!("{value}[{it}]")),
             };
             self.names
                 .optional
-                .extend(step.observe.then(|| name.clone()));
+                .extend(step.observes().then(|| name.clone()));
             let name = self.names.define(name, name);
             self.line(&format!("{name} = {value}"));
         }
@@ -400,20 +416,19 @@ impl Writer<'_> {
 
     /// Asserts the conditions, or skips the test if the step only sets its scene.
     pub fn require(&mut self, step: &Step, conditions: &[String]) {
-        match step
-            .excuse()
-            .filter(|_| !step.polls() && !conditions.is_empty())
-        {
-            Some(reason) => {
+        match step.excuse() {
+            Some(reason) if !step.polls() && !conditions.is_empty() => {
                 self.line(&format!("if {}:", negation(conditions)));
                 self.level += 1;
                 self.line(&format!("pytest.skip({})", quoted(reason)));
                 self.level -= 1;
             }
-            None => conditions
-                .iter()
-                .for_each(|it| self.line(&format!("assert {it}"))),
+            _ => self.assert(conditions),
         }
+    }
+
+    pub fn assert(&mut self, conditions: &[String]) {
+        (conditions.iter()).for_each(|it| self.line(&format!("assert {it}")));
     }
 
     /// Repeats what `write` adds until it holds, if there is a time limit.

@@ -121,10 +121,8 @@ impl Names {
     }
 
     fn bytes(&self, value: &Value) -> String {
-        match (
-            BASE64_STANDARD.decode(value.text("")),
-            &pieces(value.text(""))[..],
-        ) {
+        let text = value.as_str().unwrap_or_default();
+        match (BASE64_STANDARD.decode(text), &pieces(text)[..]) {
             (Ok(bytes), _) if bytes.len() <= PART_CHARS_MAX / 4 => {
                 format!("b\"{}\"", bytes.escape_ascii()).replace("\\'", "'")
             }
@@ -209,8 +207,8 @@ impl Names {
             // The whole seconds of a time.
             "$first"
                 if second == "\".\""
-                    && let [Piece::Name(time), Piece::Text(".")] =
-                        pieces(arguments.text("/0"))[..] =>
+                    && let Some([Piece::Name(time), Piece::Text(".")]) =
+                        arguments.text("/0").map(pieces).as_deref() =>
             {
                 format!("str(int({}))", self.variable(time))
             }

@@ -1,6 +1,6 @@
 //! Measures how often a case fails, which says how often a candidate and a test have to run.
 
-use lookback_cases::case::Case;
+use lookback_cases::program::Program;
 use lookback_cases::run::CaseResult;
 
 use super::{Failing, NotReproduced, Shrinker};
@@ -49,7 +49,7 @@ impl Rate {
     }
 }
 
-impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
+impl<S: Fn(Program) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
     /// Runs a case until it has failed so many times.
     pub(super) async fn measure(
         &self,

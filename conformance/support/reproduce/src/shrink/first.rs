@@ -1,16 +1,18 @@
 //! Finds the first literal sequence that shows a failure, from which shrinking starts.
 
-use lookback_cases::case::Case;
+use std::collections::BTreeSet;
+
 use lookback_cases::finding::{Insight, StepKind};
+use lookback_cases::program::Program;
 use lookback_cases::run::CaseResult;
 
 use super::{Failing, NotReproduced, Shrinker, chance, is_worth_asking};
 use crate::sequence::Sequence;
-use crate::step::{Access, Step, Verb};
+use crate::step::{self, Access};
 use crate::subject::Subject;
 use crate::symptom::Failure;
-use crate::tidy::tidied;
-use crate::{edit, field, oracle, start};
+
+use crate::{edit, field, oracle, start, tidy};
 
 /// How often the first candidate is freed from steps that the service gets wrong for other reasons.
 const DETOURS_MAX: usize = 12;
@@ -54,7 +56,7 @@ fn guesses(sequence: Sequence, failure: &Failure, is_flaky: bool) -> Vec<Sequenc
     guesses
 }
 
-impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
+impl<S: Fn(Program) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
     /// Which of the steps of a loop or of a round of generated writes has failed, and how.
     async fn locate(
         &self,
@@ -62,17 +64,16 @@ impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
         positions: &[usize],
         failure: &Failure,
     ) -> Option<(usize, Failure)> {
-        let idle = || Step::wait(0);
+        let idle = || step::wait(0.0);
         let steps = whole.iter().enumerate().take(positions.last()? + 1);
-        let steps = steps.map(|(position, it)| match start::unchecked(it) {
-            _ if positions.contains(&position) => it.clone(),
-            plain if plain.is(Verb::Removed) => idle(),
-            plain => plain,
+        let steps = steps.map(|(position, it)| match positions.contains(&position) {
+            true => it.clone(),
+            false => start::unchecked(it).unwrap_or_else(idle),
         });
         let mut sequence = whole.with_steps(steps.collect());
         for _ in 0..DETOURS_MAX {
-            let case = sequence.case(self.clause)?;
-            let failures = Failure::all_of(&(self.service)(case).await?.failure?);
+            let program = sequence.program(self.clause)?;
+            let failures = Failure::all_of(&(self.service)(program).await?.failure?);
             let own = || {
                 failures.iter().filter_map(|it| {
                     Some((it.0.step.index.filter(|it| positions.contains(it))?, it))
@@ -117,9 +118,7 @@ impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
         let mut why = NotReproduced::ByModel;
         for is_flaky in [false, true] {
             for ending in endings {
-                let Some(mut sequence) = ending.of(whole, &failure.0) else {
-                    continue;
-                };
+                let mut sequence = ending.of(whole, &failure.0);
                 // Chance may pick another item in each run.
                 sequence.subject = Subject::of(&sequence, &failure).filter(|_| !is_flaky);
                 // A guess must not turn the error that the check expects into another one.
@@ -180,13 +179,14 @@ impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
     ) -> Result<Failing, NotReproduced> {
         let mut confirmed = Err(NotReproduced::ByModel);
         for _ in 0..DETOURS_MAX {
-            let Some((mut completed, rejections)) =
+            let Some((completed, rejections)) =
                 self.heard(oracle::completed(sequence).await).flatten()
             else {
                 break;
             };
             let seen = self.run(&completed, like, is_strict).await;
-            let positions = Vec::from_iter(seen.earlier.iter().filter_map(|it| it.0.step.index));
+            let positions =
+                BTreeSet::from_iter(seen.earlier.iter().filter_map(|it| it.0.step.index));
             confirmed = match seen.same {
                 Some(failure) => Ok(Failing {
                     sequence: completed.clone(),
@@ -197,32 +197,26 @@ impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
                 None => confirmed.or(Err(NotReproduced::ByService)),
             };
             let mut failed = positions.iter().filter_map(|it| completed.steps.get(*it));
-            if failed.any(|it| it.access() == Access::Statement)
+            if failed.any(|it| it.access() == Some(Access::Statement))
                 && let Some(plain) =
                     edit::without_statements(&completed).filter(|it| *it != completed)
             {
                 sequence = plain;
                 continue;
             }
-            let tables = completed.tables();
-            for position in &positions {
-                edit::delete(*position)(&mut completed);
-            }
-            match tidied(completed, &tables).filter(|_| !positions.is_empty() && !self.is_stopped())
-            {
+            let goes_on = !positions.is_empty() && !self.is_stopped();
+            match tidy::without(completed, &positions).filter(|_| goes_on) {
                 Some(rest) => sequence = rest,
                 None => break,
             }
         }
         let failing = confirmed?;
-        let case = failing
-            .sequence
-            .case(self.clause)
-            .ok_or(NotReproduced::ByModel)?;
+        let program = failing.sequence.program(self.clause);
+        let program = program.ok_or(NotReproduced::ByModel)?;
         self.variants.clear();
         for variant in oracle::VARIANTS {
-            if !is_worth_asking(variant, &case)
-                || self.heard(oracle::allows(variant, &case).await) == Some(true)
+            if !is_worth_asking(variant, &program)
+                || self.heard(oracle::allows(variant, &program).await) == Some(true)
             {
                 self.variants.push(variant);
             } else if variant == 0 || !is_whole {

@@ -1,11 +1,11 @@
 //! Finds the first wrong step of a shrunk case, if its check has only seen a consequence.
 
-use lookback_cases::case::Case;
+use lookback_cases::program::Program;
 use lookback_cases::run::CaseResult;
 
 use super::{Failing, Shrinker, first};
 use crate::sequence::Sequence;
-use crate::step::{Step, Verb};
+use crate::step;
 use crate::{literal, oracle};
 
 /// For each restored or imported table that is used further, the steps up to a check of its items.
@@ -14,13 +14,10 @@ fn checks_of_copies(sequence: &Sequence) -> Vec<Sequence> {
     let checks = setup.iter().enumerate().filter_map(|(position, step)| {
         let copy = step.created_copy()?;
         let end = sequence.after_polls(position).min(setup.len());
-        let is_checked = end == setup.len()
-            && check.is(Verb::Items)
-            && check.name == copy
-            && check.index.is_none();
+        let is_checked = end == setup.len() && check.scanned() == Some((copy, None));
         let mut steps = setup.get(..end).filter(|_| !is_checked)?.to_vec();
         let at_s = steps.last()?.marks.at_s;
-        steps.push(Step::items(copy).with(|it| it.marks.at_s = at_s));
+        steps.push(step::items(copy, None, Vec::new()).with(|it| it.marks.at_s = at_s));
         Some(Sequence {
             subject: None,
             ..sequence.with_steps(steps)
@@ -29,7 +26,7 @@ fn checks_of_copies(sequence: &Sequence) -> Vec<Sequence> {
     checks.collect()
 }
 
-impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
+impl<S: Fn(Program) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
     /// A case that ends at an earlier step which `best` needs, and which the service gets wrong.
     pub(super) async fn origin(&mut self, best: &Failing) -> Option<Failing> {
         let mut wrong = best
@@ -49,10 +46,8 @@ impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
             }
         }
         let (sequence, failure) = wrong.filter(|_| !self.has_ended())?;
-        let whole = Sequence {
-            is_scenario: sequence.is_scenario,
-            ..literal::sequence(&sequence.case(self.clause)?, first::last_step(&failure))?
-        };
+        let (program, last) = (sequence.program(self.clause)?, first::last_step(&failure));
+        let whole = literal::of_program(&program, last, sequence.is_scenario)?;
         let before = (self.variants.clone(), self.repeats);
         let origin = Box::pin(self.first(&whole, &failure)).await.ok();
         match origin {

@@ -2,13 +2,13 @@
 
 use std::sync::atomic::Ordering;
 
-use lookback_cases::case::Case;
 use lookback_cases::finding::{Got, Insight};
+use lookback_cases::program::Program;
 use lookback_cases::run::CaseResult;
 
 use super::{Failing, NotReproduced, Shrinker};
 use crate::sequence::Sequence;
-use crate::step::{Access, Step};
+use crate::step::{self, Access};
 use crate::symptom::Failure;
 
 /// A hasty wait on a real clock. The times before and after it are still in different seconds.
@@ -25,7 +25,7 @@ pub(super) struct Seen {
     pub earlier: Vec<Failure>,
 }
 
-impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
+impl<S: Fn(Program) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
     /// Runs a sequence until its check fails `like` another, or as often as chance may need. Unless it `is_strict`, another kind of
     /// step may have seen that failure.
     pub(super) async fn run(&self, sequence: &Sequence, like: &Failure, is_strict: bool) -> Seen {
@@ -55,7 +55,7 @@ impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
             .flatten();
         self.was_hasty.fetch_or(hasty.is_some(), Ordering::Relaxed);
         let sequence = hasty.as_ref().unwrap_or(sequence);
-        let (case, last) = (sequence.case(self.clause)?, sequence.setup().len());
+        let (program, last) = (sequence.program(self.clause)?, sequence.setup().len());
         let tries = self.tries.fetch_add(1, Ordering::Relaxed);
         (self.limits.progress)(tries, sequence.steps.len());
         (self.restarts).fetch_add(sequence.restart_count(), Ordering::Relaxed);
@@ -63,7 +63,7 @@ impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
             self.waited_s
                 .fetch_add(sequence.waits_s() as u32, Ordering::Relaxed);
         }
-        let result = (self.service)(case).await?;
+        let result = (self.service)(program).await?;
         if matches!(like.0.got, Got::NoResponse { .. }) && result.lost_its_connection() {
             let same = Some(like.clone());
             return Some(Seen {
@@ -125,15 +125,15 @@ impl<S: Fn(Case) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
 /// would otherwise do in full. On a real clock it keeps no margins, which few emulators need.
 fn hasty(sequence: &Sequence, has_movable_clock: bool) -> Option<Sequence> {
     let (mut steps, mut check) = (sequence.setup().to_vec(), sequence.check().clone());
-    let is_listing = check.access() == Access::Listing;
-    if (check.polls() || check.index.is_some()) && (check.reads_items() || is_listing) {
-        let wait = Step::wait(check.within_s.as_f64().unwrap_or(30.0));
+    let is_listing = check.access() == Some(Access::Listing);
+    if (check.polls() || check.index().is_some()) && (check.reads_items() || is_listing) {
+        let wait = step::wait(check.within_s().unwrap_or(30.0));
         steps.extend(has_movable_clock.then_some(wait));
-        check.within_s = if has_movable_clock { 0.1 } else { 1.0 }.into();
+        check.set_within_s(if has_movable_clock { 0.1 } else { 1.0 });
     }
     for step in &mut steps {
         if !has_movable_clock && step.length_s() > HASTY_WAIT_S {
-            step.wait_s = HASTY_WAIT_S.into();
+            step.action = lookback_cases::program::build::wait(HASTY_WAIT_S);
         }
     }
     steps.push(check);

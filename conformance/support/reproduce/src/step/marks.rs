@@ -10,7 +10,7 @@ pub struct Marks {
     pub origin: Option<usize>,
     /// The seconds that the original case had waited by then.
     pub at_s: Option<f64>,
-    pub group: Option<Group>,
+
     /// On a write that races with others: the variable that gets the winner's value.
     pub winner: Option<String>,
     /// On a read that the runner adds to a Scan: how a finding names it.
@@ -42,24 +42,4 @@ pub struct Timing {
     pub awaited: Vec<String>,
     /// On an incremental export: short waits make its period shorter than DynamoDB allows, which the service accepts.
     pub has_short_period: bool,
-}
-
-/// How a step overlaps with its neighbours, and the origin of the first of them.
-#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Group(pub Overlap, pub usize);
-
-#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
-pub enum Overlap {
-    Meanwhile,
-    Together,
-}
-
-impl Overlap {
-    /// Its field in a case file, and its helper in a test.
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Meanwhile => "meanwhile",
-            Self::Together => "together",
-        }
-    }
 }

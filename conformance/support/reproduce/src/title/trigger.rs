@@ -45,7 +45,10 @@ fn character(letter: char) -> String {
 fn description(value: &Value) -> Option<String> {
     let value = Bindings::new().value(value).ok()?;
     let (kind, content) = only_field(&value)?;
-    let (text, bytes) = (content.text(""), content.to_string().len());
+    let (text, bytes) = (
+        content.as_str().unwrap_or_default(),
+        content.to_string().len(),
+    );
     let mut unusual = Vec::from_iter(text.chars().filter(|it| !it.is_ascii_alphanumeric()));
     unusual.dedup();
     let digits = text.chars().filter(char::is_ascii_digit).count();
@@ -73,15 +76,15 @@ impl Reproduction {
     /// The fault of its check, or else its last. Shrinking tries first whether a failure needs any.
     fn fault(&self) -> Option<String> {
         let mut steps = self.sequence.steps.iter().rev();
-        let (step, fault) = steps.find_map(|it| Some((it, it.fault?)))?;
+        let (step, fault) = steps.find_map(|it| Some((it, it.fault()?)))?;
         let is_named = matches!(
             self.failure.0.harm(),
             Some(Harm::Crash | Harm::StuckJob { .. } | Harm::SecondJob { .. })
         );
         let when = match step.operation() {
-            _ if step.input.has("load") => " under writes".to_owned(),
-            _ if is_named || self.applies_retry() || step.is_restart() => String::new(),
-            operation => format!(" during {operation}"),
+            _ if step.is_under_load() => " under writes".to_owned(),
+            Some(operation) if !is_named && !self.applies_retry() => format!(" during {operation}"),
+            _ => String::new(),
         };
         Some(format!("after a {}{when}", fault.noun()))
     }
@@ -90,10 +93,10 @@ impl Reproduction {
     pub(super) fn applies_retry(&self) -> bool {
         let setup = self.sequence.setup();
         let is_retried = |step: &Step| {
-            let copies = Vec::from_iter(setup.iter().filter(|it| it.input == step.input));
-            step.input.has("ClientRequestToken")
-                && (copies.len() > 1 || step.fault.is_some_and(|it| it != Fault::LostRequest))
-                && copies.iter().all(|it| it.expect.is_null())
+            let copies = Vec::from_iter(setup.iter().filter(|it| it.input() == step.input()));
+            step.input().has("ClientRequestToken")
+                && (copies.len() > 1 || step.fault().is_some_and(|it| it != Fault::LostRequest))
+                && copies.iter().all(|it| it.expected_once().is_none())
         };
         self.is_minimal
             && self.has_wrong_live_items()
@@ -111,7 +114,7 @@ impl Reproduction {
         }
         let (sequence, setup) = (&self.sequence, self.sequence.setup());
         let write = || {
-            let write = setup.iter().rfind(|it| it.writes_items())?.operation();
+            let write = setup.iter().rfind(|it| it.writes_items())?.operation()?;
             match write {
                 _ if !self.has_wrong_live_items() => None,
                 _ if sequence.is_concurrent() => Some("after concurrent writes".to_owned()),
@@ -131,7 +134,7 @@ impl Reproduction {
             ))
         };
         let disturbance = || {
-            let mut calls = setup.iter().map(Step::operation);
+            let mut calls = setup.iter().filter_map(|it| it.operation());
             let call = calls.rfind(|it| DISTURBANCES.contains(it) && *it != self.operation())?;
             Some(format!("after {call}"))
         };
@@ -174,11 +177,11 @@ impl Reproduction {
         let (setup, check) = (self.sequence.setup(), self.check());
         let is_of_items = self.failure.mismatch().is_some() && self.failure.job_failure().is_none();
         self.failure.0.recovery_path()?;
-        (self.is_minimal && is_of_items && check.changes.is_null()).then_some(())?;
-        let captures = |it: &Step| margins::notes_time(it) || it.operation() == "CreateBackup";
+        (self.is_minimal && is_of_items && !check.checks_records()).then_some(())?;
+        let captures = |it: &Step| margins::notes_time(it) || it.calls("CreateBackup");
         let later = setup.iter().skip(setup.iter().rposition(captures)?);
         let mut writes = later.filter(|it| it.writes_items());
         let write = writes.find(|it| step::tables(*it).is_disjoint(&step::tables(check)))?;
-        Some(write.operation())
+        write.operation()
     }
 }

@@ -19,12 +19,16 @@ const LOSES_ONLY_ITEM: Defect = |_, _, _, body| {
 };
 
 async fn failure(case: &Case, defect: Defect) -> Failure {
-    let findings = run(case.clone(), defect).await.unwrap().failure.unwrap();
+    let findings = run(case.program(), defect).await.unwrap().failure.unwrap();
     Failure::all_of(&findings).remove(0)
 }
 
 async fn fails(shrunk: &Reproduction, defect: Defect) -> bool {
-    run(shrunk.case().unwrap(), defect).await.unwrap().verdict == Verdict::Fail
+    run(shrunk.case().unwrap().program(), defect)
+        .await
+        .unwrap()
+        .verdict
+        == Verdict::Fail
 }
 
 #[tokio::test]
@@ -214,10 +218,10 @@ async fn a_race_repeats_and_keeps_only_writes_whose_order_does_not_matter() {
     file["together"] = json!({ "0": 1 });
     let case = load::parse("file/own", "own.json", &file.to_string()).unwrap();
     let failure = failure(&case, ADDS_ITEM).await;
-    let service = |case: Case| match case
-        .source
+    let service = |case: Program| match case
+        .file()
         .get("together")
-        .filter(|_| case.source.to_string().contains("ADD"))
+        .filter(|_| case.file().to_string().contains("ADD"))
     {
         Some(_) => run(case, |_, _, _, body| {
             let items = body.get_mut("Items").and_then(Value::as_array_mut);

@@ -116,8 +116,9 @@ fn period() -> Case {
 
 /// Shrinks [`period`] on a service that makes full exports in place of incremental ones, if their period is long enough.
 async fn shrunk_period(period_s_min: f64) -> String {
-    let service = |case: Case| {
-        let mut file = case.source;
+    let service = |program: Program| {
+        let mut file = program.file();
+        file["title"] = json!("t");
         let steps = file["steps"].as_array_mut().unwrap();
         let waits_s: f64 = steps.iter().filter_map(|it| it["wait_s"].as_f64()).sum();
         for input in steps
@@ -130,11 +131,13 @@ async fn shrunk_period(period_s_min: f64) -> String {
             });
         }
         run(
-            load::parse("file/own", "own.json", &file.to_string()).unwrap(),
+            load::parse("file/own", "own.json", &file.to_string())
+                .unwrap()
+                .program(),
             |_, _, _, _| {},
         )
     };
-    let findings = service(period()).await.unwrap().failure.unwrap();
+    let findings = service(period().program()).await.unwrap().failure.unwrap();
     let failure = Failure::all_of(&findings).remove(0);
     let shrunk = Box::pin(reproduce(&period(), &failure, LIMITS, service)).await;
     text(&shrunk.unwrap(), "CONSISTENCY-007")
@@ -163,7 +166,7 @@ async fn a_test_that_would_always_be_skipped_is_not_written() {
             .into_iter()
             .for_each(|it| *it = json!(1));
     };
-    let findings = run(case.clone(), stays).await.unwrap().failure.unwrap();
+    let findings = run(case.program(), stays).await.unwrap().failure.unwrap();
     let mut failures = Failure::all_of(&findings).into_iter();
     let failure = failures.find(|it| it.0.step.index == Some(6)).unwrap();
     for has_forced_clock in [false, true] {

@@ -28,7 +28,7 @@ pub fn is_comparable(args: &CheckArgs, case: &Case, expectations: Option<&Expect
             !is_too_long && !case.needs.contains(&Need::MovableClock)
         }
         Some("") if !args.update_expectations => {
-            !is_too_long || case.waits_s_without_lag() > args.wait_s_max()
+            !is_too_long || case.program().waits_s_without_lag() > args.wait_s_max()
         }
         _ => true,
     }

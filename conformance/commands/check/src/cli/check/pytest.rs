@@ -21,9 +21,10 @@ use crate::case::Case;
 use crate::cli::args::CheckArgs;
 use crate::finding::{Findings, Insight};
 use crate::report::{Judged, JudgedCase, causes};
-use crate::run::{CaseResult, Options, judge_case};
+use crate::run::{CaseResult, Options, judge_program};
 use crate::target::Target;
 use crate::words;
+use lookback_cases::program::Program;
 
 /// The most runs on the service for one test.
 const TRIES_MAX: u32 = 1500;
@@ -52,7 +53,7 @@ struct Service<'a> {
 }
 
 impl Service<'_> {
-    async fn run(&self, case: Case) -> Option<CaseResult> {
+    async fn run(&self, program: Program) -> Option<CaseResult> {
         let (number, target) = {
             let (number, instance) = &mut *self.state.lock().await;
             *number += 1;
@@ -62,7 +63,7 @@ impl Service<'_> {
             };
             (*number, target)
         };
-        Box::pin(judge_case(&*target, &case, number, self.options))
+        Box::pin(judge_program(&*target, &program, number, self.options))
             .await
             .ok()
     }

@@ -9,7 +9,7 @@ use lookback_gate::baseline::{Entry, Sides, Standing};
 use super::Sources;
 use super::sides::{self, SHOWN_CHARS_MAX};
 use crate::case::Case;
-use crate::case::paths::flattened;
+use crate::case::step::flattened;
 use crate::check::Sighting;
 use crate::corpus::Corpus;
 use crate::finding::{Aspect, Finding, Insight, Tier, mask_volatile};

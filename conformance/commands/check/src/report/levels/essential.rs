@@ -8,6 +8,7 @@
 //! - Tables have their status, keys and indexes, recovery is on when enabled, and the checksums and counts of exports agree.
 //! - Settings read back in the groups `infrastructure` and `restored-settings`.
 
+use lookback_cases::json::{Json, anywhere};
 use serde_json::Value;
 
 use super::Level;
@@ -58,7 +59,7 @@ impl Level {
             .as_ref()
             .is_some_and(|it| ReasonKind::parse(it).is_state_not_reached());
         match verdict {
-            _ if case.unspecified.is_some() || has_field(&case.source, needs_kms) => None,
+            _ if case.unspecified.is_some() || has_field(case, needs_kms) => None,
             Verdict::Pass => Some(verdict),
             // Ignore a case that failed on weak evidence, never reached the state under test, or has no known right response. A
             // `data-*` case is not ignored for these reasons: it counts even if it could not compare its items.
@@ -83,7 +84,7 @@ impl Level {
         let is_demanding = !case.needs.is_empty() || case.is_slow() || case.waits_s() > wait_s_max;
         (self.name == "restores" && is_demanding)
             || (self.name == "exports" && case.needs.contains(&Need::TwoRegions))
-            || has_field(&case.source, |name, _| name.starts_with("SSESpecification"))
+            || has_field(case, |name, _| name.starts_with("SSESpecification"))
     }
 }
 
@@ -93,14 +94,9 @@ fn needs_kms(name: &str, value: &Value) -> bool {
 }
 
 /// Whether an object at any depth has such a field.
-fn has_field(value: &Value, is_it: fn(&str, &Value) -> bool) -> bool {
-    match value {
-        Value::Object(fields) => fields
-            .iter()
-            .any(|(name, it)| is_it(name, it) || has_field(it, is_it)),
-        Value::Array(values) => values.iter().any(|it| has_field(it, is_it)),
-        _ => false,
-    }
+fn has_field(case: &Case, is_it: fn(&str, &Value) -> bool) -> bool {
+    let has_it = |value: &Value| value.fields("").any(|(name, it)| is_it(name, it));
+    case.program().any_value(|it| anywhere(it, &has_it))
 }
 
 /// Whether a difference counts against the case's conformance level.

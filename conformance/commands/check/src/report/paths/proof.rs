@@ -2,7 +2,7 @@
 //!
 //! Without that, a service that copies the live table whenever it is asked for the past would pass.
 
-use crate::case::paths::flattened;
+use crate::case::step::flattened;
 use crate::case::{CallStep, Case, Step};
 use crate::finding::RecoveryPath;
 

@@ -97,7 +97,8 @@ pub(super) fn live_defect(
     let follows_a_loss = first_loss.is_some() && entry.step.index > first_loss;
     // The same holds for a copy that lacks an index. Its source has had each kind of generated write before.
     let writes_to_a_copy = entry.step.kind == StepKind::GeneratedWrites
-        && (entry.step.index).is_some_and(|it| RecoveryPath::last_started(case, it).is_some());
+        && (entry.step.index)
+            .is_some_and(|it| RecoveryPath::last_started(&case.program(), it).is_some());
     let is_own =
         entry.blamed == Blamed::Step && !follows_a_loss && !corpus.strength(case).is_weak();
     if writes_to_a_copy || !(is_own || entry.blamed.is_live_table()) {

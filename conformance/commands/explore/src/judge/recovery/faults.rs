@@ -12,10 +12,7 @@ use crate::run::recovery::Execution;
 impl Execution {
     /// Puts the fault into the cause of a finding that needs it.
     pub(super) fn name_fault(&self, finding: &mut Finding) {
-        let (Some(fault), Some(control)) = (
-            self.program.origins().find_map(|it| it.fault),
-            &self.without_faults,
-        ) else {
+        let (Some(fault), Some(control)) = (self.case.faults().next(), &self.without_faults) else {
             return;
         };
         let own = finding.failure.as_ref().map(|it| &it.0);
@@ -65,8 +62,8 @@ impl Execution {
             .filter(|it| it.harm().is_some());
         let harmed = Vec::from_iter(harmed.filter_map(|it| it.step.index));
         let mut counts = BTreeMap::new();
-        for (step, origin) in self.program.origins().enumerate() {
-            if let Some(fault) = origin.fault
+        for (step, action) in self.case.steps.iter().enumerate() {
+            if let Some(fault) = action.fault()
                 && (harmed.contains(&step) || self.run.trail.has_passed(&format!("steps/{step}")))
             {
                 *counts.entry(fault).or_default() += 1;

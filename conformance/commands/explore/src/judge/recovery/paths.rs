@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use lookback_cases::case::Step as CaseStep;
 use lookback_cases::finding::RecoveryPath as Path;
+use lookback_cases::program::Action;
 use lookback_cases::tier::Tier;
 use lookback_gate::evidence::Coverage;
 use lookback_machine::Origin;
@@ -84,7 +84,7 @@ impl Execution {
             // A path that has passed on what the live table showed is right, but another's loss says nothing.
             let is_right = match origin.path {
                 Some(_) => origin.compares_items && own.iter().all(|it| it.is_of_live_table),
-                None => matches!(written, CaseStep::Items(_)) && own.is_empty(),
+                None => matches!(written, Action::Items(_)) && own.is_empty(),
             };
             // A difference that is no finding, since it may be a consequence, leaves its step unjudged.
             let is_dropped = own.is_empty() && differing.contains(&Some(step));

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use lookback_cases::case::fault::Fault;
 use lookback_cases::finding::RecoveryPath;
 use lookback_cases::tier::Tier;
+use lookback_cases::verdict::trail::NotCompared;
 use lookback_gate::evidence::Coverage;
 use lookback_reproduce::replay::{Outcome, Replayed};
 use lookback_traffic::recovery::Program;
@@ -171,6 +172,9 @@ pub struct Summary {
     /// The reason for each program or saved case that ended inconclusively, and for each program that also fails on the
     /// reference model.
     pub not_compared: Vec<String>,
+    /// For each reason, how often the fields of a response could not be compared with the reference model's.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) fields_not_compared: BTreeMap<NotCompared, u64>,
     /// What clean-up could not delete.
     pub leftovers: Vec<String>,
     /// Why the run ended early.

@@ -7,21 +7,20 @@
 //! none.
 
 use futures::future::BoxFuture;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::env::Env;
 use super::session::Session;
 use super::twins::read_twin;
 use crate::blame;
 use crate::blame::trace::Subject;
-use crate::case::Step;
-use crate::case::generated::WRITE;
-use crate::case::paths::{calls, flattened};
-use crate::case::step::as_call;
-use crate::finding::{Blamed, RecoveryPath, Tier};
+use crate::case::fault::RESTART;
+use crate::case::paths::compares_data;
+use crate::finding::{Blamed, RecoveryPath};
 use crate::journal::Stop;
 use crate::json::elements;
 use crate::judge::wrong::Compared;
+use crate::program::{Action, flattened};
 use crate::recording::earlier_releases::Added;
 use crate::run::Answer;
 use crate::run::observe::reads::get_item;
@@ -70,18 +69,19 @@ pub(super) struct Before {
 impl Controls {
     /// Also returns the transcript, unless the case takes no recovery path.
     pub fn of(env: Env<'_>, plan: &AttemptPlan) -> (Self, Option<Transcript>) {
-        let (case, other_region) = (env.case, &env.target.describe().identities.other_region);
-        let compares_items = Tier::of_case(case) == Tier::Data;
-        let has_bystanders = compares_items && BYSTANDER_EVENTS.iter().any(|it| calls(case, it));
+        let (program, other_region) = (env.program, &env.target.describe().identities.other_region);
+        let compares_items = program.steps.iter().any(compares_data);
+        let has_bystanders =
+            compares_items && BYSTANDER_EVENTS.iter().any(|it| program.has_call(it));
         let takes_a_path = has_bystanders
-            || (case.takes_detours() && !case.is_story())
-            || !RecoveryPath::all_of(case).is_empty();
+            || (program.takes_detours && !program.is_story())
+            || !RecoveryPath::all_in(program).is_empty();
         let has_transcript = env.journal.does(Added::TRANSCRIPT, takes_a_path);
         let can_read = env.journal.does(Added::CONTROLS, takes_a_path);
         let reads_first = can_read
-            && case.unspecified.is_none()
+            && program.unspecified.is_none()
             && compares_items
-            && (plan.reads_bulk_controls || !case.has_bulk_data());
+            && (plan.reads_bulk_controls || !program.has_bulk_data());
         let mut transcript = Transcript::new(other_region, reads_first);
         transcript.omits = env.journal.omissions(takes_a_path);
         let controls = Self {
@@ -91,37 +91,38 @@ impl Controls {
         (controls, has_transcript.then_some(transcript))
     }
 
-    pub fn after_step(&mut self, step: &Step) {
+    pub fn after_step(&mut self, step: &Action) {
         let is_beside_job = &mut self.is_beside_job;
         *is_beside_job = match step {
-            Step::Call(it) if starts_job(&it.call) => true,
-            Step::Call(it) => *is_beside_job && is_read(&it.call) && it.until.is_none(),
-            step => *is_beside_job && matches!(step, Step::Let(_)),
+            Action::Call(it) if starts_job(&it.call) => true,
+            Action::Call(it) => *is_beside_job && is_read(&it.call) && it.until.is_none(),
+            step => *is_beside_job && matches!(step, Action::Let(_)),
         };
     }
 }
 
 /// If the first of these steps starts a job, reads what the calls that follow at once will need.
-pub async fn before_step(session: &mut Session<'_>, steps: &[Step]) {
-    let first = steps.first().and_then(as_call);
+pub async fn before_step(session: &mut Session<'_>, steps: &[Action]) {
+    let first = steps.first().and_then(Action::call);
     if session.controls.is_beside_job || !first.is_some_and(|it| starts_job(&it.call)) {
         return;
     }
     let mut states = Vec::new();
-    let later = steps.iter().filter(|it| !matches!(it, Step::Let(_)));
-    for call in later.map_while(as_call).skip(1) {
-        let operation = if call.call == WRITE {
-            "PutItem"
-        } else {
-            &call.call
+    let later = steps.iter().filter(|it| !matches!(it, Action::Let(_)));
+    for step in later.skip(1) {
+        let (operation, input) = match step {
+            Action::Call(it) => (it.call.as_str(), it.input.clone()),
+            Action::Round(it) => ("PutItem", json!(it.input)),
+            Action::Restart(it) => (RESTART, json!(it.input)),
+            _ => break,
         };
-        let input = session.bindings.value(&call.input).unwrap_or_default();
+        let input = session.bindings.value(&input).unwrap_or_default();
         let request = Request::of(operation, &input);
         if let Some(transcript) = session.transcript() {
             states.extend(transcript.states_ended_by(&request));
             states.extend(transcript.states_to_read_before(&request));
         }
-        if writes_items(operation) || call.until.is_some() {
+        if writes_items(operation) || step.polls() {
             break;
         }
     }
@@ -352,10 +353,10 @@ async fn look_up(
 /// The items that the steps of the case expect.
 fn listed_items(session: &Session<'_>) -> Vec<Value> {
     let mut items = Vec::new();
-    for step in flattened(&session.env.case.steps) {
+    for step in flattened(&session.env.program.steps) {
         match step {
-            Step::Items(it) => items.extend(it.are.iter().chain(&it.contain).flatten()),
-            Step::Export(it) => items.extend(it.are.iter().chain(&it.contain).flat_map(elements)),
+            Action::Items(it) => items.extend(it.are.iter().chain(&it.contain).flatten()),
+            Action::Export(it) => items.extend(it.are.iter().chain(&it.contain).flat_map(elements)),
             _ => {}
         }
     }

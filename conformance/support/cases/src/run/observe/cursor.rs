@@ -2,9 +2,8 @@
 
 use std::fmt;
 
-use crate::case::Step;
-use crate::case::kinds::kind_of;
 use crate::finding::{StepId, StepKind};
+use crate::program::Action;
 
 /// It prints as the name of the step, such as `steps/2 CreateBackup`.
 #[derive(Default)]
@@ -37,8 +36,8 @@ impl Cursor {
         self.path.push(index);
     }
 
-    pub fn begin(&mut self, step: &Step) {
-        (self.label, self.kind) = (step.label(), kind_of(step));
+    pub fn begin(&mut self, step: &Action) {
+        (self.label, self.kind) = (step.label(), step.kind());
     }
 
     pub fn leave(&mut self) {

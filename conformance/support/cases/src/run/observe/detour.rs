@@ -10,14 +10,15 @@ use super::poll::{Poll, is_item_operation};
 use super::scratch_model::{Keyed, on_the_model};
 use super::session::Session;
 use super::twins::try_write;
+use crate::case::CallStep;
 use crate::case::paths::is_data_case_id;
-use crate::case::{CallStep, Step};
 use crate::finding::{Finding, StepKind, Wanted};
 use crate::journal::Stop;
 use crate::json::body_of;
 use crate::judge::agreement::key_names;
 use crate::judge::response::statement_errors;
 use crate::pattern::item::has;
+use crate::program::Action;
 use crate::recording::earlier_releases::Added;
 use crate::run::Answer;
 use crate::run::observe::reads::{delete_item, get_item, put_item};
@@ -52,12 +53,12 @@ pub struct Detours {
 }
 
 /// Lets a case go on after a write that prepares a recovery has ended with `stop`, if it can.
-pub async fn past_write(session: &mut Session<'_>, step: &Step, stop: Stop) -> Result<(), Stop> {
-    let Step::Call(call) = step else {
+pub async fn past_write(session: &mut Session<'_>, step: &Action, stop: Stop) -> Result<(), Stop> {
+    let Action::Call(call) = step else {
         return Err(stop);
     };
     let is_plain = call.raw.is_none() && call.caller.is_none() && call.bind.is_empty();
-    let is_judged = session.env.case.unspecified.is_none() && session.missing_variable.is_none();
+    let is_judged = session.env.program.unspecified.is_none() && session.missing_variable.is_none();
     if !(writes_items(&call.call) && is_plain && is_judged) {
         return Err(stop);
     }
@@ -70,7 +71,7 @@ pub async fn past_write(session: &mut Session<'_>, step: &Step, stop: Stop) -> R
     let has_effect = !call.expects_error();
     match stop {
         Stop::Unsupported(why)
-            if (is_data_case_id(&session.env.case.id) || session.env.case.takes_detours())
+            if (is_data_case_id(&session.env.program.id) || session.env.program.takes_detours)
                 && !call.observe =>
         {
             if has_effect && write_plainly(session, call).await?.is_none() {
@@ -80,7 +81,7 @@ pub async fn past_write(session: &mut Session<'_>, step: &Step, stop: Stop) -> R
         }
         // A service may leave the same writes of a batch unprocessed each time.
         Stop::StateNotReached(_) | Stop::StatusMissed(_)
-            if session.env.case.takes_detours()
+            if session.env.program.takes_detours
                 && write_plainly(session, call).await?.is_some() => {}
         Stop::Fail(findings) if findings.0.iter().any(is_defect) => {
             note_misanswered(session);
@@ -125,7 +126,7 @@ fn definition_of(session: &Session<'_>, table: &str) -> Option<(String, Value)> 
         let table = transcript.table(transcript.state_of(table)?)?;
         return Some((table.name.clone(), table.definition.clone()?));
     }
-    let mut prepared = session.env.case.tables.iter();
+    let mut prepared = session.env.program.tables.iter();
     let (_, spec) = prepared.find(|(name, _)| format!("{}-{name}", session.prefix) == table)?;
     Some((table.to_owned(), spec.create_body(table)))
 }
@@ -195,7 +196,7 @@ pub async fn waits_for_busy_table(
             session.at.kind,
             StepKind::GeneratedWrites | StepKind::Items { .. }
         )
-        && session.env.case.unspecified.is_none();
+        && session.env.program.unspecified.is_none();
     if !is_busy
         || session.detours.stays_busy
         || !session.env.journal.does(Added::WAIT_FOR_BUSY_TABLE, true)
@@ -220,7 +221,7 @@ pub async fn past_rejected_lookup(
     answer: Answer,
 ) -> Result<Answer, Stop> {
     let is_rejected = answer.error() == Some("ValidationException");
-    if !(is_rejected && request.operation == "GetItem" && session.env.case.is_story()) {
+    if !(is_rejected && request.operation == "GetItem" && session.env.program.is_story()) {
         return Ok(answer);
     }
     let input = body_of(request);

@@ -6,8 +6,8 @@ use lookback_client::wait::Wait;
 use lookback_launch::started::Instance;
 
 use super::service_clock::clock_ahead_s;
-use crate::case::Case;
 use crate::journal::Stop;
+use crate::program::Program;
 use crate::recording::JournalWriter;
 use crate::run::schedule::slots::Slot;
 use crate::run::{Answer, Options, Shared};
@@ -28,7 +28,7 @@ pub struct Env<'a> {
     pub target: &'a dyn Target,
     /// The same target without that, for a session, which notes its own.
     pub service: &'a dyn Target,
-    pub case: &'a Case,
+    pub program: &'a Program,
     pub options: &'a Options,
     /// The case's permission to run, which limits the number of concurrent cases.
     pub slot: &'a Slot,
@@ -78,7 +78,7 @@ impl<'a> Env<'a> {
     pub fn note_rejected(&self, request: &Request, answer: &Answer) {
         self.shared()
             .lacks
-            .note_rejected(self.case, request, answer);
+            .note_rejected(self.program, request, answer);
     }
 
     /// Ends the case if the run was interrupted, or its time is up.

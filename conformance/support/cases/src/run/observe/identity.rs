@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::session::Session;
-use crate::bind::mentions;
+
 use crate::case::TableSpec;
 use crate::journal::Stop;
 use crate::json::Json;
@@ -37,7 +37,7 @@ pub async fn bind_identity(session: &mut Session<'_>, arn: Option<&str>) -> Resu
     let (env, names) = (session.env, ["account", "region", "partition"]);
     let identity = match arn.and_then(Identity::of_arn) {
         Some(identity) => identity,
-        None if names.iter().any(|it| mentions(&env.case.source, it)) => {
+        None if names.iter().any(|it| env.program.mentions(it)) => {
             let (known, probe) = (&env.shared().identity, identity_from_probe_table(session));
             env.journal.shared_input("identity", known, probe).await?
         }

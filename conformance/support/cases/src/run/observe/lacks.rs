@@ -9,6 +9,7 @@ use lookback_client::capability::{self, NEEDS, capabilities_used};
 
 use super::refusals::{PartialRefusal, Refusals};
 use crate::case::{Case, Need};
+use crate::program::Program;
 use crate::run::Answer;
 use crate::sync::lock;
 use crate::target::Request;
@@ -105,11 +106,11 @@ impl UnsupportedCapabilities {
     }
 
     /// The reason to skip a case, if it needs a capability that is declared missing.
-    pub(crate) fn reason_to_skip(&self, case: &Case) -> Option<String> {
-        let group = case.capability();
-        let needs = case.needs.iter().map(|need| need.name());
+    pub(crate) fn reason_to_skip(&self, program: &Program) -> Option<String> {
+        let group = program.id.split('/').next().unwrap_or_default();
+        let needs = program.needs.iter().map(|need| need.name());
         let names: Vec<&str> = capability::of_group(group).chain(needs).collect();
-        self.reason(names.into_iter().chain([group, &case.id]))
+        self.reason(names.into_iter().chain([group, &program.id]))
     }
 
     /// The reason not to send a request, if it uses a capability that is declared missing.
@@ -120,17 +121,19 @@ impl UnsupportedCapabilities {
     }
 
     /// Records that the target supports the capabilities that this request uses.
-    pub(crate) fn note_accepted(&self, case: &Case, request: &Request) {
+    pub(crate) fn note_accepted(&self, program: &Program, request: &Request) {
         let mut usage = lock(&self.usage);
         usage
             .accepted
             .extend(capabilities_used(request).map(str::to_owned));
-        usage.refusals.note_served(&case.id, request);
+        usage.refusals.note_served(&program.id, request);
     }
 
     /// Records that a request which had to succeed was called not implemented.
-    pub(crate) fn note_refused(&self, case: &Case, request: &Request) {
-        lock(&self.usage).refusals.note_refused(&case.id, request);
+    pub(crate) fn note_refused(&self, program: &Program, request: &Request) {
+        lock(&self.usage)
+            .refusals
+            .note_refused(&program.id, request);
     }
 
     /// The refusals so far of requests that the target has served for another table.
@@ -160,7 +163,7 @@ impl UnsupportedCapabilities {
     }
 
     /// Records the first unexpected rejection in a case, for [`Self::suggestions`].
-    pub(crate) fn note_rejected(&self, case: &Case, request: &Request, answer: &Answer) {
+    pub(crate) fn note_rejected(&self, program: &Program, request: &Request, answer: &Answer) {
         // An error about one resource shows that the request was understood: the target has a defect, and not a gap.
         let endings = ["NotFoundException", "InUseException", "ExistsException"];
         if answer
@@ -173,7 +176,7 @@ impl UnsupportedCapabilities {
         let mut usage = lock(&self.usage);
         usage
             .rejected
-            .entry(case.id.clone())
+            .entry(program.id.clone())
             .or_insert((names, answer.outline()));
     }
 

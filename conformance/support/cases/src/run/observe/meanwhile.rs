@@ -9,7 +9,7 @@ use std::time::Duration;
 use super::cursor::Cursor;
 use super::env::Env;
 use crate::bind::Bindings;
-use crate::case::{MEANWHILE, Step, TOGETHER};
+use crate::program::{Action, Overlap};
 use crate::target::{RawAnswer, Request, Unreachable};
 
 /// The pause before the first write. Each further one is twice as long, so a few writes meet a window of any length.
@@ -29,24 +29,22 @@ pub struct Meanwhile {
 
 impl Meanwhile {
     /// Prepares the writes that overlap with the first of these steps, which is the current one.
-    pub fn plan(&mut self, env: Env<'_>, at: &Cursor, bindings: &Bindings, steps: &[Step]) {
+    pub fn plan(&mut self, env: Env<'_>, at: &Cursor, bindings: &Bindings, steps: &[Action]) {
         let [position] = *at.path.as_slice() else {
             return;
         };
-        let count = |kind| {
-            env.case
-                .source
-                .get(kind)?
-                .get(position.to_string())?
-                .as_u64()
-        };
-        self.at_once = count(TOGETHER).is_some();
-        let count = count(TOGETHER).or(count(MEANWHILE));
-        let writes = steps.iter().skip(1).take(count.unwrap_or(0) as usize);
-        let writes = writes.map_while(|step| {
-            let Step::Call(call) = step else { return None };
-            Some(Request::of(&call.call, &bindings.value(&call.input).ok()?))
-        });
+        let groups = steps
+            .first()
+            .and_then(Action::group)
+            .map(|_| env.program.groups());
+        let group = groups.and_then(|mut it| it.find(|it| it.0 == position));
+        self.at_once = matches!(group, Some((_, Overlap::Together, _)));
+        let others = group.iter().flat_map(|it| it.2).skip(1);
+        let writes = others
+            .filter_map(Action::request)
+            .map_while(|(operation, input)| {
+                Some(Request::of(operation, &bindings.value(input).ok()?))
+            });
         let mut writes = Vec::from_iter(writes);
         if !writes.is_empty() {
             self.positions = position + 1..position + 1 + writes.len();

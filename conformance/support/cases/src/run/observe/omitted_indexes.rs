@@ -6,10 +6,10 @@
 use lookback_traffic::dataset::{Expected, Index, Scalar, Schema, Write};
 use serde_json::{Value, json};
 
-use crate::case::paths::{flattened, is_data_case_id};
-use crate::case::{Case, Step};
+use crate::case::paths::is_data_case_id;
 use crate::json::Json;
 use crate::judge::agreement::key_names;
+use crate::program::{Action, Program, flattened};
 use crate::run::UnsupportedCapabilities;
 
 /// How one kind of index is named in `--lacks` and in requests.
@@ -42,29 +42,29 @@ pub struct OmittedIndexes {
 
 impl OmittedIndexes {
     /// The indexes to leave out of a case, given the capabilities that the target does not offer.
-    pub fn of(case: &Case, unsupported: &UnsupportedCapabilities) -> Self {
-        Self::without(case, |kind| {
+    pub fn of(program: &Program, unsupported: &UnsupportedCapabilities) -> Self {
+        Self::without(program, |kind| {
             unsupported.is_declared(kind.feature)
                 || unsupported.is_declared(&format!("CreateTable.{}", kind.field))
         })
     }
 
     /// The ways to run a case with fewer of the indexes in `definition`, the mildest first.
-    pub fn to_try(case: &Case, definition: &Value) -> Vec<Self> {
+    pub fn to_try(program: &Program, definition: &Value) -> Vec<Self> {
         let choices: [&[IndexKind]; 3] = [&[LOCAL], &[GLOBAL], &[GLOBAL, LOCAL]];
         let choices = choices.into_iter().filter_map(|kinds| {
             let is_defined = |kind: &IndexKind| definition.get(kind.field).is_some();
-            let omitted = Self::without(case, |it| kinds.contains(it) && is_defined(it));
+            let omitted = Self::without(program, |it| kinds.contains(it) && is_defined(it));
             (omitted.kinds.len() == kinds.len()).then_some(omitted)
         });
         choices.collect()
     }
 
-    fn without(case: &Case, is_lacking: impl Fn(&IndexKind) -> bool) -> Self {
+    fn without(program: &Program, is_lacking: impl Fn(&IndexKind) -> bool) -> Self {
         let mut omitted = Self::default();
         for kind in [GLOBAL, LOCAL] {
-            if is_lacking(&kind) && can_run_without(case, &kind) {
-                for definition in case.table_definitions() {
+            if is_lacking(&kind) && can_run_without(program, &kind) {
+                for definition in program.table_definitions() {
                     let names = definition
                         .list(kind.field)
                         .iter()
@@ -125,24 +125,22 @@ impl OmittedIndexes {
 
 /// Whether a case can run without this kind of index: it is a `data-*` case or uses generated items, compares whole tables or
 /// exports, and has no call that depends on such an index.
-fn can_run_without(case: &Case, kind: &IndexKind) -> bool {
-    let steps = flattened(&case.steps);
-    let compares_table = |step: &&Step| {
-        matches!(step, Step::Items(it) if it.index.is_none()) || matches!(step, Step::Export(_))
+fn can_run_without(program: &Program, kind: &IndexKind) -> bool {
+    let steps = flattened(&program.steps);
+    let compares_table = |step: &&Action| {
+        matches!(step, Action::Items(it) if it.index.is_none()) || matches!(step, Action::Export(_))
     };
-    let depends_on_index = |step: &&Step| {
-        let (input, expectation, bind) = match step {
-            Step::Call(it) => (&it.input, it.final_expectation(), &it.bind),
-            Step::Pages(it) => (&it.input, it.expect.as_ref(), &it.bind),
-            _ => return false,
+    let depends_on_index = |step: &&Action| {
+        let Some((_, input)) = step.request() else {
+            return false;
         };
-        let checked = json!([expectation, bind]).to_string();
+        let checked = json!([step.expectation(), Vec::from_iter(step.bound())]).to_string();
         input.get("IndexName").is_some()
             || input.list(kind.override_field).iter().next().is_some()
             // The index may be the reason why a request is invalid.
             || [kind.field, "AttributeDefinitions", "ValidationException"].iter().any(|it| checked.contains(it))
     };
-    (is_data_case_id(&case.id) || case.has_generated_data())
+    (is_data_case_id(&program.id) || program.has_generated_data())
         && steps.iter().any(compares_table)
         && !steps.iter().any(depends_on_index)
 }

@@ -15,10 +15,10 @@ use lookback_client::wait::Wait;
 use super::overtime::{ALLOWANCE_S_MIN, work_in_progress};
 use super::real_time::RealTime;
 use super::session::Session;
-use crate::case::paths::flattened;
-use crate::case::{Case, Step, generated};
+use crate::case::generated;
 use crate::finding::Finding;
 use crate::journal::{Stop, Suspension};
+use crate::program::{Action, Program, flattened};
 use crate::run::Answer;
 use crate::run::schedule::slots::LEND_SLOT_AFTER;
 use crate::run::steps::items::INDEX_WITHIN_S;
@@ -80,27 +80,30 @@ fn final_after_s(operation: &str, answer: &Answer) -> Option<f64> {
 
 /// Estimates the seconds that a case is idle on a real clock: its waits, and its longest poll assuming that it never succeeds.
 /// The estimate only decides the order in which cases start.
-pub fn estimated_idle_s(case: &Case) -> f64 {
-    let polls = flattened(&case.steps).into_iter().map(|step| match step {
-        Step::Call(call) if call.until.is_some() => {
-            let limit_s = if call.call.starts_with("Describe") {
-                DESCRIPTION_STALE_S
-            } else if call.else_unspecified.is_some() || call.not_promised.is_some() {
-                GIVE_UP_UNCHANGED_S
-            } else {
-                LISTING_STALE_S
-            };
-            let within_s = call.within_s.as_ref().and_then(|it| it.number());
-            within_s.unwrap_or(limit_s).min(limit_s)
-        }
-        Step::Items(items)
-            if items.index.is_some() || generated::data_reference(items.are.as_ref()).is_some() =>
-        {
-            INDEX_WITHIN_S
-        }
-        _ => 0.0,
-    });
-    case.waits_s() + polls.fold(0.0, f64::max)
+pub fn estimated_idle_s(program: &Program) -> f64 {
+    let polls = flattened(&program.steps)
+        .into_iter()
+        .map(|step| match step {
+            Action::Call(call) if call.until.is_some() => {
+                let limit_s = if call.call.starts_with("Describe") {
+                    DESCRIPTION_STALE_S
+                } else if call.else_unspecified.is_some() || call.not_promised.is_some() {
+                    GIVE_UP_UNCHANGED_S
+                } else {
+                    LISTING_STALE_S
+                };
+                let within_s = call.within_s.as_ref().and_then(|it| it.number());
+                within_s.unwrap_or(limit_s).min(limit_s)
+            }
+            Action::Items(items)
+                if items.index.is_some()
+                    || generated::data_reference(items.are.as_ref()).is_some() =>
+            {
+                INDEX_WITHIN_S
+            }
+            _ => 0.0,
+        });
+    program.waits_s() + polls.fold(0.0, f64::max)
 }
 
 /// A bounded series of pauses.

@@ -4,9 +4,8 @@
 
 use super::cursor::Cursor;
 use super::env::Env;
-use crate::case::Step;
-use crate::case::kinds::writes;
 use crate::finding::Findings;
+use crate::program::Action;
 use crate::run::steps::continuation::is_read;
 
 /// How many lines of a service's output a failure keeps: the end of a traceback.
@@ -24,9 +23,9 @@ impl Output {
         self.skipped_bytes = env.instance.map_or(0, |it| it.output_bytes());
     }
 
-    pub fn skip_before(&mut self, env: Env<'_>, step: &Step, is_beside_job: bool) {
-        let starts_work = matches!(step, Step::Call(_)) && !is_read(step);
-        if writes(step) || (starts_work && !is_beside_job) {
+    pub fn skip_before(&mut self, env: Env<'_>, step: &Action, is_beside_job: bool) {
+        let starts_work = matches!(step, Action::Call(_) | Action::Restart(_)) && !is_read(step);
+        if step.writes_items() || (starts_work && !is_beside_job) {
             self.skip(env);
         }
     }

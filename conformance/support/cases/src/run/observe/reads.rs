@@ -8,7 +8,7 @@ use super::poll::Poll;
 use super::session::Session;
 use crate::finding::{Finding, Wanted};
 use crate::journal::Stop;
-use crate::json::{Json, set_field};
+use crate::json::Json;
 use crate::run::Answer;
 use crate::target::Request;
 
@@ -46,7 +46,7 @@ impl Session<'_> {
             items.append(page);
             let next = cursors.follow(answer.at("/LastEvaluatedKey"), items.len());
             match next.map_err(|got| self.fail_with("a Scan that ends", &got.to_string()))? {
-                Some(key) => set_field(&mut input, "ExclusiveStartKey", key),
+                Some(key) => input.set("ExclusiveStartKey", key),
                 None => return Ok(items),
             }
         }

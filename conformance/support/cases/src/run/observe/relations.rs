@@ -7,9 +7,9 @@ use std::collections::BTreeSet;
 
 use lookback_checker::relations::{self, Exchange, Relations};
 
-use crate::case::Case;
 use crate::finding::{Finding, Got, Wanted};
 use crate::json::body_of;
+use crate::program::Program;
 use crate::run::Answer;
 use crate::target::{Caller, Request};
 
@@ -21,21 +21,21 @@ pub struct CitedRelations<'a> {
 
 impl<'a> CitedRelations<'a> {
     /// `has_shadow` says that all its fields are [compared](crate::fields) anyway.
-    pub fn of(case: &'a Case, prefix: &str, has_shadow: bool) -> Self {
+    pub fn of(program: &'a Program, prefix: &str, has_shadow: bool) -> Self {
         // A case is as strong as its first clause, so a weak clause counts only there.
         let counts = |it: &&str| {
-            relations::has_clause(it) && (*it == case.clause() || !relations::is_weak(it))
+            relations::has_clause(it) && (Some(*it) == program.clause() || !relations::is_weak(it))
         };
-        let mut clauses: BTreeSet<&str> = case
+        let mut clauses: BTreeSet<&str> = program
             .clauses
             .iter()
             .map(String::as_str)
             .filter(counts)
             .collect();
         // A random program cites a clause for each of its steps, and is about none of their responses.
-        let is_program = has_shadow || (case.takes_detours() && !case.is_story());
+        let is_program = has_shadow || (program.takes_detours && !program.is_story());
         if !clauses.is_empty()
-            && (case.unspecified.is_some() || is_program || case.has_generated_data())
+            && (program.unspecified.is_some() || is_program || program.has_generated_data())
         {
             clauses.clear();
         }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde_json::Value;
 
 use super::reads::{get_item, put_item};
-use crate::json::set_field;
+use crate::json::Json;
 use crate::run::Answer;
 use crate::target::{Request, Target};
 
@@ -29,7 +29,7 @@ pub async fn on_the_model(
     let model = new_model()?;
     for keyed in before {
         let mut definition = keyed.definition.clone();
-        set_field(&mut definition, "TableName", &*keyed.table);
+        definition.set("TableName", &*keyed.table);
         call(&*model, Request::of("CreateTable", &definition)).await?;
         model.wait(CREATION).await.ok()?;
         if let Some(item) = &keyed.item {

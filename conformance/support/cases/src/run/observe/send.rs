@@ -234,7 +234,7 @@ impl Session<'_> {
             self.env
                 .shared()
                 .lacks
-                .note_accepted(self.env.case, request);
+                .note_accepted(self.env.program, request);
 
             if propagation::starts_delay(&request.operation) {
                 let now_s = self.env.clock_s().await?;

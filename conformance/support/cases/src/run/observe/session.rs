@@ -11,7 +11,7 @@ use super::omitted_indexes::OmittedIndexes;
 use super::relations::CitedRelations;
 use crate::bind::Bindings;
 use crate::case::fault::Fault;
-use crate::fields::Shadow;
+use crate::fields::{Comparison, Shadow};
 use crate::finding::{Finding, Findings, Got, StepId, Wanted};
 use crate::journal::{Fact, Stop, Weight};
 use crate::judge::insight;
@@ -81,9 +81,9 @@ impl<'a> Session<'a> {
                 ..Attempt::default()
             },
             created: Ledger::new(&prefix),
-            relations: CitedRelations::of(env.case, &prefix, shadow.is_some()),
+            relations: CitedRelations::of(env.program, &prefix, shadow.is_some()),
             shadow,
-            omitted_indexes: OmittedIndexes::of(env.case, &env.shared().lacks),
+            omitted_indexes: OmittedIndexes::of(env.program, &env.shared().lacks),
             prefix,
             bindings,
             missing_variable: None,
@@ -193,15 +193,22 @@ impl<'a> Session<'a> {
     /// Lets the comparison of fields know when the writes so far have happened.
     pub async fn note_time(&mut self) {
         if let Some(shadow) = &mut self.shadow {
-            shadow.note_time(self.env).await;
+            // Without the time, the shadow gives up its model, and counts the comparisons that it then cannot make.
+            let _ = shadow.note_time(self.env).await;
         }
     }
 
     /// Notes fields that differ from the reference model's. They fail no case.
-    pub fn note_fields(&mut self, operation: &str, found: Vec<Finding>) {
-        for finding in found {
-            let findings = self.of_any_step(operation, finding);
-            self.note(Fact::Wrong(Weight::BesideBaseline, findings));
+    pub fn note_fields(&mut self, operation: &str, comparisons: Vec<Comparison>) {
+        for comparison in comparisons {
+            match comparison {
+                Comparison::Equal => {}
+                Comparison::Different(new) => new.into_iter().for_each(|finding| {
+                    let findings = self.of_any_step(operation, finding);
+                    self.note(Fact::Wrong(Weight::BesideBaseline, findings));
+                }),
+                Comparison::NotMade(why) => self.note(Fact::FieldsNotCompared(why)),
+            }
         }
     }
 

@@ -49,8 +49,8 @@ pub async fn fill_page(
     let (mut listed, mut cursors) = (list(page.get(*entries)), Cursors::default());
     let is_short =
         listed.len() < wanted && lookback_client::pagination::cursor(page.get(*cursor)).is_some();
-    let (case, journal) = (session.env.case, session.env.journal);
-    let is_under_test = case.clauses.iter().any(|it| it == FULL_PAGES_CLAUSE);
+    let (program, journal) = (session.env.program, session.env.journal);
+    let is_under_test = program.clauses.iter().any(|it| it == FULL_PAGES_CLAUSE);
     if !journal.does(Added::FILLED_PAGES, is_short && !is_under_test) {
         return Ok(first);
     }

@@ -16,9 +16,9 @@ use lookback_client::pace::per_second;
 use tokio::time::Instant;
 
 use super::env::Env;
-use crate::case::Case;
 use crate::finding::{Finding, Got, Place, Wanted};
 use crate::journal::Stop;
+use crate::program::Program;
 use crate::run::{Answer, Shared};
 use crate::sync::lock;
 use crate::target::{Description, Request};
@@ -73,10 +73,14 @@ fn is_rate_error(answer: &Answer) -> bool {
 }
 
 /// Whether a response is a throttle that the case has to judge like any other response, because a job must not cause it.
-pub(crate) fn is_caused_by_job(case: &Case, request: &Request, answer: &Answer) -> bool {
+pub(crate) fn is_caused_by_job(program: &Program, request: &Request, answer: &Answer) -> bool {
     let uses_capacity = super::poll::is_item_operation(&request.operation)
         || answer.error() == Some("ProvisionedThroughputExceededException");
-    CAPACITY_CLAUSES.contains(&case.clause()) && is_rate_error(answer) && uses_capacity
+    program
+        .clause()
+        .is_some_and(|it| CAPACITY_CLAUSES.contains(&it))
+        && is_rate_error(answer)
+        && uses_capacity
 }
 
 /// Whether the run is taken to be the only client of a service: one on this machine, or one whose clock it moves.
@@ -94,14 +98,14 @@ fn is_exclusive(target: &Description) -> bool {
 impl Pacer {
     /// Starts to pace calls if this is the second run of a throttled case.
     pub(crate) fn begin(&mut self, env: Env<'_>) {
-        let cases = lock(&env.options.shared.throttled_cases);
-        let is_paced = cases.paced.contains(&env.case.id);
+        let programs = lock(&env.options.shared.throttled_cases);
+        let is_paced = programs.paced.contains(&env.program.id);
         self.0 = env.journal.flag("is_paced", is_paced).then_some(None);
     }
 
     /// The documented calls per second of a request's operation, if the case is about them.
     fn cited_rate(env: Env<'_>, request: &Request) -> Option<u32> {
-        let is_cited = RATE_CLAUSES.contains(&(request.operation.as_str(), env.case.clause()));
+        let is_cited = RATE_CLAUSES.contains(&(request.operation.as_str(), env.program.clause()?));
         per_second(&request.operation).filter(|_| is_cited)
     }
 
@@ -143,8 +147,8 @@ impl Pacer {
         match (self.0, is_throttled) {
             (None, false) => {}
             (None, true) => {
-                let mut cases = lock(&shared.throttled_cases);
-                cases.suspects.insert(env.case.id.clone());
+                let mut programs = lock(&shared.throttled_cases);
+                programs.suspects.insert(env.program.id.clone());
             }
             (Some(_), false) => self.0 = Some(Some((Instant::now(), env.clock_s().await?))),
             (Some(_), true) => {

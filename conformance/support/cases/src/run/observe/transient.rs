@@ -9,11 +9,11 @@ use lookback_client::ledger::created_table_pointer;
 use serde_json::{Value, json};
 
 use super::session::Session;
-use crate::case::paths::flattened;
-use crate::case::{CallStep, Expectation, Step};
+use crate::case::{CallStep, Expectation};
 use crate::finding::Finding;
 use crate::journal::Stop;
 use crate::json::{Json, body_of};
+use crate::program::{Action, flattened};
 use crate::run::Answer;
 use crate::target::Request;
 use crate::verdict::reason::{NOT_SHOWN, STATUS_MISSED};
@@ -87,11 +87,11 @@ pub fn ignoring_backup_progress(operation: &str, mut differences: Vec<Finding>) 
 
 /// Whether the right response to one of these steps depends on a transient status. The status is tracked as in a run in which
 /// every response is the expected one.
-pub fn relies_on_transient_status(steps: &[Step]) -> bool {
+pub fn relies_on_transient_status(steps: &[Action]) -> bool {
     let mut tracked: Option<TransientStatus> = None;
     for step in flattened(steps) {
         match step {
-            Step::Call(step) => {
+            Action::Call(step) => {
                 let transient = tracked.take().map(|it| it.before_step(step));
                 let expectation = step.expect.clone().unwrap_or_default();
                 if transient.is_none() && TransientStatus::is_sighted_by(step) {
@@ -107,7 +107,7 @@ pub fn relies_on_transient_status(steps: &[Step]) -> bool {
                     .or(transient)
                     .and_then(|it| it.after_step(step));
             }
-            Step::Wait(_) | Step::Table(_) | Step::Export(_) => tracked = None,
+            Action::Wait(_) | Action::Table(_) | Action::Export(_) => tracked = None,
             _ => {}
         }
     }

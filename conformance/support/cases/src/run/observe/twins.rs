@@ -7,11 +7,11 @@ use serde_json::{Value, json};
 use super::control::read_control;
 use super::session::Session;
 use crate::blame::reads::{Repeated, StandIn};
-use crate::case::Step;
 use crate::finding::{Findings, reads_items};
 use crate::journal::Stop;
 use crate::judge::wrong::{Compared, Found};
 use crate::pattern::item::are_equal;
+use crate::program::Action;
 use crate::run::TABLE_WITHIN_S;
 use crate::run::observe::reads::{delete_item, put_item};
 use crate::run::steps::call::run_call;
@@ -162,10 +162,10 @@ pub async fn next_stand_in(
 }
 
 /// Blames the findings of a `call` or `pages` step that reads items, by the same request to stand-ins.
-pub async fn repeat_read(session: &mut Session<'_>, step: &Step, findings: &mut Findings) {
+pub async fn repeat_read(session: &mut Session<'_>, step: &Action, findings: &mut Findings) {
     let last = session.last_request();
     let is_sent =
-        matches!(step, Step::Call(_) | Step::Pages(_)) && session.missing_variable.is_none();
+        matches!(step, Action::Call(_) | Action::Pages(_)) && session.missing_variable.is_none();
     let Some(request) = last.filter(|it| is_sent && reads_items(&it.operation)) else {
         return;
     };
@@ -193,16 +193,16 @@ pub async fn repeat_read(session: &mut Session<'_>, step: &Step, findings: &mut 
 /// The findings of a step that reads the second table in place of the first.
 async fn findings_on(
     session: &mut Session<'_>,
-    step: &Step,
+    step: &Action,
     [copy, live]: [&str; 2],
 ) -> Option<Findings> {
     let outcome = match step.clone() {
-        Step::Call(mut step) if step.raw.is_none() => {
+        Action::Call(mut step) if step.raw.is_none() => {
             step.input = renamed(&session.value(&step.input).await.ok()?, copy, live);
-            (step.caller, step.bind) = Default::default();
+            (step.plain.caller, step.plain.bind) = Default::default();
             run_call(session, &step).await
         }
-        Step::Pages(mut step) => {
+        Action::Pages(mut step) => {
             step.input = renamed(&session.value(&step.input).await.ok()?, copy, live);
             step.bind.clear();
             run_pages(session, &step).await

@@ -15,9 +15,9 @@ use std::collections::BTreeSet;
 
 use super::case::run_attempt;
 use super::slots::Slot;
-use crate::case::Case;
 use crate::finding::{Finding, Findings, Insight, Kind};
 use crate::journal::mismatches::failure_up_to_step;
+use crate::program::Program;
 use crate::recording::JournalWriter;
 use crate::run::observe::env::Env;
 use crate::run::observe::transient::{DurationCheck, TransientStatus};
@@ -90,7 +90,7 @@ pub struct Attempt {
 /// Runs a single case by itself.
 pub(crate) async fn run_alone(
     target: &dyn Target,
-    case: &Case,
+    program: &Program,
     number: usize,
     options: &Options,
     journal: &JournalWriter,
@@ -98,7 +98,7 @@ pub(crate) async fn run_alone(
     let env = Env {
         target,
         service: target,
-        case,
+        program,
         options,
         slot: &Slot::default(),
         journal,
@@ -120,20 +120,20 @@ pub async fn run(
         env.service
     };
     let env = Env { target, ..env };
-    let (case, journal, mut leftovers) = (env.case, env.journal, Vec::new());
+    let (program, journal, mut leftovers) = (env.program, env.journal, Vec::new());
     let (mut attempts, mut took_s) = (0, 0.0);
     loop {
         let number = number + attempts * CASE_NUMBER_STRIDE;
         let run = run_attempt(env, number, journal.input("plan", plan)).await;
         journal.end_attempt();
         let (mut run, next_plan) =
-            run.map_err(|TargetLost(step)| TargetLost(format!("{}, {step}", case.id)))?;
+            run.map_err(|TargetLost(step)| TargetLost(format!("{}, {step}", program.id)))?;
         attempts += 1;
         leftovers.append(&mut run.leftovers);
         took_s += run.took_s;
         // A case that was resumed from the `--resume` state file (`keeper`) has taken days, so it is not retried here: the next
         // run starts it again.
-        let was_resumed = env.options.has_resumed(&case.id);
+        let was_resumed = env.options.has_resumed(&program.id);
         match next_plan {
             Some(next) if attempts < ATTEMPTS_MAX && !was_resumed && !journal.is_replay() => {
                 plan = next
@@ -227,7 +227,7 @@ impl Attempt {
             } else if !self.plan.reads_bulk_controls
                 && can_read_controls
                 && !env.options.spares_blame
-                && ((env.case.has_bulk_data() && run.lacks_controls())
+                && ((env.program.has_bulk_data() && run.lacks_controls())
                     || (env.options.shared.is_first_look && may_be_chance(&run)))
             {
                 let findings = run.failure.iter().flat_map(Findings::counted);
@@ -248,7 +248,7 @@ impl Attempt {
         };
 
         if consecutive_500s >= CONSECUTIVE_500S_MAX && status == 500 {
-            let failure = failure_up_to_step(env.case, path.first().copied(), failure, &mut run);
+            let failure = failure_up_to_step(env.program, path.first().copied(), failure, &mut run);
             return run.failed(failure, None);
         }
         let reason = format!(
@@ -261,7 +261,8 @@ impl Attempt {
             .unwrap_or_default();
         let end = Kind::EarlyEnd(Verdict::Indeterminate);
         let early_end = Findings(vec![Finding::unchecked(step, end, reason.clone())]);
-        let before_write = failure_up_to_step(env.case, path.first().copied(), early_end, &mut run);
+        let before_write =
+            failure_up_to_step(env.program, path.first().copied(), early_end, &mut run);
         if before_write.has_wrong_items() {
             return CaseResult {
                 failure: Some(before_write),

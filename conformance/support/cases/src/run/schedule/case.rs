@@ -3,8 +3,9 @@
 use std::time::Instant;
 
 use super::attempt::{self, AttemptPlan};
-use crate::case::{Case, Expectation, Need, Raw, Step};
+use crate::case::{Case, Expectation, Need, Raw};
 use crate::journal::{Fact, Stop};
+use crate::program::{Action, Program};
 use crate::recording::JournalWriter;
 use crate::released::CaseRun;
 use crate::run::observe::control::check_sources;
@@ -40,7 +41,16 @@ pub async fn judge_case(
     number: usize,
     options: &Options,
 ) -> Result<CaseResult, TargetLost> {
-    attempt::run_alone(target, case, number, options, &JournalWriter::default()).await
+    judge_program(target, &case.program(), number, options).await
+}
+
+pub async fn judge_program(
+    target: &dyn Target,
+    program: &Program,
+    number: usize,
+    options: &Options,
+) -> Result<CaseResult, TargetLost> {
+    attempt::run_alone(target, program, number, options, &JournalWriter::default()).await
 }
 
 /// Returns the result, and the plan of a further attempt if that could give a more reliable one.
@@ -49,20 +59,20 @@ pub async fn run_attempt(
     number: usize,
     plan: AttemptPlan,
 ) -> Result<(CaseResult, Option<AttemptPlan>), TargetLost> {
-    let (case, options, started) = (env.case, env.options, Instant::now());
+    let (program, options, started) = (env.program, env.options, Instant::now());
     let timed = |run| CaseResult {
         took_s: (started.elapsed().as_secs_f64() * 1000.0).round() / 1000.0,
         ..run
     };
     let store = options.keeper.as_deref();
-    if let Some(why) = unmet_requirement(env.target, case, options) {
-        let run = CaseResult::new(&case.id, Verdict::Unsupported, Some(why));
+    if let Some(why) = unmet_requirement(env.target, program, options) {
+        let run = CaseResult::new(&program.id, Verdict::Unsupported, Some(why));
         // The store remembers a write error, and reports it at the end of the run.
         drop(store.map(|store| store.record_verdict(&(&run).into(), &CreatedResources::default())));
         return Ok((run, None));
     }
     let mut session = Session::new(env, number, plan);
-    let outcome = match store.and_then(|store| Some((store, store.waiting(&case.id)?))) {
+    let outcome = match store.and_then(|store| Some((store, store.waiting(&program.id)?))) {
         None => prepare_and_run_steps(&mut session).await,
         Some((store, suspended)) => {
             // The tuple holds the resource name prefix, the created resources and the saved state.
@@ -70,7 +80,7 @@ pub async fn run_attempt(
             match suspend::resume(&mut session, store, suspended).await {
                 Ok(Some(())) => run_remaining_steps(&mut session).await,
                 // The case is not due yet.
-                Ok(None) => return Ok((timed(suspend::pending(&case.id, &waiting)), None)),
+                Ok(None) => return Ok((timed(suspend::pending(&program.id, &waiting)), None)),
                 Err(stop) => Err(stop),
             }
         }
@@ -95,10 +105,12 @@ pub async fn run_attempt(
     session.note(Fact::Omitted(session.omitted_indexes.features()));
     session.note(Fact::Ended(outcome));
     let (run, attempt) = (
-        timed(env.journal.current().result(case)),
+        timed(env.journal.current().result(program)),
         &mut session.attempt,
     );
     let mut run = attempt.conclude(env, session.controls.can_read, run);
+    let keeps_variables = options.keeps_variables && run.trail.calls.is_complete;
+    run.trail.variables = keeps_variables.then(|| session.bindings.values().clone());
     run.trail.was_restarted = env.instance.is_some_and(|it| it.was_restarted());
     let (run, next_plan) = (
         attempt.with_unrepeated(env.journal, run),
@@ -115,7 +127,7 @@ pub async fn run_attempt(
 /// Deletes the case's resources. With `--resume`, the verdict is saved first, because it may have taken days to reach, and a
 /// case that can be resumed again keeps its resources.
 async fn save_verdict_and_clean_up(session: Session<'_>, run: CaseResult) -> CaseResult {
-    let (env, id) = (session.env, &session.env.case.id);
+    let (env, id) = (session.env, &session.env.program.id);
     let (target, options) = (env.target, env.options);
     let Some(store) = options.keeper.as_deref() else {
         let leftovers = clean_up(session.created, target, options).await;
@@ -154,8 +166,8 @@ async fn prepare_and_run_steps(session: &mut Session<'_>) -> Result<(), Stop> {
 async fn run_remaining_steps(session: &mut Session<'_>) -> Result<(), Stop> {
     session.at.location.push("steps".to_owned());
     session.output.skip(session.env);
-    let case = session.env.case;
-    let outcome = run_steps(session, &case.steps).await;
+    let program = session.env.program;
+    let outcome = run_steps(session, &program.steps).await;
     if matches!(outcome, Ok(()) | Err(Stop::Blocked))
         && !session.meanwhile.has_ended_amid_writes(&session.at)
     {
@@ -165,8 +177,8 @@ async fn run_remaining_steps(session: &mut Session<'_>) -> Result<(), Stop> {
     // A case that is about a write has not passed without it.
     match session.detours.unsupported.take() {
         Some(why)
-            if !case.has_generated_data()
-                && !case.takes_detours()
+            if !program.has_generated_data()
+                && !program.takes_detours
                 && session.env.journal.current().failures().next().is_none() =>
         {
             Err(Stop::Unsupported(why))
@@ -176,9 +188,9 @@ async fn run_remaining_steps(session: &mut Session<'_>) -> Result<(), Stop> {
 }
 
 /// The reason why the target cannot run the case, if that is known without a request.
-fn unmet_requirement(target: &dyn Target, case: &Case, options: &Options) -> Option<String> {
+fn unmet_requirement(target: &dyn Target, program: &Program, options: &Options) -> Option<String> {
     let description = target.describe();
-    if let Some(need) = case
+    if let Some(need) = program
         .needs
         .iter()
         .find(|need| description.lacks.contains(need))
@@ -189,33 +201,33 @@ fn unmet_requirement(target: &dyn Target, case: &Case, options: &Options) -> Opt
             Need::TwoRegions => Prerequisite::TwoRegions.reason(),
         });
     }
-    if !case.buckets.is_empty() && target.buckets().is_none() {
+    if !program.buckets.is_empty() && target.buckets().is_none() {
         return Some(Prerequisite::S3.reason());
     }
-    let mut shutdowns = case.faults().into_iter().filter_map(|it| it.shutdown());
+    let mut shutdowns = program.faults().filter_map(|it| it.shutdown());
     if shutdowns.any(|it| target.stop_and_start(it).is_none()) {
         return Some(Prerequisite::Restarts.reason());
     }
     let can_wait = description.movable_clock || options.keeper.is_some();
-    if !can_wait && case.waits_s_without_lag() > options.wait_s_max {
+    if !can_wait && program.waits_s_without_lag() > options.wait_s_max {
         return Some(Prerequisite::MovableClock.reason());
     }
-    (!description.http && case.steps.iter().any(needs_http)).then(|| Prerequisite::Http.reason())
+    (!description.http && program.steps.iter().any(needs_http)).then(|| Prerequisite::Http.reason())
 }
 
 /// Whether a step sets or checks the HTTP method, path or headers.
-fn needs_http(step: &Step) -> bool {
+fn needs_http(step: &Action) -> bool {
     let looks_at_http = |it: &Option<Expectation>| it.iter().any(Expectation::looks_at_http);
     let is_http = |header: &String| !header.eq_ignore_ascii_case("x-amz-target");
     let overrides =
         |it: &Raw| it.method.is_some() || it.path.is_some() || it.headers.keys().any(is_http);
     match step {
-        Step::Call(call) => {
+        Action::Call(call) => {
             let expectations = [&call.expect, &call.until, &call.always];
             call.raw.iter().any(overrides) || expectations.into_iter().any(looks_at_http)
         }
-        Step::Pages(pages) => looks_at_http(&pages.expect),
-        Step::Each(each) => each.steps.iter().any(needs_http),
+        Action::Pages(pages) => looks_at_http(&pages.expect),
+        Action::Each(each) => each.steps.iter().any(needs_http),
         _ => false,
     }
 }

@@ -11,9 +11,8 @@ use lookback_client::ledger::created_table_pointer;
 use lookback_launch::started::Instance;
 use serde_json::json;
 
-use crate::case::step::calls_in;
-use crate::case::{Case, Step};
 use crate::json::Json;
+use crate::program::Program;
 use crate::run::observe::printed::PRINTED_LINES_MAX;
 use crate::run::{CaseResult, Options, TargetLost, Verdict};
 use crate::sync::lock;
@@ -28,8 +27,8 @@ const PROCESS_CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Whether a case sends a request that may corrupt or crash a service: a malformed message, or the creation of a resource without
 /// a name.
-pub fn may_break_target(steps: &[Step]) -> bool {
-    calls_in(steps).any(|call| {
+pub fn may_break_target(program: &Program) -> bool {
+    program.calls().any(|call| {
         let backup = (call.call == "CreateBackup").then_some("/BackupName");
         let name = created_table_pointer(&call.call).or(backup);
         let is_unnamed = name.is_some_and(|it| call.input.text(it).is_none());
@@ -45,8 +44,8 @@ pub fn met_broken_target(run: &CaseResult) -> bool {
     run.verdict == Verdict::Indeterminate && run.reason.as_ref().is_some_and(is_broken)
 }
 
-fn indeterminate(case: &Case, reason: String) -> CaseResult {
-    CaseResult::new(&case.id, Verdict::Indeterminate, Some(reason))
+fn indeterminate(program: &Program, reason: String) -> CaseResult {
+    CaseResult::new(&program.id, Verdict::Indeterminate, Some(reason))
 }
 
 /// Tracks whether the target still responds to the `List*` requests that it responded to before the first case.
@@ -134,7 +133,7 @@ impl Health {
     /// Runs a case. The loss of an instance becomes its result, at once, and the run continues on another instance.
     pub async fn watch(
         &self,
-        case: &Case,
+        program: &Program,
         run: impl Future<Output = Result<CaseResult, TargetLost>>,
     ) -> Result<CaseResult, TargetLost> {
         if self.instance.is_none() {
@@ -150,7 +149,7 @@ impl Health {
             result = run => result,
             () = process_ends => Err(TargetLost(format!("{BROKEN_REASON_PREFIX}: its process has ended"))),
         };
-        Ok(result.unwrap_or_else(|TargetLost(why)| indeterminate(case, why)))
+        Ok(result.unwrap_or_else(|TargetLost(why)| indeterminate(program, why)))
     }
 
     pub fn is_broken(&self) -> bool {
@@ -163,11 +162,11 @@ impl Health {
     }
 
     /// Registers a case that is about to start, or returns its result if the target is broken.
-    pub fn register_start(&self, case: &Case) -> Option<CaseResult> {
-        lock(&self.suspects).running.insert(case.id.clone());
+    pub fn register_start(&self, program: &Program) -> Option<CaseResult> {
+        lock(&self.suspects).running.insert(program.id.clone());
         let why = self.broken.get()?;
-        lock(&self.suspects).skipped.insert(case.id.clone());
-        Some(indeterminate(case, why.clone()))
+        lock(&self.suspects).skipped.insert(program.id.clone());
+        Some(indeterminate(program, why.clone()))
     }
 
     /// Checks the target after a case that may have broken it, or may have failed because it was broken.
@@ -175,19 +174,19 @@ impl Health {
         &self,
         target: &dyn Target,
         options: &Options,
-        case: &Case,
+        program: &Program,
         run: CaseResult,
     ) -> CaseResult {
         let may_be_victim = run.is_server_error() || run.verdict == Verdict::Indeterminate;
         let may_be_culprit = run.verdict == Verdict::Fail
             || !run.leftovers.is_empty()
             || self.has_process_ended()
-            || may_break_target(&case.steps);
+            || may_break_target(program);
         let mut is_only_suspect = false;
         if (may_be_victim || may_be_culprit) && !self.is_broken() && !options.is_interrupted() {
             let ended_before_probe = lock(&self.suspects).ended.clone();
             // Usually only the first probe (ListTables) is sent, because ListBackups has a low rate limit.
-            let probe_count = if may_be_victim || may_break_target(&case.steps) {
+            let probe_count = if may_be_victim || may_break_target(program) {
                 self.probes.len()
             } else {
                 1
@@ -197,15 +196,15 @@ impl Health {
                 None => {
                     let mut suspects = lock(&self.suspects);
                     suspects.ended.retain(|id| !ended_before_probe.contains(id));
-                    suspects.running.remove(&case.id);
+                    suspects.running.remove(&program.id);
                     return run;
                 }
             }
         }
         let mut suspects = lock(&self.suspects);
-        suspects.running.remove(&case.id);
+        suspects.running.remove(&program.id);
         // A case after which the target was not probed, such as one that passed, is a suspect only until the next one ends.
-        suspects.ended = [case.id.clone()].into();
+        suspects.ended = [program.id.clone()].into();
         match self.broken.get().cloned() {
             reason @ Some(_) if is_only_suspect && run.verdict == Verdict::Fail => {
                 CaseResult { reason, ..run }

@@ -81,7 +81,7 @@ pub async fn run_on_instances(
     drop(first);
     let numbered = cases.iter().copied().enumerate();
     let (risky, mut safe): (Numbered<'_>, Numbered<'_>) =
-        numbered.partition(|(_, case)| may_break_target(&case.steps));
+        numbered.partition(|(_, case)| may_break_target(&case.program()));
     if runs_apart {
         // Without a question, the cheap cases give the first findings sooner than the stories.
         safe.sort_by_cached_key(|(_, case)| match Round::of(case) {
@@ -89,7 +89,7 @@ pub async fn run_on_instances(
             round => round,
         });
         if let Some(later) = safe.get_mut(FIRST_CASES..) {
-            later.sort_by_cached_key(|(_, case)| !case.waits_for_expiry());
+            later.sort_by_cached_key(|(_, case)| !case.program().waits_for_expiry());
         }
         safe.extend(risky);
         pool.run_apart(safe, &Rounds::new(question, cases), jobs)
@@ -110,7 +110,8 @@ pub async fn run_on_instances(
         pool.idle.borrow_mut().clear();
         let target = || -> Arc<dyn Target> { instance.clone() };
         let mut reruns = runs.clone();
-        rerun::rerun_suspects(&target, cases, &mut reruns, options, &health).await?;
+        let programs = Vec::from_iter(cases.iter().map(|it| it.program()));
+        rerun::rerun_suspects(&target, &programs, &mut reruns, options, &health).await?;
         match instance.prove_clock_again().await {
             Ok(()) => runs = reruns,
             Err(why) => {
@@ -189,7 +190,15 @@ impl<F: FnMut(&CaseResult)> Pool<'_, F> {
         number: usize,
         slot: &Slot,
     ) -> Result<CaseResult, TargetLost> {
-        let run = run_in_slot(instance, case, number, self.options, slot, health).await?;
+        let run = run_in_slot(
+            instance,
+            &case.program(),
+            number,
+            self.options,
+            slot,
+            health,
+        )
+        .await?;
         if health.is_broken() || self.options.is_interrupted() {
             return Ok(run);
         }
@@ -245,7 +254,9 @@ impl<F: FnMut(&CaseResult)> Pool<'_, F> {
                     self.record(run);
                 }
             };
-            run_concurrently(&target, cases.clone(), jobs, self.options, &health, record).await?;
+            let programs = Vec::from_iter(cases.iter().map(|it| (it.0, it.1.program())));
+            let numbered = Vec::from_iter(programs.iter().map(|it| (it.0, &it.1)));
+            run_concurrently(&target, numbered, jobs, self.options, &health, record).await?;
             cases.retain(|(_, case)| health.has_skipped(&case.id));
             self.put_back(instance, health).await;
         }

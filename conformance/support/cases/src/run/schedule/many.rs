@@ -11,6 +11,7 @@ use super::moved_clock::run_in_slot;
 use super::slots::{Slot, Slots};
 use super::{omission, rerun};
 use crate::case::Case;
+use crate::program::Program;
 use crate::recording::JournalWriter;
 use crate::released::{CaseRun, converted};
 use crate::run::observe::env::Env;
@@ -50,25 +51,36 @@ pub async fn judge_many(
     cases: &[&Case],
     jobs: usize,
     options: &Options,
+    on_result: impl FnMut(&CaseResult),
+) -> Result<Vec<CaseResult>, TargetLost> {
+    let programs = Vec::from_iter(cases.iter().map(|it| it.program()));
+    judge_programs(target, &programs, jobs, options, on_result).await
+}
+
+pub async fn judge_programs(
+    target: impl Fn() -> Arc<dyn Target>,
+    programs: &[Program],
+    jobs: usize,
+    options: &Options,
     mut on_result: impl FnMut(&CaseResult),
 ) -> Result<Vec<CaseResult>, TargetLost> {
     let health = &Health::of(target().as_ref()).await;
-    let numbered = cases.iter().copied().enumerate();
+    let numbered = programs.iter().enumerate();
     let (risky, safe): (Vec<_>, Vec<_>) =
-        numbered.partition(|(_, case)| may_break_target(&case.steps));
+        numbered.partition(|(_, program)| may_break_target(program));
     let mut runs = run_concurrently(&target, safe, jobs, options, health, &mut on_result).await?;
     runs.sort_by(|a, b| a.id.cmp(&b.id));
-    rerun::rerun_suspects(&target, cases, &mut runs, options, health).await?;
+    rerun::rerun_suspects(&target, programs, &mut runs, options, health).await?;
     if !risky.is_empty() {
         health.checkpoint(target().as_ref(), options).await;
     }
     let mut risky_runs = Vec::new();
-    for case in risky {
+    for program in risky {
         risky_runs.extend(
-            run_concurrently(&target, vec![case], 1, options, health, &mut on_result).await?,
+            run_concurrently(&target, vec![program], 1, options, health, &mut on_result).await?,
         );
     }
-    rerun::rerun_suspects(&target, cases, &mut risky_runs, options, health).await?;
+    rerun::rerun_suspects(&target, programs, &mut risky_runs, options, health).await?;
     runs.extend(risky_runs);
     runs.sort_by(|a, b| a.id.cmp(&b.id));
     Ok(runs)
@@ -77,21 +89,21 @@ pub async fn judge_many(
 /// Runs the cases. Each is paired with a number that makes its resource names unique. The results are in order of completion.
 pub async fn run_concurrently(
     target: &impl Fn() -> Arc<dyn Target>,
-    mut cases: Vec<(usize, &Case)>,
+    mut programs: Vec<(usize, &Program)>,
     jobs: usize,
     options: &Options,
     health: &Health,
     on_result: impl FnMut(&CaseResult),
 ) -> Result<Vec<CaseResult>, TargetLost> {
     if !target().describe().movable_clock {
-        cases.sort_by_cached_key(|(_, case)| Reverse(estimated_idle_s(case) as u64));
+        programs.sort_by_cached_key(|(_, program)| Reverse(estimated_idle_s(program) as u64));
     }
     let slots = &Slots::new(jobs);
-    let runs: FuturesUnordered<_> = cases
+    let runs: FuturesUnordered<_> = programs
         .into_iter()
-        .map(|(number, case)| async move {
+        .map(|(number, program)| async move {
             let slot = slots.acquire_new().await;
-            run_in_slot(target().as_ref(), case, number, options, &slot, health).await
+            run_in_slot(target().as_ref(), program, number, options, &slot, health).await
         })
         .collect();
     runs.inspect_ok(on_result).try_collect().await
@@ -100,13 +112,13 @@ pub async fn run_concurrently(
 /// Runs one case, checks the target after it, and records it if the run is recorded.
 pub async fn run_once(
     target: &dyn Target,
-    case: &Case,
+    program: &Program,
     number: usize,
     options: &Options,
     slot: &Slot,
     health: &Health,
 ) -> Result<CaseResult, TargetLost> {
-    if let Some(skipped) = health.register_start(case) {
+    if let Some(skipped) = health.register_start(program) {
         return Ok(skipped);
     }
     let recorder = options.shared.recorder.as_ref();
@@ -114,21 +126,21 @@ pub async fn run_once(
     let env = Env {
         target,
         service: target,
-        case,
+        program,
         options,
         slot,
         journal: &journal,
         instance: health.instance.as_deref(),
     };
-    let run = health.watch(case, omission::run(env, number)).await;
-    lock(&options.shared.current_steps).remove(&case.id);
+    let run = health.watch(program, omission::run(env, number)).await;
+    lock(&options.shared.current_steps).remove(&program.id);
     let run = run?;
     let verdict_before_health_check = run.verdict;
-    let run = health.check_after_case(target, options, case, run).await;
+    let run = health.check_after_case(target, options, program, run).await;
     if let Some(recorder) = recorder {
         recorder
             .append(
-                case,
+                program,
                 &run,
                 run.verdict != verdict_before_health_check,
                 journal,

@@ -14,7 +14,7 @@ use lookback_launch::started::{Care, Doubts, Monotonic};
 use super::health::Health;
 use super::many::run_once;
 use super::slots::Slot;
-use crate::case::Case;
+use crate::program::Program;
 use crate::run::{CaseResult, Options, TargetLost, Verdict};
 use crate::target::Target;
 
@@ -26,14 +26,14 @@ const WORK_S_MAX: f64 = 20.0;
 /// Runs one case, and a second time if the clock may have failed it.
 pub(super) async fn run_in_slot(
     target: &dyn Target,
-    case: &Case,
+    program: &Program,
     number: usize,
     options: &Options,
     slot: &Slot,
     health: &Health,
 ) -> Result<CaseResult, TargetLost> {
     let run = async |number, options: &Options| {
-        let mut run = run_once(target, case, number, options, slot, health).await?;
+        let mut run = run_once(target, program, number, options, slot, health).await?;
         health.review_output(&mut run);
         Ok::<_, TargetLost>(run)
     };

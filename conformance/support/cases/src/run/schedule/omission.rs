@@ -4,8 +4,8 @@
 //! not possible, it starts again without the request. The verdict stays that of the first attempt, and only its trail grows.
 
 use super::attempt::{self, AttemptPlan};
-use crate::case::{Case, Step};
 use crate::finding::Findings;
+use crate::program::{Action, Program};
 use crate::run::observe::env::Env;
 use crate::run::{CaseResult, TargetLost};
 use crate::verdict::trail::Ending;
@@ -26,7 +26,7 @@ pub(super) async fn run(env: Env<'_>, number: usize) -> Result<CaseResult, Targe
     {
         match *can_be_watched && !plan.is_watching {
             true => plan.is_watching = true,
-            false if is_last(env.case, position) => break,
+            false if is_last(env.program, position) => break,
             false => plan.omitted.push(position.clone()),
         }
         let number =
@@ -40,7 +40,9 @@ pub(super) async fn run(env: Env<'_>, number: usize) -> Result<CaseResult, Targe
     Ok(first)
 }
 
-fn is_last(case: &Case, position: &str) -> bool {
-    matches!(case.steps.last(), Some(Step::Call(_)))
-        && position == format!("steps/{}", case.steps.len() - 1)
+fn is_last(program: &Program, position: &str) -> bool {
+    matches!(
+        program.steps.last(),
+        Some(Action::Call(_) | Action::Round(_))
+    ) && position == format!("steps/{}", program.steps.len() - 1)
 }

@@ -13,8 +13,8 @@ use std::time::Instant;
 
 use super::health::Health;
 use super::many::run_concurrently;
-use crate::case::Case;
 use crate::finding::Findings;
+use crate::program::Program;
 use crate::run::{CaseResult, Options, TargetLost, Verdict};
 use crate::sync::lock;
 use crate::target::Target;
@@ -69,22 +69,22 @@ impl Options {
 /// is interrupted, the target is broken, the time budget is spent or enough failures are confirmed.
 pub(crate) async fn rerun_suspects(
     target: &impl Fn() -> Arc<dyn Target>,
-    cases: &[&Case],
+    programs: &[Program],
     runs: &mut [CaseResult],
     options: &Options,
     health: &Health,
 ) -> Result<(), TargetLost> {
     // A case's number is part of its resource names, so a rerun gets a number that the first run did not use.
     let numbered = |run: &CaseResult| {
-        (cases.len()..)
-            .zip(cases.iter().copied())
-            .find(|(_, case)| case.id == run.id)
+        (programs.len()..)
+            .zip(programs)
+            .find(|(_, program)| program.id == run.id)
     };
     let suspects = runs.iter_mut().filter(|it| options.needs_rerun(it));
     let mut suspects = Vec::from_iter(suspects.filter_map(|it| Some((numbered(it)?, it))));
     suspects.sort_by(|(_, a), (_, b)| a.took_s.total_cmp(&b.took_s));
-    let is_throttled = |case: &Case| options.shared.is_throttled(&case.id);
-    let is_long = |case: &Case| {
+    let is_throttled = |program: &Program| options.shared.is_throttled(&program.id);
+    let is_long = |program: &Program| {
         let has_movable_clock = target().describe().movable_clock;
         let is_restarted = health
             .instance
@@ -92,13 +92,13 @@ pub(crate) async fn rerun_suspects(
             .is_some_and(|it| it.is_persistent());
         !has_movable_clock
             && !is_restarted
-            && case.waits_s() > SEQUENTIAL_WAIT_S_MAX
-            && !is_throttled(case)
+            && program.waits_s() > SEQUENTIAL_WAIT_S_MAX
+            && !is_throttled(program)
     };
     let (concurrent, sequential): (Vec<_>, Vec<_>) = suspects
         .into_iter()
-        .partition(|((_, case), _)| is_long(case));
-    let concurrent = Some(concurrent).filter(|cases| !cases.is_empty());
+        .partition(|((_, program), _)| is_long(program));
+    let concurrent = Some(concurrent).filter(|programs| !programs.is_empty());
     let groups = sequential
         .into_iter()
         .map(|suspect| vec![suspect])
@@ -111,7 +111,7 @@ pub(crate) async fn rerun_suspects(
         .map_or(usize::MAX, |policy| policy.proofs);
     for mut group in groups {
         // The first run of a throttled case has not judged its rate, so no budget applies.
-        let leader = group.first().map(|((_, case), _)| *case);
+        let leader = group.first().map(|((_, program), _)| *program);
         let paced = leader.filter(|it| is_throttled(it));
         let is_spent = confirmations_left == 0 || started.elapsed().as_secs_f64() > budget_s;
         if options.is_interrupted() || health.is_broken() || (is_spent && paced.is_none()) {
@@ -121,11 +121,11 @@ pub(crate) async fn rerun_suspects(
             continue;
         }
         let throttled_cases = &options.shared.throttled_cases;
-        let paced = paced.map(|case| case.id.clone());
+        let paced = paced.map(|program| program.id.clone());
         lock(throttled_cases).paced.extend(paced);
         let numbered = Vec::from_iter(group.iter().map(|(numbered, _)| *numbered));
         let second_run = &options.shared.second_run;
-        *lock(second_run) = leader.map(|case| case.id.clone());
+        *lock(second_run) = leader.map(|program| program.id.clone());
         let second_runs = run_concurrently(target, numbered, 1, options, health, |_| {}).await?;
         *lock(second_run) = None;
         for second in second_runs {

@@ -4,12 +4,12 @@
 
 use serde_json::{Value, json};
 
-use crate::case::{Case, Step};
 use crate::finding::{Aspect, Finding, Got, Place, Read, Wanted};
 use crate::journal::{Fact, Weight};
 use crate::judge::agreement::{key_names, key_of};
 use crate::judge::generated::format_brief;
 use crate::pattern::item::{has, items_equal, unmatched};
+use crate::program::{Action, Program};
 use crate::run::CreatedResources;
 use crate::run::observe::reads::{delete_item, put_item};
 use crate::run::observe::session::Session;
@@ -38,8 +38,10 @@ const DELETIONS: [(&str, &str, &str, &str); 2] = [
 pub type Tables = Vec<(String, Vec<Value>)>;
 
 /// Whether a step has to be rejected, and would otherwise write to a small table or replace it.
-pub(super) fn can_watch(case: &Case, step: &Step) -> bool {
-    let Step::Call(call) = step else { return false };
+pub(super) fn can_watch(program: &Program, step: &Action) -> bool {
+    let Action::Call(call) = step else {
+        return false;
+    };
     let is_harmful = call
         .expect
         .as_ref()
@@ -50,15 +52,17 @@ pub(super) fn can_watch(case: &Case, step: &Step) -> bool {
                     || (writes_items(operation) && it.wants_error())
             }
         });
-    is_harmful && call.raw.is_none() && call.caller.is_none() && !case.has_generated_data()
+    is_harmful && call.raw.is_none() && call.caller.is_none() && !program.has_generated_data()
 }
 
-pub(super) async fn tables_before(session: &mut Session<'_>, step: &Step) -> Option<Tables> {
-    let Step::Call(call) = step else { return None };
+pub(super) async fn tables_before(session: &mut Session<'_>, step: &Action) -> Option<Tables> {
+    let Action::Call(call) = step else {
+        return None;
+    };
     // A reading would take the time in which the status has to be met.
     if !session.attempt.plan.is_watching
         || session.attempt.transient_status.is_some()
-        || !can_watch(session.env.case, step)
+        || !can_watch(session.env.program, step)
     {
         return None;
     }
@@ -78,7 +82,7 @@ pub(super) async fn tables_before(session: &mut Session<'_>, step: &Step) -> Opt
 /// Notes what the request of a step has destroyed. Returns whether the tables are now as a rejection would have left them.
 pub(super) async fn look_and_undo(
     session: &mut Session<'_>,
-    step: &Step,
+    step: &Action,
     before: Option<Tables>,
 ) -> bool {
     let (was, mut results) = (session.step_aside(Caller::Own), Vec::new());
@@ -91,11 +95,13 @@ pub(super) async fn look_and_undo(
 /// Each look adds what it finds destroyed, if anything, to `results`.
 async fn look(
     session: &mut Session<'_>,
-    step: &Step,
+    step: &Action,
     before: Option<Tables>,
     results: &mut Vec<Option<String>>,
 ) -> bool {
-    let Step::Call(call) = step else { return false };
+    let Action::Call(call) = step else {
+        return false;
+    };
     if let Some((_, operation, pointer, noun)) = DELETIONS.iter().find(|it| it.0 == call.call)
         && session.env.shared().is_beside_baseline
         && let Ok(input) = session.bindings.value(&call.input)

@@ -118,7 +118,7 @@ async fn compare_with_scan(
     }
     let is_looked_up = |item: &Value| keys.iter().any(|key| has(key, item));
     let scanned = scanned.into_iter().filter(is_looked_up).collect();
-    Ok(exactly(scanned).compare(session.env.case, &found))
+    Ok(exactly(scanned).compare(session.env.program, &found))
 }
 
 fn keys_are_unknown() -> Stop {

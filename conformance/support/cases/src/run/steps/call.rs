@@ -4,9 +4,9 @@ use serde_json::Value;
 
 use super::continuation::requested_backups;
 use super::expiry_control::judge_unmet_precondition;
-use super::generated::write::run_write;
+use super::generated::invalid_case;
 use super::shared_prefix::separate_export;
-use crate::case::fault::RESTART;
+
 use crate::case::step::OtherCaller;
 use crate::case::{CallStep, Expectation};
 use crate::finding::Finding;
@@ -15,7 +15,7 @@ use crate::judge::response;
 use crate::recording::earlier_releases::Added;
 use crate::run::Answer;
 use crate::run::observe::detour::past_rejected_lookup;
-use crate::run::observe::faults::run_restart;
+
 use crate::run::observe::poll::Poll;
 use crate::run::observe::propagation::wait_for_propagation;
 use crate::run::observe::session::Session;
@@ -30,11 +30,9 @@ use crate::verdict::reason::NOT_SHOWN;
 pub const CALL_WITHIN_S: f64 = 60.0;
 
 pub async fn run_call(session: &mut Session<'_>, step: &CallStep) -> Result<(), Stop> {
-    if step.call == crate::case::generated::WRITE {
-        return run_write(session, step).await;
-    }
-    if step.call == RESTART {
-        return Box::pin(run_restart(session, step)).await;
+    // Only a case that was never validated has such a call.
+    if step.call.starts_with('$') {
+        return Err(invalid_case(session, "this step is malformed"));
     }
     let request = build_request(session, step).await?;
     separate_export(session, &request).await?;
@@ -62,7 +60,7 @@ pub async fn run_call(session: &mut Session<'_>, step: &CallStep) -> Result<(), 
     let has_to_succeed = !step.observe && !step.expects_error() && step.raw.is_none();
     if has_to_succeed && last_answer.is_some_and(|it| it.not_implemented().is_some()) {
         let env = session.env;
-        env.shared().lacks.note_refused(env.case, &request);
+        env.shared().lacks.note_refused(env.program, &request);
     }
     let triggered =
         last_answer.and_then(|answer| TransientStatus::triggered_by(&request, answer, sent_at_s));
@@ -76,14 +74,14 @@ pub async fn run_call(session: &mut Session<'_>, step: &CallStep) -> Result<(), 
     if let Some(Value::String(arn)) = answer.at("/ExportDescription/ExportArn") {
         session.exports.note(arn, &request);
     }
-    if step.observe || session.env.case.unspecified.is_some() {
+    if step.observe || session.env.program.unspecified.is_some() {
         session.observe(&answer);
     }
     // A story is about items, and leaves the filters of a listing to other cases.
     let exchange = session
         .last_exchange
         .as_ref()
-        .filter(|_| session.env.case.takes_detours());
+        .filter(|_| session.env.program.takes_detours);
     let answer = exchange.and_then(requested_backups).unwrap_or(answer);
     session.bind(&step.bind, &answer, step.observe)
 }
@@ -94,11 +92,11 @@ async fn send_step_request(
     request: &Request,
     expectation: &Expectation,
 ) -> Result<Answer, Stop> {
-    let case = session.env.case;
+    let program = session.env.program;
     let is_expected = |answer: &Answer| match answer.is_throttle()
         || answer.error() == Some("LimitExceededException")
     {
-        true if crate::run::observe::throttling::is_caused_by_job(case, request, answer) => true,
+        true if crate::run::observe::throttling::is_caused_by_job(program, request, answer) => true,
         true => answer
             .error()
             .is_some_and(|error| expectation.allows_error(error)),
@@ -206,7 +204,7 @@ async fn poll_until(
         poll = poll.without_failure_on_timeout();
     }
     // A case that ends with this poll is about its invariant, and has not passed unless a response came during the status.
-    let is_last = session.at.path == [session.env.case.steps.len().saturating_sub(1)];
+    let is_last = session.at.path == [session.env.program.steps.len().saturating_sub(1)];
     let mut unseen = transient.filter(|it| is_last && it.is_watched_by(step));
     loop {
         let answer = send_step_request(session, request, &expectation).await?;

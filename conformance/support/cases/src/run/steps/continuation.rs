@@ -1,14 +1,11 @@
 //! Whether a case can go on after a step has failed, and with which values.
 
-use std::collections::BTreeMap;
-
 use serde_json::Value;
 
 use super::files::into_answer;
-use crate::case::Step;
-use crate::case::kinds::operation;
 use crate::finding::{Finding, Tier, reads_items};
 use crate::json::anywhere;
+use crate::program::Action;
 use crate::run::Answer;
 use crate::target::Request;
 
@@ -24,7 +21,7 @@ const TRANSIENT_STATUSES: [&str; 6] = [
 
 /// Whether later steps can still be checked despite these findings.
 pub(super) fn can_continue_after(
-    step: &Step,
+    step: &Action,
     findings: &[&Finding],
     answer: Option<&Answer>,
 ) -> bool {
@@ -36,7 +33,7 @@ pub(super) fn can_continue_after(
         .filter(|it| it.tier() != Some(Tier::Wording));
     let has_failed = |it: &Finding| it.got.string().is_some_and(|it| it == "FAILED");
     match step {
-        Step::Call(call) if is_read(step) && is_poll(step) => {
+        Action::Call(call) if is_read(step) && step.polls() => {
             let json = answer.and_then(|answer| answer.json.as_ref());
             let describe_operations = [
                 "DescribeImport",
@@ -49,16 +46,14 @@ pub(super) fn can_continue_after(
             let has_final_status = reports_status && !json.is_some_and(has_transient_status);
             findings.all(|it| has_final_status && !it.is_wrong_status_or_error() && !has_failed(it))
         }
-        Step::Call(_) | Step::Pages(_) if is_read(step) => !findings.any(|it| {
+        Action::Call(_) | Action::Pages(_) if is_read(step) => !findings.any(|it| {
             it.got
                 .string()
                 .is_some_and(|it| TRANSIENT_STATUSES.contains(&&*it))
                 || has_failed(it)
         }),
-        // The `$write` pseudo-operation sends many generated writes. It records a few wrong responses itself, and fails only if
-        // the data cannot be used: for example, too many writes had an unexpected result, or the table does not exist.
-        Step::Call(call) if call.call.starts_with('$') => false,
-        Step::Call(_) => {
+
+        Action::Call(_) => {
             // After a server error it is unknown whether the write took effect.
             let is_unknown = answer.is_none_or(|answer| answer.raw.status >= 500);
             !findings.any(|it| {
@@ -68,10 +63,11 @@ pub(super) fn can_continue_after(
                     || it.pointer().is_some_and(|it| it.contains("/Unprocessed"))
             })
         }
-        Step::Export(_) => {
+        Action::Export(_) => {
             !findings.any(|it| it.pointer() == Some("/ExportDescription/ExportStatus"))
         }
-        Step::Items(_) | Step::Objects(_) | Step::Object(_) => true,
+        Action::Items(_) | Action::Objects(_) | Action::Object(_) => true,
+        // A round of generated writes records a few wrong responses itself, and fails only if its data cannot be used.
         _ => false,
     }
 }
@@ -108,28 +104,12 @@ fn has_transient_status(value: &Value) -> bool {
 }
 
 /// Whether a step is read-only.
-pub fn is_read(step: &Step) -> bool {
-    match operation(step) {
+pub fn is_read(step: &Action) -> bool {
+    match step.operation() {
         Some(name) => reads_items(name) || name.starts_with("Describe") || name.starts_with("List"),
         None => matches!(
             step,
-            Step::Items(_) | Step::Objects(_) | Step::Object(_) | Step::Let(_)
+            Action::Items(_) | Action::Objects(_) | Action::Object(_) | Action::Let(_)
         ),
-    }
-}
-
-pub(super) fn is_poll(step: &Step) -> bool {
-    matches!(step, Step::Call(call) if call.until.is_some())
-}
-
-/// The variables that a step sets, each with its JSON pointer into the response.
-pub(super) fn bound_variables(step: &Step) -> Option<&BTreeMap<String, String>> {
-    match step {
-        Step::Call(step) => Some(&step.bind),
-        Step::Pages(step) => Some(&step.bind),
-        Step::Objects(step) => Some(&step.bind),
-        Step::Object(step) => Some(&step.bind),
-        Step::Export(step) => Some(&step.bind),
-        _ => None,
     }
 }

@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 
 use super::step::run_steps;
 use super::suspend::next_resume_index;
-use crate::case::EachStep;
 use crate::journal::Stop;
 use crate::pattern::difference::{shortened, shown};
+use crate::program::Each;
 use crate::run::observe::session::Session;
 
-pub async fn run_each(session: &mut Session<'_>, step: &EachStep) -> Result<(), Stop> {
+pub async fn run_each(session: &mut Session<'_>, step: &Each) -> Result<(), Stop> {
     let resumed_iteration = next_resume_index(session);
     let mut labels = BTreeSet::new();
     for iteration in resumed_iteration.unwrap_or(0)..step.rounds() {

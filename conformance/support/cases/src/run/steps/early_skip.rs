@@ -2,9 +2,9 @@
 //!
 //! Any other run does, because its expectations may hold what those writes show.
 
-use crate::case::Step;
 use crate::case::paths::compares_data;
 use crate::journal::Stop;
+use crate::program::Action;
 use crate::run::observe::session::Session;
 use crate::target::Request;
 
@@ -19,13 +19,13 @@ const RECOVERY_OPERATIONS: [&str; 6] = [
 
 /// Ends the case as it would end before its first comparison of items, if that is known.
 pub(super) fn skip_if_unsupported(session: &mut Session<'_>) -> Result<(), Stop> {
-    let (case, shared) = (session.env.case, session.env.shared());
-    if !shared.is_beside_baseline || !case.has_generated_data() {
+    let (program, shared) = (session.env.program, session.env.shared());
+    if !shared.is_beside_baseline || !program.has_generated_data() {
         return Ok(());
     }
-    let early = case.steps.iter().take_while(|it| !compares_data(it));
+    let early = program.steps.iter().take_while(|it| !compares_data(it));
     for (index, step) in early.enumerate() {
-        let Step::Call(call) = step else { continue };
+        let Action::Call(call) = step else { continue };
         if !RECOVERY_OPERATIONS.contains(&call.call.as_str()) {
             continue;
         }

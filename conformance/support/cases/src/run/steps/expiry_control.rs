@@ -64,7 +64,7 @@ async fn expires_elsewhere(session: &Session<'_>) -> bool {
         stops_at: None,
         ..session.env.options.clone()
     };
-    let journal = JournalWriter::default();
+    let (journal, control) = (JournalWriter::default(), control.program());
     let run = Box::pin(run_alone(
         session.env.service,
         &control,

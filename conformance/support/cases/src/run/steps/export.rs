@@ -15,7 +15,7 @@ use crate::blame::{self, indirect};
 use crate::case::files::ExportStep;
 use crate::finding::{Finding, Got, StepId, StepKind, Wanted};
 use crate::journal::{Fact, Stop};
-use crate::json::{Json, set_field};
+use crate::json::Json;
 use crate::judge::export_content::ExportContent;
 use crate::judge::listed::{ListedItems, compare_records};
 use crate::judge::wrong::Compared;
@@ -91,7 +91,7 @@ async fn check_export(session: &mut Session<'_>, step: &ExportStep, arn: &str) -
         None => compare_listed_export(session, step, &document).await?,
     };
     // A resumed case no longer knows the exports that it started earlier.
-    let was_resumed = session.env.options.has_resumed(&session.env.case.id);
+    let was_resumed = session.env.options.has_resumed(&session.env.program.id);
     let may_have_foreign_files = was_resumed || !session.attempt.plan.separates_exports;
     let mut differences = Vec::new();
     for (compared, items) in comparisons.iter().filter(|(it, _)| !it.wrongs.is_empty()) {
@@ -100,13 +100,13 @@ async fn check_export(session: &mut Session<'_>, step: &ExportStep, arn: &str) -
         let transcript = session.transcript().filter(|_| expects_read);
         let of_earlier_read = transcript.and_then(|it| {
             let index = session.at.index().unwrap_or(0);
-            let reads = indirect::earlier_reads(it, session.env.case, index, &session.bindings);
+            let reads = indirect::earlier_reads(it, session.env.program, index, &session.bindings);
             indirect::beside_earlier_reads(it, arn, &reads, compared, &mut blames)
         });
         let list = step.are.as_ref().or(step.changes.as_ref());
         let list = list.and_then(Value::as_array).map(Vec::as_slice);
         let insight = insight::of_files(&document)
-            .or(insight::of_joined(session.env.case, step).filter(|_| of_earlier_read.is_some()))
+            .or(insight::of_joined(session.env.program, step).filter(|_| of_earlier_read.is_some()))
             .or(of_earlier_read)
             .or_else(|| {
                 insight::of_neighbours(&document, compared).filter(|_| may_have_foreign_files)
@@ -155,7 +155,7 @@ fn check_destination(
         ..session.at.id()
     };
     let findings = session.findings(differences).in_step(&step);
-    if !has_bucket || session.env.case.unspecified.is_some() {
+    if !has_bucket || session.env.program.unspecified.is_some() {
         return Err(Stop::Fail(findings));
     }
     session.record_mismatch(findings);
@@ -176,7 +176,7 @@ async fn compare_listed_export(
     let items = document.get("items").and_then(Value::as_array);
     let items = items.cloned().unwrap_or_default();
     let listed = expected.expected().cloned().map(Items::Listed);
-    let mut comparisons = vec![(expected.compare(session.env.case, &items), listed)];
+    let mut comparisons = vec![(expected.compare(session.env.program, &items), listed)];
     if let Some(changes) = &step.changes {
         let changes = session.value(changes).await?;
         comparisons.push((compare_records(&changes, document.get("records")), None));
@@ -213,7 +213,7 @@ async fn add_encryption(session: &Session<'_>, document: &mut Value) -> Result<(
             )));
         }
     }
-    set_field(document, "encryption", json!(kinds));
+    document.set("encryption", json!(kinds));
     Ok(())
 }
 

@@ -3,19 +3,18 @@
 use lookback_client::shortened;
 use serde_json::{Value, json};
 
-use crate::case::Step;
-use crate::case::step::calls_in;
 use crate::finding::{Findings, Insight};
 use crate::json::Json;
+use crate::program::Action;
 use crate::run::observe::session::Session;
 use crate::target::{Caller, Request};
 
 const REASON_CHARS_MAX: usize = 400;
 
-pub async fn explain_by_import(session: &mut Session<'_>, step: &Step, findings: &mut Findings) {
+pub async fn explain_by_import(session: &mut Session<'_>, step: &Action, findings: &mut Findings) {
     let table = match step {
-        Step::Table(step) if step.becomes == "ACTIVE" => &step.table,
-        Step::Items(step) => &step.items,
+        Action::Table(step) if step.becomes == "ACTIVE" => &step.table,
+        Action::Items(step) => &step.items,
         _ => return,
     };
     if let Some(first) = findings.0.first_mut()
@@ -53,7 +52,7 @@ async fn failure_of_import(session: &mut Session<'_>, table: &str) -> Option<[St
 
 /// Whether a step demands FAILED, with this code if it names one, of the import that `input` describes.
 fn expects_failure(session: &Session<'_>, input: &Value, code: Option<&str>) -> bool {
-    calls_in(&session.env.case.steps).any(|call| {
+    session.env.program.calls().any(|call| {
         let bodies = call.expect.iter().chain(&call.until);
         let mut patterns = bodies.filter_map(|it| it.body.as_ref()?.get("ImportTableDescription"));
         patterns.any(|pattern| {

@@ -10,11 +10,12 @@ use serde_json::{Map, Value, json};
 
 use super::generated::source::generated_objects;
 use crate::case::files::{Compress, FLUSH, ObjectStep, ObjectsStep, POLICY_KEY, PutStep};
-use crate::case::{Case, Expectation, generated};
+use crate::case::{Expectation, generated};
 use crate::finding::Finding;
 use crate::journal::Stop;
 use crate::judge::export_files::decompress;
 use crate::judge::response;
+use crate::program::Program;
 use crate::run::Answer;
 use crate::run::observe::assembled::Assembled;
 use crate::run::observe::session::Session;
@@ -38,8 +39,8 @@ pub fn s3_error(session: &Session<'_>, error: S3Error) -> Stop {
 
 /// Creates the buckets of the case and stores their names in `${name}` variables.
 pub async fn prepare_buckets(session: &mut Session<'_>) -> Result<(), Stop> {
-    let case: &Case = session.env.case;
-    for name in &case.buckets {
+    let program: &Program = session.env.program;
+    for name in &program.buckets {
         session.at.label = format!("preparation of bucket {name}");
         let bucket_name = format!("{}-{name}", session.prefix).to_ascii_lowercase();
         let created = session.env.buckets()?.create(&bucket_name).await;
@@ -147,7 +148,7 @@ pub async fn check_s3_data(
             return Err(fail_on_files(session, answer, differences));
         }
     }
-    if session.env.case.unspecified.is_some() {
+    if session.env.program.unspecified.is_some() {
         session.observe(&answer);
     }
     session.bind(bind, &answer, false)

@@ -88,7 +88,7 @@ pub(super) async fn compare_listed(
     let mut poll = Poll::new(session, within_s, None);
     loop {
         let compared = match session.scan(table, index).await {
-            Ok(items) => expected.compare(session.env.case, &items),
+            Ok(items) => expected.compare(session.env.program, &items),
             Err(Stop::Fail(mut findings)) => match findings.0.pop() {
                 Some(it) if index.is_none() => return Ok(listed::unread(it.wanted, it.got)),
                 Some(it) => listed::unread(it.wanted, it.got),

@@ -3,16 +3,12 @@
 //! The case ends once the service is no longer in the state that later steps assume: a write had an unexpected outcome, an
 //! awaited state was not reached, or a write needs a value that the service did not return.
 
-use std::collections::BTreeMap;
-
 use super::aftermath;
-use super::continuation::{
-    bound_variables, can_continue_after, is_poll, is_read, requested_backups,
-};
+use super::continuation::{can_continue_after, is_read, requested_backups};
 use super::failed_import::explain_by_import;
-use crate::case::kinds::operation;
 use crate::case::paths::compares_data;
-use crate::case::{CallStep, Step};
+use crate::program::Action;
+
 use crate::finding::{Finding, Findings, RecoveryPath};
 use crate::journal::mismatches::blocks_recovery;
 use crate::journal::{Fact, Gap, Stop};
@@ -26,19 +22,19 @@ use crate::words;
 /// Blames and records the failure of a step. Returns `Ok` if the case can continue.
 pub async fn handle_step_failure(
     session: &mut Session<'_>,
-    step: &Step,
+    step: &Action,
     mut failure: Findings,
     before: Option<aftermath::Tables>,
 ) -> Result<(), Stop> {
-    let (case, index) = (session.env.case, session.at.index());
+    let (program, index) = (session.env.program, session.at.index());
     repeat_read(session, step, &mut failure).await;
-    crate::blame::name_path(case, index.unwrap_or(0), step, &mut failure);
+    crate::blame::name_path(program, index.unwrap_or(0), step, &mut failure);
     // A case whose right response is unknown does not continue after a mismatch.
-    if case.unspecified.is_some() {
+    if program.unspecified.is_some() {
         return Err(Stop::Fail(failure));
     }
     if let Some(first) = failure.0.first_mut().filter(|it| it.insight.is_none()) {
-        first.insight = insight::of_rejection(case, step, first);
+        first.insight = insight::of_rejection(program, step, first);
     }
     explain_by_import(session, step, &mut failure).await;
     // A step that lacks a value from an earlier, failed step is skipped instead of failing too.
@@ -52,20 +48,19 @@ pub async fn handle_step_failure(
     let answer = session.last_answer().cloned();
     let findings = failure.counted();
     // A twin repeats the writes of a table without their faults, so later blame could not tell a consequence from a new defect.
-    let has_had_fault = (0..index.unwrap_or(0)).any(|it| case.fault_at(&[it]).is_some());
+    let mut earlier = program.steps.iter().take(index.unwrap_or(0));
+    let has_had_fault = earlier.any(|it| it.fault().is_some());
     let continues = can_continue_after(step, &findings, answer.as_ref())
         && !(has_had_fault && failure.has_wrong_items());
     let blocking_cause = findings
         .iter()
-        .find(|it| blocks_recovery(case, index, step, it))
+        .find(|it| blocks_recovery(program, index, step, it))
         .map(|it| words::cause(it));
     let items_not_read =
         compares_data(step) && findings.iter().any(|it| it.is_wrong_status_or_error());
-    let is_invalid = |call: &CallStep| {
-        call.expects_error() || findings.iter().any(|it| it.is_wrong_acceptance())
-    };
-    let is_unrejected = !continues
-        && matches!(step, Step::Call(it) if it.until.is_none() && it.bind.is_empty() && is_invalid(it));
+    let is_invalid = step.wants_error() || findings.iter().any(|it| it.is_wrong_acceptance());
+    let is_sent_once = matches!(step, Action::Call(_) | Action::Round(_)) && !step.polls();
+    let is_unrejected = !continues && is_sent_once && is_invalid && step.bound().next().is_none();
     if is_unrejected || (continues && missing.is_none()) {
         session.note_checked();
     }
@@ -84,32 +79,25 @@ pub async fn handle_step_failure(
         return Ok(());
     }
     if is_unrejected {
-        let can_be_watched = aftermath::can_watch(case, step);
+        let can_be_watched = aftermath::can_watch(program, step);
         session.note(Fact::NotRejected { can_be_watched });
     }
     Err(Stop::Blocked)
 }
 
 /// Skips a step that needs a value from a failed one. Ends the case unless the step is read-only and is not a polled call.
-fn skip_dependent_step(session: &mut Session<'_>, step: &Step) -> Result<(), Stop> {
-    let continues = is_read(step) && !is_poll(step);
+fn skip_dependent_step(session: &mut Session<'_>, step: &Action) -> Result<(), Stop> {
+    let continues = is_read(step) && !step.polls();
     if !continues || compares_data(step) {
-        let is_restore = operation(step) == Some("RestoreTableFromBackup");
-        let starts_recovery = RecoveryPath::started_by(session.env.case, step).is_some();
+        let is_restore = step.operation() == Some("RestoreTableFromBackup");
+        let starts_recovery = RecoveryPath::started_by(session.env.program, step).is_some();
         session.note(Fact::NotCompared(Gap {
             blocking_cause: (is_restore && starts_recovery)
                 .then(|| "there is no backup to restore".to_owned()),
             continues,
         }));
     }
-    let names: Vec<&String> = match step {
-        Step::Let(step) => step.values.keys().collect(),
-        step => bound_variables(step)
-            .into_iter()
-            .flat_map(BTreeMap::keys)
-            .collect(),
-    };
-    names.into_iter().for_each(|name| unbind(session, name));
+    step.defined_variables().for_each(|it| unbind(session, it));
     if continues {
         Ok(())
     } else {
@@ -125,11 +113,11 @@ fn unbind(session: &mut Session<'_>, name: &str) {
 /// Binds the values that are still usable in the response of a failed step.
 fn bind_usable_values(
     session: &mut Session<'_>,
-    step: &Step,
+    step: &Action,
     answer: Option<&Answer>,
     failure: &mut Findings,
 ) {
-    for (name, pointer) in bound_variables(step).into_iter().flatten() {
+    for (name, pointer) in step.bound() {
         let affects_value = |it: &Finding| {
             it.is_wrong_status_or_error() || it.pointer().is_some_and(|it| pointer.starts_with(it))
         };
@@ -142,7 +130,7 @@ fn bind_usable_values(
             }
             _ => {
                 unbind(session, name);
-                if !differs && matches!(step, Step::Call(_)) {
+                if !differs && matches!(step, Action::Call(_)) {
                     let missing = nothing_to_bind(name, pointer);
                     failure.0.push(Finding {
                         step: session.at.id(),

@@ -3,10 +3,10 @@
 use lookback_client::ledger::created_table_pointer;
 use serde_json::Value;
 
-use crate::case::Step;
 use crate::case::paths::compares_data;
 use crate::finding::{Finding, Got, RecoveryPath, Wanted};
 use crate::journal::{Fact, Stop, Weight};
+use crate::program::Action;
 use crate::run::observe::session::Session;
 use crate::verdict::trail::Exchange;
 
@@ -40,18 +40,19 @@ pub fn note_outcome(session: &mut Session<'_>, outcome: &Result<(), Stop>) {
 }
 
 /// Notes the job that a step has started, or that it is about.
-pub(super) fn note_job(session: &mut Session<'_>, step: &Step) {
+pub(super) fn note_job(session: &mut Session<'_>, step: &Action) {
     let text = |value: Option<&Value>| Some(value?.as_str()?.to_owned());
     let input = match step {
-        Step::Call(it) => session.bindings.value(&it.input),
-        Step::Pages(it) => session.bindings.value(&it.input),
-        Step::Items(it) => session.bindings.text(&it.items),
-        Step::Table(it) => session.bindings.text(&it.table),
-        Step::Export(it) => session.bindings.text(&it.export),
+        _ if let Some((_, input)) = step.request() => session.bindings.value(input),
+        Action::Items(it) => session.bindings.text(&it.items),
+        Action::Table(it) => session.bindings.text(&it.table),
+        Action::Export(it) => session.bindings.text(&it.export),
         _ => return,
     };
     let input = input.unwrap_or_default();
-    if let (Step::Call(call), Some(_)) = (step, RecoveryPath::started_by(session.env.case, step)) {
+    if let (Action::Call(call), Some(_)) =
+        (step, RecoveryPath::started_by(session.env.program, step))
+    {
         let answer = session.last_answer();
         let table = created_table_pointer(&call.call).and_then(|at| input.pointer(at));
         let arns = JOB_ARNS.map(|at| answer?.at(at));

@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use crate::case::{Expectation, PagesStep};
 use crate::journal::Stop;
-use crate::json::set_field;
+use crate::json::Json;
 use crate::judge::response;
 use crate::run::Answer;
 use crate::run::observe::propagation::wait_for_propagation;
@@ -61,7 +61,7 @@ async fn read_all_pages(
         let next =
             next.map_err(|got| session.fail_with("a listing that ends", &got.to_string()))?;
         match next {
-            Some(cursor) => set_field(&mut body, &step.as_input, cursor),
+            Some(cursor) => body.set(&step.as_input, cursor),
             None => break answer,
         }
     };

@@ -27,7 +27,12 @@ const BACKUPS_AVAILABLE_WITHIN_S: f64 = 20.0;
 /// Creates the buckets and tables of the case, writes the initial items, and stores each table's name, ARN, id and creation
 /// time in `${name}` variables. Ends the case as unsupported if it needs a capability that is declared missing (`--lacks`).
 pub async fn prepare(session: &mut Session<'_>) -> Result<(), Stop> {
-    if let Some(why) = session.env.shared().lacks.reason_to_skip(session.env.case) {
+    if let Some(why) = session
+        .env
+        .shared()
+        .lacks
+        .reason_to_skip(session.env.program)
+    {
         return Err(Stop::Unsupported(why));
     }
     super::early_skip::skip_if_unsupported(session)?;
@@ -36,13 +41,13 @@ pub async fn prepare(session: &mut Session<'_>) -> Result<(), Stop> {
     }
     prepare_buckets(session).await?;
     let mut first_arn = None;
-    for (name, spec) in &session.env.case.tables {
+    for (name, spec) in &session.env.program.tables {
         session.at.label = format!("preparation of table {name}");
         let table_name = format!("{}-{name}", session.prefix);
         prepare_table(session, &spec.create_body(&table_name)).await?;
         session.bindings.set(name, table_name);
     }
-    for (name, spec) in &session.env.case.tables {
+    for (name, spec) in &session.env.program.tables {
         session.at.label = format!("preparation of table {name}");
         let table_name = format!("{}-{name}", session.prefix);
         let answer = wait_for_table_status(session, &table_name, "ACTIVE", ACTIVE_WITHIN_S).await?;
@@ -66,7 +71,8 @@ pub async fn prepare(session: &mut Session<'_>) -> Result<(), Stop> {
             match check_preparation_succeeded(session, &request, &answer) {
                 // The control will show that the live table lacks this item.
                 Err(Stop::Fail(rejection))
-                    if session.transcript().is_some() && session.env.case.unspecified.is_none() =>
+                    if session.transcript().is_some()
+                        && session.env.program.unspecified.is_none() =>
                 {
                     note_misanswered(session);
                     session.record_mismatch(rejection)
@@ -116,7 +122,7 @@ async fn prepare_table(session: &mut Session<'_>, definition: &Value) -> Result<
         Err(Stop::Fail(rejection)) if session.transcript().is_some() => rejection,
         outcome => return outcome,
     };
-    for omitted in OmittedIndexes::to_try(session.env.case, definition) {
+    for omitted in OmittedIndexes::to_try(session.env.program, definition) {
         let earlier = std::mem::replace(&mut session.omitted_indexes, omitted);
         match create_table(session, definition).await {
             Err(Stop::Fail(_)) => session.omitted_indexes = earlier,

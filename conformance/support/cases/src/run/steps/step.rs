@@ -10,6 +10,7 @@ use super::call::run_call;
 use super::each::run_each;
 use super::export::run_export;
 use super::files::{run_object, run_objects, run_put};
+use super::generated::write::run_write;
 use super::items::run_items;
 use super::mismatch::handle_step_failure;
 use super::notes::{note_job, note_outcome};
@@ -18,13 +19,14 @@ use super::suspend::next_resume_index;
 use super::table::run_table;
 use super::values::run_let;
 use super::wait::run_wait;
-use crate::case::kinds::writes;
-use crate::case::{CallStep, Step, WaitStep};
-use crate::finding::StepKind;
+use crate::case::{CallStep, WaitStep};
+use crate::program::Action;
+
 use crate::journal::{Fact, Stop, Weight};
 use crate::judge::response;
 use crate::run::observe::control::before_step;
 use crate::run::observe::detour::past_write;
+use crate::run::observe::faults::run_restart;
 use crate::run::observe::session::Session;
 use crate::sync::lock;
 use crate::transcript::evidence::Evidence;
@@ -33,7 +35,7 @@ use crate::transcript::writes::writes_items;
 /// Runs the steps. If one ends the case, the cursor still points to it.
 pub fn run_steps<'s>(
     session: &'s mut Session<'_>,
-    steps: &'s [Step],
+    steps: &'s [Action],
 ) -> BoxFuture<'s, Result<(), Stop>> {
     Box::pin(async move {
         let first_index = next_resume_index(session).unwrap_or(0);
@@ -46,17 +48,17 @@ pub fn run_steps<'s>(
                 continue;
             }
             session.at.begin(step);
-            if !writes(step) {
+            if !step.writes_items() {
                 session.note(Evidence::Held);
             }
             let description = match step {
-                Step::Wait(WaitStep { why: Some(why), .. }) => {
+                Action::Wait(WaitStep { why: Some(why), .. }) => {
                     format!("{} ({why})", session.at.label)
                 }
-                _ if session.at.kind == StepKind::GeneratedWrites => "generated writes".to_owned(),
+                Action::Round(_) => "generated writes".to_owned(),
                 _ => session.at.label.clone(),
             };
-            let (shared, id) = (session.env.shared(), &session.env.case.id);
+            let (shared, id) = (session.env.shared(), &session.env.program.id);
             lock(&shared.current_steps).insert(id.clone(), (Instant::now(), description));
             let remaining = steps.get(index..).unwrap_or_default();
             before_step(session, remaining).await;
@@ -67,7 +69,7 @@ pub fn run_steps<'s>(
             session
                 .output
                 .skip_before(session.env, step, session.controls.is_beside_job);
-            session.fault = session.env.case.fault_at(&session.at.path);
+            session.fault = step.call().and_then(|it| it.fault);
             let outcome = run_step(session, step).await;
             session.controls.after_step(step);
             lock(&shared.current_steps).remove(id);
@@ -91,7 +93,7 @@ pub fn run_steps<'s>(
                 }
                 outcome => outcome?,
             }
-            if writes(step) {
+            if step.writes_items() {
                 session.output.skip(session.env);
             }
             session.at.leave();
@@ -100,24 +102,26 @@ pub fn run_steps<'s>(
     })
 }
 
-async fn run_step(session: &mut Session<'_>, step: &Step) -> Result<(), Stop> {
+async fn run_step(session: &mut Session<'_>, step: &Action) -> Result<(), Stop> {
     match step {
-        Step::Call(step) => run_call_past_invariant_failure(session, step).await,
-        Step::Wait(step) => {
+        Action::Call(step) => run_call_past_invariant_failure(session, step).await,
+        Action::Round(step) => run_write(session, step).await,
+        Action::Restart(step) => Box::pin(run_restart(session, step)).await,
+        Action::Wait(step) => {
             session.note_time().await;
             let outcome = run_wait(session, step).await;
             session.note_time().await;
             outcome
         }
-        Step::Table(step) => run_table(session, step).await,
-        Step::Items(step) => run_items(session, step).await,
-        Step::Pages(step) => run_pages(session, step).await,
-        Step::Put(step) => run_put(session, step).await,
-        Step::Objects(step) => run_objects(session, step).await,
-        Step::Object(step) => run_object(session, step).await,
-        Step::Export(step) => run_export(session, step).await,
-        Step::Let(step) => run_let(session, step).await,
-        Step::Each(step) => run_each(session, step).await,
+        Action::Table(step) => run_table(session, step).await,
+        Action::Items(step) => run_items(session, step).await,
+        Action::Pages(step) => run_pages(session, step).await,
+        Action::Put(step) => run_put(session, step).await,
+        Action::Objects(step) => run_objects(session, step).await,
+        Action::Object(step) => run_object(session, step).await,
+        Action::Export(step) => run_export(session, step).await,
+        Action::Let(step) => run_let(session, step).await,
+        Action::Each(step) => run_each(session, step).await,
     }
 }
 
@@ -131,18 +135,18 @@ async fn run_call_past_invariant_failure(
     // A program loses nothing if the service does not offer a read that it only observes.
     let is_optional = step.observe && step.bind.is_empty() && Access::of(&step.call).is_read();
     if is_optional
-        && session.env.case.takes_detours()
+        && session.env.program.takes_detours
         && matches!(outcome, Err(Stop::Unsupported(_)))
     {
         return Ok(());
     }
     let (Err(Stop::Fail(failure)), Some(_), None) =
-        (&outcome, &step.always, &session.env.case.unspecified)
+        (&outcome, &step.always, &session.env.program.unspecified)
     else {
         return outcome;
     };
     // A write takes a detour instead.
-    if writes_items(&step.call) && session.env.case.takes_detours() {
+    if writes_items(&step.call) && session.env.program.takes_detours {
         return outcome;
     }
     let always = session.expectation(&step.always).await?.unwrap_or_default();

@@ -47,7 +47,7 @@ pub fn save_before_sending(session: &Session<'_>, request: &Request) -> Result<(
         return Ok(());
     };
     store
-        .record_request(&session.env.case.id, &session.prefix, request)
+        .record_request(&session.env.program.id, &session.prefix, request)
         .map_err(Stop::Indeterminate)
 }
 
@@ -63,7 +63,7 @@ pub async fn resume(
     if waiting.due_s - now_s > session.env.options.wait_s_max {
         return Ok(None);
     }
-    store.note_continued(&session.env.case.id);
+    store.note_continued(&session.env.program.id);
     let late_s = waiting.late_s.max(now_s - waiting.until_s).max(0.0);
     session.created = created.added_to(Ledger::new(&prefix));
     session.prefix = prefix;
@@ -107,7 +107,7 @@ pub async fn suspend(
         Suspension::Poll { polled_s, within_s } => (now_s, now_s + (within_s - polled_s), polled_s),
     };
     let journal = session.env.journal.current();
-    let mismatches = Mismatches::of(&journal, session.env.case);
+    let mismatches = Mismatches::of(&journal, session.env.program);
     if !mismatches.failures.is_empty() {
         session.bindings.set(SAVED_MISMATCHES, json!(mismatches));
     }
@@ -124,9 +124,9 @@ pub async fn suspend(
         // The tables that must still exist when the case is resumed.
         stands: tables,
     };
-    let run = pending(&session.env.case.id, &waiting);
+    let run = pending(&session.env.program.id, &waiting);
     store
-        .suspend(&session.env.case.id, &session.prefix, &created, waiting)
+        .suspend(&session.env.program.id, &session.prefix, &created, waiting)
         .map_err(Stop::Indeterminate)?;
     Ok(run)
 }

@@ -1,5 +1,7 @@
 //! The steps that upload items, or compare those of a table or an export.
 
+use lookback_cases::case::files::{Compress, POLICY_KEY};
+use lookback_cases::case::{ExportStep, ItemsStep, PutStep};
 use lookback_cases::finding::Got;
 use serde_json::Value;
 
@@ -9,7 +11,7 @@ use crate::pytest::values::joined;
 use crate::source::FLUSH;
 use crate::step::{self, Step};
 
-/// The names of [`Step::lists`].
+/// The fields of a step with items or records.
 const LISTS: [&str; 4] = ["are", "contain", "lack", "changes"];
 /// With more than this on both sides, a comparison would take several lines.
 const INLINE_CHARS_MAX: usize = 88;
@@ -23,8 +25,8 @@ fn has_one_spelling(items: &Value) -> bool {
 impl Writer<'_> {
     /// Compares the result of `read` with the lists of a step.
     fn compare(&mut self, step: &Step, read: &str, fields: &[&str]) {
-        let lists = LISTS.into_iter().zip(step.lists());
-        for (field, list) in lists.filter(|it| fields.contains(&it.0) && !it.1.is_null()) {
+        let file = step.file();
+        for (field, list) in fields.iter().filter_map(|it| Some((*it, file.get(it)?))) {
             let mut expected = self.names.value(list);
             if ["are", "changes"].contains(&field)
                 && read.len() + expected.len() > INLINE_CHARS_MAX
@@ -65,24 +67,21 @@ impl Writer<'_> {
         }
     }
 
-    pub(super) fn items(&mut self, step: &Step) {
-        let names = [&step.name].into_iter().chain(&step.index);
+    pub(super) fn items(&mut self, step: &Step, items: &ItemsStep) {
+        let names = [&items.items].into_iter().chain(&items.index);
         let arguments = joined(names.map(|it| self.names.text(it)));
-        let helper = if step.index.is_some() {
+        let helper = if step.index().is_some() {
             "scan_index"
         } else {
             "scan"
         };
         let read = format!("{helper}(ddb, {arguments})");
-        let within_s = step
-            .within_s
-            .as_f64()
-            .or(step.index.is_some().then_some(30.0));
+        let within_s = step.within_s().or(step.index().map(|_| 30.0));
         self.polling(within_s, |writer| {
-            match (step.are.has("/0/$itself"), step.index.is_some()) {
+            match (items.is_of_itself(), step.index().is_some()) {
                 _ if writer.is_check
                     && writer.finding.is_some_and(|it| it.got.is_error())
-                    && !step.are.has("/0/$itself") =>
+                    && !items.is_of_itself() =>
                 {
                     writer.line(&format!("found = response_of(lambda: {read})"));
                     writer.line("assert \"Error\" not in found, found[\"Error\"]");
@@ -104,28 +103,29 @@ impl Writer<'_> {
         });
     }
 
-    pub(super) fn export(&mut self, step: &Step) {
-        let variables = step::variables(&Value::from(&*step.name));
-        let request = self.sequence.definer(&variables);
-        let request = request.map_or(&*step::NO_STEP, |it| it.1);
-        let (client, arn) = (self.client(request), self.names.text(&step.name));
-        let is_ion = request.input.text("ExportFormat") == "ION";
+    pub(super) fn export(&mut self, step: &Step, export: &ExportStep) {
+        let variables = step::variables(&Value::from(&*export.export));
+        let request = self.sequence.definer(&variables).map_or(step, |it| it.1);
+        let (client, arn) = (self.client(request), self.names.text(&export.export));
+        let is_ion = request.input().is("ExportFormat", "ION");
         let parser = if is_ion { "parse_ion" } else { "json.loads" };
         self.note_stuck(step);
         self.line(&format!(
             "export = wait_for_export({client}, {arn})[\"ExportDescription\"]"
         ));
         self.line("assert export[\"ExportStatus\"] == \"COMPLETED\"");
-        let has_items = [&step.are, &step.contain, &step.changes]
+        let [are, contain, _, changes] = step.lists();
+        let has_items = [are, contain, changes]
             .iter()
-            .any(|it| it.has("/0"));
+            .flatten()
+            .any(|it| !it.is_empty());
         match self.finding.filter(|_| self.is_check).map(|it| &it.got) {
             Some(Got::OtherFormat) => self.line(&format!(
                 "assert [it for it in export_lines(s3, export) if {}it.startswith(\"$ion_1_0\")] == []",
                 if is_ion { "not " } else { "" }
             )),
             // An export without files would pass for one without items.
-            _ if !has_items && step.lists().iter().any(|it| !it.is_null()) => self.line("assert has_output(s3, export)"),
+            _ if !has_items && export.lists().next().is_some() => self.line("assert has_output(s3, export)"),
             _ => {}
         }
         let lists = [
@@ -142,39 +142,34 @@ impl Writer<'_> {
                 fields,
             );
         }
-        if !step.expect.is_null() || !self.used_bindings(step).is_empty() {
+        if export.expect.is_some() || !self.used_bindings(step).is_empty() {
             self.names.is_wire = true;
             let parses = any_string(step, |it| it.contains("items") || it.contains("records"));
             let parser = if is_ion && parses { ", parse_ion" } else { "" };
-            self.check_body(
-                step,
-                &format!("read_export(s3, export{parser})"),
-                &step.expect,
-            );
+            let request = format!("read_export(s3, export{parser})");
+            self.check_body(step, &request, step.expectation());
             self.names.is_wire = false;
         }
     }
 
-    pub(super) fn put(&mut self, step: &Step) {
+    pub(super) fn put(&mut self, step: &Step, put: &PutStep) {
         self.names.is_wire = true;
-        let parts = step.input.list("").split(|it| it.has(FLUSH)).map(|lines| {
-            let bytes = match &step.text {
+        let parts = step.sent().split(|it| it.has(FLUSH)).map(|lines| {
+            let bytes = match &put.text {
                 Some(text) => format!("as_lines([{}], end=\"\")", self.names.text(text)),
                 None => format!("as_lines({})", self.names.list(lines)),
             };
-            match step.compress.as_deref() {
-                Some("GZIP") => format!("gzip.compress({bytes})"),
-                Some("ZSTD") => format!("zstd_frame({bytes})"),
-                _ => bytes,
+            match put.compress {
+                Some(Compress::Gzip) => format!("gzip.compress({bytes})"),
+                Some(Compress::Zstd) => format!("zstd_frame({bytes})"),
+                None => bytes,
             }
         });
-        let (bytes, bucket) = (
-            Vec::from_iter(parts).join(" + "),
-            self.names.text(step.bucket.as_deref().unwrap_or_default()),
-        );
+        let bytes = Vec::from_iter(parts).join(" + ");
+        let bucket = self.names.text(&put.bucket);
         self.names.is_wire = false;
-        self.line(&match &*step.name {
-            lookback_cases::case::files::POLICY_KEY => {
+        self.line(&match &*put.put {
+            POLICY_KEY => {
                 format!("s3.put_bucket_policy(Bucket={bucket}, Policy={bytes}.decode())")
             }
             key => format!(

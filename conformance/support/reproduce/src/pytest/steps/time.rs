@@ -1,12 +1,13 @@
 //! The waits of a test, and the skip of one that needs too long.
 
-use serde_json::Value;
+use lookback_cases::case::Quantity;
+use lookback_cases::program::build;
 
 use super::Writer;
 use crate::margins::LAG_S;
 use crate::pytest::values::quoted;
 use crate::sequence::Sequence;
-use crate::step::{Step, Verb};
+use crate::step::Step;
 use crate::timing;
 
 /// A test whose waits cannot be cut to this in all runs only with full waits.
@@ -30,8 +31,8 @@ pub fn await_windows(sequence: &Sequence, steps: &mut [Step]) {
         // The period of an incremental export may need the full length.
         let is_needed = sequence.mentions("INCREMENTAL_EXPORT")
             || step.marks.timing.short_s.is_some_and(|it| it > 0.0);
-        if step.wait_s == "lag" && !is_needed {
-            step.wait_s = 0.into();
+        if step.action == build::wait_for_lag() && !is_needed {
+            step.action = build::wait(0.0);
         }
     }
 }
@@ -80,17 +81,17 @@ impl Writer<'_> {
 
     /// The wait for the lag that a case leaves out.
     pub(super) fn wait_before(&mut self, step: &Step) {
-        if step.marks.timing.is_stuck && step.is(Verb::Call) {
+        if step.marks.timing.is_stuck && step.call().is_some() {
             self.line(&format!(
                 "margin({LAG_S})  # until the instant is restorable"
             ));
         }
     }
 
-    pub(super) fn wait(&mut self, step: &Step) {
+    pub(super) fn wait(&mut self, step: &Step, wait_s: &Quantity) {
         let full_s = step.length_s();
-        let length = match (&step.wait_s, full_s.div_euclid(DAY_S), full_s % DAY_S) {
-            (Value::String(variable), ..) if variable != "lag" => self.names.text(variable),
+        let length = match (wait_s, full_s.div_euclid(DAY_S), full_s % DAY_S) {
+            (Quantity::Binding(variable), ..) if variable != "lag" => self.names.text(variable),
             (_, 0.0, seconds) => seconds.to_string(),
             (_, days, 0.0) => format!("{days} * DAY"),
             (_, days, seconds) => format!("{days} * DAY + {seconds}"),

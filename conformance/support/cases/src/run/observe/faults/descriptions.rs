@@ -38,12 +38,10 @@ pub struct Description {
 }
 
 /// The descriptions that would stay the same without a restart.
-pub async fn read(
-    session: &mut Session<'_>,
-    keeps: &[Map<String, Value>],
-) -> Result<Vec<Description>, Stop> {
+pub async fn read(session: &mut Session<'_>, keeps: &[Value]) -> Result<Vec<Description>, Stop> {
     let mut descriptions = Vec::new();
-    for (position, (operation, input)) in keeps.iter().flatten().enumerate() {
+    let reads = Vec::from_iter(keeps.iter().flat_map(|it| it.fields("")));
+    for (position, (operation, input)) in reads.into_iter().enumerate() {
         // An earlier step has reported why a variable has no value.
         let Ok(input) = session.bindings.value(input) else {
             continue;

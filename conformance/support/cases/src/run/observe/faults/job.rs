@@ -11,10 +11,10 @@ use serde_json::{Value, json};
 use super::restart::{active_tables, check_tables, stop_and_start};
 use super::{has_error_among, is_not_found};
 use crate::case::fault::{LARGE_IMPORT_LINES, errors_of_repetition, token_field};
-use crate::case::{Case, Step};
 use crate::finding::{Got, Harm};
 use crate::journal::Stop;
 use crate::json::{Json, anywhere, body_of};
+use crate::program::{Action, Program};
 use crate::run::Answer;
 use crate::run::observe::overtime::work_in_progress;
 use crate::run::observe::poll::Poll;
@@ -79,7 +79,7 @@ pub async fn interrupt(
         ))
     });
     let describe = of_arn.unwrap_or_else(|| describe_table(&table));
-    if operation == "ImportTable" && has_large_source(session.env.case) {
+    if operation == "ImportTable" && has_large_source(session.env.program) {
         await_progress(session, &describe).await?;
     }
     stop_and_start(session.env, shutdown).await?;
@@ -114,9 +114,9 @@ pub async fn interrupt(
     )
 }
 
-fn has_large_source(case: &Case) -> bool {
-    case.steps.iter().any(|it| match it {
-        Step::Put(put) => put.lines.as_ref().map(Vec::len) >= Some(LARGE_IMPORT_LINES),
+fn has_large_source(program: &Program) -> bool {
+    program.steps.iter().any(|it| match it {
+        Action::Put(put) => put.lines.as_ref().map(Vec::len) >= Some(LARGE_IMPORT_LINES),
         _ => false,
     })
 }

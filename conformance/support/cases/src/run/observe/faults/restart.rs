@@ -2,29 +2,27 @@
 
 use lookback_client::fault::Shutdown;
 use lookback_client::ledger::Resource;
-use serde::Deserialize as _;
+
 use serde_json::json;
 
 use super::{descriptions, end_states_at_restart, is_not_found, load};
-use crate::case::CallStep;
-use crate::case::fault::{Fault, Restart};
 use crate::finding::{Got, Harm};
 use crate::journal::Stop;
 use crate::json::Json;
+use crate::program::Restart;
 use crate::run::observe::env::Env;
 use crate::run::observe::session::Session;
 use crate::target::Caller;
 use crate::verdict::reason::Prerequisite;
 
 /// The step `$restart`.
-pub async fn run_restart(session: &mut Session<'_>, step: &CallStep) -> Result<(), Stop> {
-    let shutdown = session.fault.take().and_then(Fault::shutdown);
-    let (Some(shutdown), Ok(restart)) = (shutdown, Restart::deserialize(&step.input)) else {
+pub async fn run_restart(session: &mut Session<'_>, restart: &Restart) -> Result<(), Stop> {
+    let Some(shutdown) = restart.fault.shutdown() else {
         return Err(session.give_up("`$restart` needs the fault clean-stop or kill"));
     };
     end_states_at_restart(session).await?;
     let was = session.step_aside(Caller::Own);
-    let outcome = check_restart(session, shutdown, &restart).await;
+    let outcome = check_restart(session, shutdown, restart).await;
     session.step_back(was);
     outcome
 }
@@ -35,8 +33,9 @@ async fn check_restart(
     restart: &Restart,
 ) -> Result<(), Stop> {
     let tables = active_tables(session).await?;
-    let before = descriptions::read(session, &restart.keeps).await?;
-    let written = match &restart.load {
+    let before =
+        descriptions::read(session, restart.input.keeps.as_deref().unwrap_or_default()).await?;
+    let written = match &restart.input.load {
         Some(load) => Some(load::write_until_stopped(session, shutdown, load).await?),
         None => stop_and_start(session.env, shutdown).await.map(|()| None)?,
     };

@@ -36,7 +36,8 @@ pub(super) enum Round {
 impl Round {
     pub fn of(case: &Case) -> Self {
         let is_further = case.dimension().is_some_and(Dimension::is_further);
-        match (case.has_generated_data(), case.has_bulk_data()) {
+        let program = case.program();
+        match (program.has_generated_data(), program.has_bulk_data()) {
             _ if case.is_story() && !is_further => Self::Story,
             (_, true) => Self::BulkData,
             (true, false) => Self::GeneratedData,

@@ -10,13 +10,13 @@ use lookback_traffic::dataset::{Activity, Expected, Key, Kind, Schema, Write};
 use serde_json::{Value, json};
 
 use super::{dataset_of, invalid_case, resolve};
-use crate::case::CallStep;
 use crate::case::generated::WriteInput;
 use crate::finding::{Damage, Finding, Place, Wanted, WrongPart};
 use crate::journal::{Fact, Stop};
 use crate::json::Json;
 use crate::judge::generated::key_json;
 use crate::judge::parts::key_text;
+use crate::program;
 use crate::recording::earlier_releases::Added;
 use crate::run::observe::control::note_expected;
 use crate::run::observe::session::Session;
@@ -24,8 +24,8 @@ use crate::run::steps::files::into_answer;
 use crate::target::Request;
 use crate::transcript::Items;
 
-pub async fn run_write(session: &mut Session<'_>, step: &CallStep) -> Result<(), Stop> {
-    let input: WriteInput = resolve(session, &step.input).await?;
+pub async fn run_write(session: &mut Session<'_>, step: &program::Round) -> Result<(), Stop> {
+    let input: WriteInput = resolve(session, &json!(step.input)).await?;
     let dataset = dataset_of(session, &input.data)?;
     let activity = match input.expiring_at.as_ref().map(Value::as_f64) {
         None => input.activity.unwrap_or(Activity::Write),
@@ -68,7 +68,7 @@ pub async fn run_write(session: &mut Session<'_>, step: &CallStep) -> Result<(),
         } else if let Activity::PutExpiring(at_s) = activity
             && session.env.journal.does(
                 Added::NO_PAST_EXPIRIES,
-                !session.env.case.waits_for_expiry(),
+                !session.env.program.waits_for_expiry(),
             )
         {
             // A service that wrongly deletes such items does it when its timer happens to fire. Only a case that waits for
@@ -95,7 +95,7 @@ pub async fn run_write(session: &mut Session<'_>, step: &CallStep) -> Result<(),
     let diverged_keys = diverged_keys.map(|it| key_text(&key_json(&round.schema, it)));
     session.note(Fact::Diverged(diverged_keys.collect()));
     match round.failure {
-        Some(Stop::Fail(mut failure)) if goes_on && session.env.case.unspecified.is_none() => {
+        Some(Stop::Fail(mut failure)) if goes_on && session.env.program.unspecified.is_none() => {
             if let Some(first) = failure.0.first_mut() {
                 first.parts = round.misanswered.into();
             }

@@ -1,0 +1,96 @@
+//! What the machine writes: a program, and what each of its steps checks.
+
+use std::collections::BTreeSet;
+
+use lookback_cases::json::Json;
+use lookback_cases::program::{Action, Program, build};
+use serde_json::{Value, json};
+
+use crate::Path;
+
+#[derive(Clone, Debug, Default)]
+pub struct Script {
+    pub program: Program,
+    /// One for each step.
+    pub origins: Vec<Origin>,
+}
+
+/// The operation that a step comes from, and what the step checks.
+#[derive(Clone, Debug, Default)]
+pub struct Origin {
+    /// The position of the operation.
+    pub operation: usize,
+    /// What is checked, such as "SYSTEM backup".
+    pub subject: String,
+    /// The id of the clause that justifies the expectation.
+    pub clause: &'static str,
+    /// The path by which the items are being recovered.
+    pub path: Option<Path>,
+    /// Whether the items cannot be recovered if the step fails.
+    pub is_needed_for_recovery: bool,
+    /// Whether the step compares recovered items with the expected ones.
+    pub compares_items: bool,
+    /// Whether an empty result may be correct.
+    pub may_be_empty: bool,
+    /// The step that has first compared the items that this one reads again.
+    pub first_read: Option<usize>,
+    /// Only in the released [`Program`](crate::Program), whose steps have no field for it.
+    pub fault: Option<lookback_cases::case::fault::Fault>,
+}
+
+impl Script {
+    /// The fields of its case file, without those that describe it.
+    pub fn file(&self) -> Value {
+        let mut file = self.program.file();
+        file.set("buckets", json!(self.program.buckets));
+        file
+    }
+
+    /// Up to and including this step.
+    #[must_use]
+    pub fn ending_at(&self, last: usize) -> Self {
+        let mut script = self.clone();
+        script.program.steps.truncate(last + 1);
+        script.origins.truncate(last + 1);
+        script
+    }
+
+    /// The same without its faults. The steps keep their positions.
+    #[must_use]
+    pub fn without_faults(&self) -> Self {
+        let mut script = self.clone();
+        for step in &mut script.program.steps {
+            match step {
+                Action::Call(call) => call.fault = None,
+                Action::Restart(_) => *step = build::wait(0.0),
+                _ => {}
+            }
+        }
+        script
+    }
+
+    /// `first` unless it is empty, and then the clauses of the steps, from the last to the first.
+    fn clauses(&self, first: &str) -> Vec<String> {
+        let own = self.origins.iter().rev().map(|it| it.clause as &str);
+        let mut seen = BTreeSet::from([""]);
+        let new = [first].into_iter().chain(own).filter(|it| seen.insert(it));
+        new.map(str::to_owned).collect()
+    }
+
+    /// Its case file. A failure is reported under `clause`, unless that is empty.
+    pub fn case_file(&self, title: &str, clause: &str, why: &str) -> Value {
+        let mut file = self.file();
+        file.set("title", title);
+        file.set("clauses", self.clauses(clause));
+        file.set("why", why);
+        file
+    }
+
+    /// The program with the id and the clauses that the runner reports it under.
+    pub fn named(&self, id: String) -> Program {
+        let (mut program, problems) = (self.program.clone(), self.program.problems());
+        assert!(problems.is_empty(), "a program is invalid: {problems:?}");
+        (program.id, program.clauses) = (id, self.clauses(""));
+        program
+    }
+}

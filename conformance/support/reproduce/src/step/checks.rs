@@ -1,0 +1,172 @@
+//! What a step demands of its response, its table or its export.
+
+use lookback_cases::case::{Expectation, OneOrMany, Quantity};
+use lookback_cases::program::build::{body, status};
+use serde_json::{Value, json};
+
+use super::{Action, Call, Step};
+use crate::json::any_string;
+
+/// The items or records of `are`, `contain`, `lack` and `changes`.
+pub type Lists<List> = [Option<List>; 4];
+
+impl Step {
+    /// Without those that are in a variable.
+    pub fn lists(&self) -> Lists<&Vec<Value>> {
+        match &self.action {
+            Action::Items(it) => [&it.are, &it.contain, &it.lack, &None].map(Option::as_ref),
+            Action::Export(it) => {
+                [&it.are, &it.contain, &it.lack, &it.changes].map(|it| it.as_ref()?.as_array())
+            }
+            _ => Lists::default(),
+        }
+    }
+
+    /// Takes its [lists](Self::lists) out, and puts back what `change` makes of them.
+    pub fn change_lists(&mut self, change: impl FnOnce(&mut Lists<Vec<Value>>)) {
+        match &mut self.action {
+            Action::Items(it) => {
+                let mut lists = [it.are.take(), it.contain.take(), it.lack.take(), None];
+                change(&mut lists);
+                [it.are, it.contain, it.lack, _] = lists;
+            }
+            Action::Export(it) => {
+                let mut fields = [&mut it.are, &mut it.contain, &mut it.lack, &mut it.changes];
+                let taken = fields.each_mut().map(|it| it.take_if(|it| it.is_array()));
+                let mut lists = taken.map(|it| it?.as_array_mut().map(std::mem::take));
+                change(&mut lists);
+                for (field, list) in fields.into_iter().zip(lists) {
+                    *field = list.map(Value::Array).or(field.take());
+                }
+            }
+            _ => {}
+        }
+    }
+
+    pub fn remove_lists(&mut self) {
+        match &mut self.action {
+            Action::Export(it) => [it.are, it.contain, it.lack, it.changes] = Default::default(),
+            _ => self.change_lists(|it| *it = Lists::default()),
+        }
+    }
+
+    pub fn checks_records(&self) -> bool {
+        matches!(&self.action, Action::Export(it) if it.changes.is_some())
+    }
+
+    /// `None` if its kind of step has no expectation.
+    pub fn expectation_mut(&mut self) -> Option<&mut Option<Expectation>> {
+        match &mut self.action {
+            Action::Call(it) => Some(match it.until {
+                Some(_) => &mut it.until,
+                None => &mut it.expect,
+            }),
+            Action::Pages(it) => Some(&mut it.expect),
+            Action::Objects(it) => Some(&mut it.expect),
+            Action::Object(it) => Some(&mut it.expect),
+            Action::Export(it) => Some(&mut it.expect),
+            _ => None,
+        }
+    }
+
+    pub fn set_expectation(&mut self, expectation: Option<Expectation>) {
+        if let Some(field) = self.expectation_mut() {
+            *field = expectation;
+        }
+    }
+
+    /// Its expectation, unless it polls.
+    pub fn expected_once(&self) -> Option<&Expectation> {
+        self.expectation().filter(|_| !self.polls())
+    }
+
+    /// The pattern for the body of its last response, or null.
+    pub fn expected_body(&self) -> &Value {
+        let pattern = self.expectation().and_then(|it| it.body.as_ref());
+        pattern.unwrap_or(&Value::Null)
+    }
+
+    /// Whether any text of its expectation meets a condition.
+    pub fn expects_text(&self, holds: impl Fn(&str) -> bool) -> bool {
+        any_string(&json!(self.expectation()), holds)
+    }
+
+    pub fn has_alternatives(&self) -> bool {
+        self.expectation().is_some_and(|it| !it.any_of.is_empty())
+    }
+
+    /// What each response of its poll before the last has to be.
+    pub fn always(&self) -> Option<&Expectation> {
+        self.call()?.always.as_ref()
+    }
+
+    pub fn retried_errors(&self) -> Option<&OneOrMany> {
+        self.always()?.error.as_ref()
+    }
+
+    pub fn observes(&self) -> bool {
+        self.call().is_some_and(|it| it.observe)
+    }
+
+    /// Why the case has no verdict if this step gets another response.
+    pub fn excuse(&self) -> Option<&String> {
+        let call = self.call()?;
+        call.else_unspecified
+            .as_ref()
+            .or(call.not_promised.as_ref())
+    }
+
+    pub fn wants_only_success(&self) -> bool {
+        let is_plain = |it: &Expectation| *it == Expectation::default() || *it == status(200);
+        self.expectation().is_none_or(is_plain)
+    }
+
+    /// The time limit of a poll, or of the scans of an index.
+    pub fn within_s(&self) -> Option<f64> {
+        match &self.action {
+            Action::Items(it) => it.within_s.as_ref()?.number(),
+            action => action.call()?.within_s.as_ref()?.number(),
+        }
+    }
+
+    pub fn set_within_s(&mut self, seconds: f64) {
+        let limit = Some(Quantity::Number(seconds));
+        match &mut self.action {
+            Action::Items(it) => it.within_s = limit,
+            _ => self.change_call(|it| it.within_s = limit),
+        }
+    }
+
+    pub fn remove_checks(&mut self) {
+        self.change_call(|Call { plain: it, .. }| {
+            (it.until, it.always, it.within_s, it.every_s) = Default::default();
+            (it.observe, it.else_unspecified, it.not_promised) = Default::default();
+        });
+        self.set_expectation(None);
+    }
+
+    /// Makes this all that it checks.
+    pub fn expect_only(&mut self, expectation: Expectation) {
+        self.remove_checks();
+        self.set_expectation(Some(expectation));
+    }
+
+    /// Makes a pattern for the body of its response all that it checks.
+    pub fn expecting(self, pattern: Value) -> Self {
+        self.with(|it| it.expect_only(body(pattern)))
+    }
+
+    /// Makes a call repeat while it gets one of these errors.
+    pub fn retry(&mut self, errors: &[&str], within_s: i64) {
+        self.remove_checks();
+        self.change_call(|it| *it = std::mem::take(it).retried(errors, within_s));
+    }
+
+    /// Makes a write expect success. A batch is repeated while it leaves writes unprocessed (ITEM-016).
+    pub fn expect_success(&mut self) {
+        self.remove_checks();
+        if self.calls("BatchWriteItem") && self.actions().len() > 1 {
+            self.change_call(|it| *it = std::mem::take(it).until_processed());
+        }
+    }
+}
