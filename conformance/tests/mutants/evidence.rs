@@ -369,7 +369,7 @@ fn a_restore_that_always_gets_http_500_returns_no_data(corpus: &Corpus) {
             reply => reply,
         });
     let results = judge(&crashes, &[case(corpus, STORY)]);
-    assert_eq!(cell(corpus, &results, "backup"), "wrong data");
+    assert_eq!(cell(corpus, &results, "backup"), "no data");
 }
 
 fn a_rejection_on_weak_evidence_is_no_wrong_data(corpus: &Corpus) {

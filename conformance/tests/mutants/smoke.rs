@@ -332,7 +332,8 @@ pub fn trials(
             let table = |corpus| {
                 let text = paths::markdown(&[Row::of_expectations(corpus, &verdicts)]);
                 let cells = text.lines().last().unwrap().split(" | ").skip(2);
-                Vec::from_iter(cells.map(str::to_owned))
+                // The profile stops at a path's first defect, which may be either of these.
+                Vec::from_iter(cells.map(|it| it.replace("no data", "wrong data")))
             };
             let part = corpus.part(|case| profile.includes(case));
             assert_eq!(table(&part), table(corpus));

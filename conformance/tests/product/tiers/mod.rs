@@ -286,13 +286,10 @@ async fn a_restore_that_is_rejected_or_never_completes_is_wrong_data() {
             (report.exit_status(), report.cases[0].tier()),
             (1, Some(Tier::Data))
         );
-        assert_eq!(
-            backup_cell(Row::of_report(&CORPUS, &report)),
-            "**wrong data**"
-        );
+        assert_eq!(backup_cell(Row::of_report(&CORPUS, &report)), "**no data**");
         assert_eq!(
             backup_cell(Row::of_expectations(&CORPUS, &expectations_from(&runs))),
-            "**wrong data**"
+            "**no data**"
         );
     }
 }
@@ -329,7 +326,7 @@ async fn items_that_were_not_compared_neither_pass_nor_fail() {
         }
     };
     for (defects, status, cell) in [
-        (&[lost_answer][..], 1, "**wrong data**"),
+        (&[lost_answer][..], 1, "**no data**"),
         (&[no_backups], 3, "not offered"),
         // An empty copy of an empty table says nothing about the backup.
         (&[no_puts, DROP_ALL_ITEMS], 1, "not judged"),

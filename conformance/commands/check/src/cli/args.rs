@@ -270,7 +270,7 @@ pub struct TableArgs {
     /// Reports that `lookback check --json FILE` wrote [default: the verdicts in corpus/targets, for all cases]
     #[arg(value_name = "FILE")]
     pub reports: Vec<PathBuf>,
-    /// Only divergence and coverage, a row for each service
+    /// Only the share of passes, divergence and coverage, a row for each service
     #[arg(long)]
     pub totals: bool,
     /// Write the tables into this file, between <!-- table:begin --> and <!-- table:end -->, and the same marks for paths

@@ -475,6 +475,8 @@ pub fn markdown(rows: &[Row]) -> String {
     let mut table = line("service", &names) + &line("---", &vec!["---"; names.len()]);
     let current = rows.iter().filter(|row| !row.is_retired);
     let marked_up = |cell: &Cell| match cell.answer {
+        // A service without SYSTEM backups may list another backup instead, so a few cases do get wrong items.
+        Answer::WrongData if 2 * cell.no_data_count > cell.wrong_count => "**no data**",
         Answer::WrongData => "**wrong data**",
         _ if !cell.unjudged.is_empty() => "right data, in part",
         _ => cell.word(),

@@ -109,20 +109,24 @@ pub fn markdown(columns: &[Column]) -> String {
     lines.join("\n")
 }
 
-/// A Markdown table with only two figures for each target: the share of cases that fail on strong evidence (divergence), and the
-/// share that pass or fail rather than being skipped (coverage). Both leave out cases whose correct result is unknown.
+/// A Markdown table of each target's share of cases that pass, that fail on strong evidence (divergence), and that pass or fail
+/// rather than being skipped (coverage). All leave out cases whose correct result is unknown. The rows are ranked by the first,
+/// because a target with few features has a low divergence.
 pub fn totals(columns: &[Column]) -> String {
+    let passed = |it: &Column| it.figures.pass as f64 / it.figures.specified.max(1) as f64;
+    let mut ranked = Vec::from_iter(columns);
+    ranked.sort_by(|one, other| passed(other).total_cmp(&passed(one)));
     let mut lines = vec![
-        "| service | divergence | coverage |".to_owned(),
-        "| --- | --- | --- |".to_owned(),
+        "| service | passed | divergence | coverage |".to_owned(),
+        "| --- | --- | --- | --- |".to_owned(),
     ];
-    lines.extend(columns.iter().map(|column| {
-        let (divergence, coverage) = (column.figures.divergence, column.figures.coverage);
+    lines.extend(ranked.into_iter().map(|column| {
         format!(
-            "| {} | {} | {} |",
+            "| {} | {} | {} | {} |",
             column.title,
-            percent(divergence),
-            percent(coverage)
+            percent(passed(column)),
+            percent(column.figures.divergence),
+            percent(column.figures.coverage)
         )
     }));
     lines.push(String::new());
