@@ -44,8 +44,8 @@ def _command(part: Part) -> str | None:
     """Return the test that does what a command does."""
     if part.text in SAME:
         return _has(*SAME[part.text], part)
-    if folder := re.fullmatch(r"cargo install --locked --path (\S+)", part.text):
-        return _has(PACKAGES, f'cargo install --quiet --locked --path "$ROOT/{folder[1]}" ', part)
+    if folder := re.fullmatch(r"cargo install --locked --path (\S+)( --features sdk|)", part.text):
+        return _has(PACKAGES, f'cargo install --quiet --locked --path "$ROOT/{folder[1]}"{folder[2]} --root ', part)
     text = part.text.removeprefix(INSTALL_BUILD)
     return installation(shlex.split(text)[2:], part) if text.startswith("pip install ") else None
 

@@ -18,7 +18,7 @@ def build(checkout: Path) -> Path:
     if shutil.which("cargo") is None:
         raise RuntimeError("cargo is not on the PATH: install Rust to build Lookback from a checkout")
     command = ["cargo", "build", "--release", "--locked", "--message-format=json-render-diagnostics"]
-    command += ["--package", "lookback-conformance"]
+    command += ["--package", "lookback-conformance", "--features", "lookback-conformance/sdk"]
     environment = dict(os.environ)
     if "lookback-simulate" in PROGRAMS:
         # The checkout's configuration has this flag, but the user's own flags would replace it.

@@ -249,7 +249,8 @@ impl Session<'_> {
         let sdk = SdkCheck::default();
         let explorer = if args.sdk {
             let factory = sdk.wrap(target.factory.clone()).ok_or_else(|| {
-                CommandError("this build has no AWS SDK; build it with `--features sdk`".to_owned())
+                let build = "cargo build --locked --bin lookback --features sdk";
+                CommandError(format!("this build has no AWS SDK; in a checkout, `{build}` puts one that has it into target/debug"))
             })?;
             Explorer::new(factory, settings.clone())
         } else {

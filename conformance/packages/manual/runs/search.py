@@ -26,7 +26,7 @@ def saved_test(shell: Shell, explore: Part) -> None:
     shell.run("lookback check --in-process --case-file found", 0, ONE_PASSED, PASSED)
 
 
-@example("exploration", "--focus recovery", "what comes back")
+@example("exploration", "--focus recovery --minutes", "what comes back")
 def recovery_programs(shell: Shell, explore: Part, check: Part, sample: Part) -> None:
     """The sample is of ministack on a moved clock. The reference server stands for the fixed service."""
     shell.peer("ministack", "ministack")
@@ -39,6 +39,13 @@ def recovery_programs(shell: Shell, explore: Part, check: Part, sample: Part) ->
     shell.replace(MINISTACK, ENDPOINT)
     shell.serve()
     shell.run(check, 0, ONE_PASSED, PASSED)
+
+
+@example("exploration", "--sdk")
+def through_the_sdk(shell: Shell, explore: Part) -> None:
+    """The SDK parses every response of the reference server."""
+    shell.emulator("emulator")
+    shell.run(explore, 0, "verdict", options="--seed 7 --steps 50 --jobs 1 --small-data")
 
 
 @example("exploration", "--faults --persistent")
