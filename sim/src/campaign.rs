@@ -107,7 +107,7 @@ pub struct SeedResult {
     /// How often each kind of fault fired. One injected fault may fire several, as the outage of a rack crashes its nodes.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub faults_by_kind: BTreeMap<String, u64>,
-    /// How often each promise was checked: `one-minute-window`, `system-backup-expiry`, `rate-limits` and `survival`.
+    /// How often each promise was checked, by its id in `corpus/promises.json`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub checks_by_promise: BTreeMap<String, u64>,
 }

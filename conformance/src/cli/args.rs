@@ -35,7 +35,7 @@ is missing, or nothing was judged. Other commands: see their help.";
 const USAGE: &str = "lookback [OPTIONS]
        lookback <COMMAND>";
 
-/// Checks whether a DynamoDB-compatible service gives back the right data
+/// Checks that a service keeps DynamoDB's promises: backups are right to a minute and survive their table, SYSTEM backups last 35 days, rate limits hold, point-in-time restores and exports are exact
 #[derive(Debug, Parser)]
 #[command(name = "lookback", version, after_help = EXAMPLES, args_conflicts_with_subcommands = true)]
 #[command(max_term_width = 110)]
@@ -79,7 +79,7 @@ pub enum Command {
     /// Verify an export on disk or in S3, or compare it with others
     #[command(after_help = verify::EXAMPLES, after_long_help = verify::MORE_EXAMPLES)]
     VerifyExport(Box<VerifyExportArgs>),
-    /// Run a simulated store under faults, and check it
+    /// Check the model or a store under virtual time and faults
     #[command(disable_help_flag = true)]
     Simulate(Words),
     /// Compare a service with the model by random programs

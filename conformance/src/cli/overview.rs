@@ -6,10 +6,13 @@ use clap::Command;
 use clap::builder::StyledStr;
 
 const JOBS: [(&str, &[&str]); 4] = [
-    ("Check a service", &["check", "explore", "soak", "bench"]),
+    (
+        "Main commands",
+        &["check", "simulate", "explore", "soak", "bench"],
+    ),
     (
         "Test your own recovery",
-        &["serve", "rehearse", "drill", "verify-export", "simulate"],
+        &["serve", "rehearse", "drill", "verify-export"],
     ),
     ("Read results", &["history", "compare", "triage", "table"]),
     (
@@ -45,6 +48,26 @@ pub(super) fn with_commands_by_job(program: Command) -> Command {
 #[cfg(test)]
 mod tests {
     use crate::cli::args::Cli;
+
+    #[test]
+    fn the_help_begins_with_the_promises_and_the_commands_that_check_them() {
+        let help = Cli::parser().term_width(1_000).render_help().to_string();
+        let (first_line, rest) = help.split_once('\n').unwrap();
+        for promise in [
+            "minute",
+            "survive",
+            "35 days",
+            "rate limits",
+            "point-in-time",
+            "exports",
+        ] {
+            assert!(first_line.contains(promise), "{first_line}");
+        }
+        assert!(
+            rest.find("\n  simulate ") < rest.find("\n  explore "),
+            "{help}"
+        );
+    }
 
     #[test]
     fn the_help_lists_exactly_the_commands_that_are_not_hidden() {

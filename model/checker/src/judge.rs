@@ -98,6 +98,11 @@ pub fn judge_trace(trace: &Trace, contract: &Contract, options: &Options) -> Ver
     let mut verdict = findings.into_verdict(trace, contract);
     verdict.decided.artefacts = trace.artefacts.len() as u64;
     verdict.decided.add(results.decided);
+    let nonempty = results.nonempty_artefacts.iter();
+    for artefact in nonempty.filter_map(|it| trace.artefacts.get(*it as usize)) {
+        let count = verdict.nonempty_artefacts.entry(artefact.kind.clone());
+        *count.or_default() += 1;
+    }
     verdict
 }
 

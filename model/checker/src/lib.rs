@@ -69,3 +69,5 @@ pub use contract::Contract;
 pub use history::History;
 pub use judge::{Options, judge};
 pub use verdict::{Outcome, Verdict, Violation, Witness};
+#[doc(hidden)]
+pub use witness::format_duration;

@@ -27,6 +27,9 @@ pub struct Verdict {
     pub differences: BTreeMap<u64, Differences>,
     /// How much the writes decided about the items of the backups, restores and exports.
     pub decided: Decided,
+    /// By kind, how many backups, restores and exports had to hold some item. Any other would have passed if it were empty.
+    #[doc(hidden)]
+    pub nonempty_artefacts: BTreeMap<String, u64>,
 }
 
 /// How many items of all backups, restores and exports had to be in a certain state, by the writes alone. An item that was

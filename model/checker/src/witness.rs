@@ -31,8 +31,8 @@ pub(crate) fn is_read(changes: &dyn Changes, op: &Op) -> bool {
     }
 }
 
-/// Formats a duration: `61.2 s`, `3.4 ms`.
-pub(crate) fn format_duration(us: i64) -> String {
+/// Formats a duration: `3.4 ms`, `61.2 s`, `35 days`.
+pub fn format_duration(us: i64) -> String {
     duration(us.unsigned_abs())
 }
 

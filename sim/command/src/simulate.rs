@@ -15,6 +15,7 @@ mod modes;
 mod page;
 mod planted_bugs;
 mod pool;
+mod promises;
 mod reference;
 mod regressions;
 mod saved;
@@ -44,7 +45,7 @@ struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Run a small distributed store under virtual time, faults and planted bugs, and check it
+    /// Check the reference model, or a small distributed store, under virtual time and faults
     #[command(after_help = EXAMPLES, after_long_help = LONG_HELP_EXAMPLES)]
     #[command(args_conflicts_with_subcommands = true, disable_help_subcommand = true)]
     Simulate {

@@ -1,4 +1,4 @@
-//! What a run has shown: how often it checked each of DynamoDB's four promises about backups, and which faults fired.
+//! What a run has shown: how often it checked each promise of `corpus/promises.json`, and which faults fired.
 
 use std::collections::BTreeMap;
 
@@ -9,34 +9,43 @@ use crate::fault::RECORDED_ENDS;
 use crate::recovery::coverage::CoveragePoint;
 use crate::run::Report;
 
-/// A promise, and what counts as a check of it.
+/// What a campaign has to do to judge a promise.
 #[doc(hidden)]
 #[derive(Debug)]
 pub struct Promise {
-    /// Its key in a result file.
+    /// Its id in the corpus, and its key in a result file.
     pub name: &'static str,
-    pub statement: &'static str,
-    /// What one check does.
+    /// What one check is.
     pub check: &'static str,
-    /// A workload records a backup's items as an artefact, and a recovery program counts a coverage point instead.
-    artefact_kind: Option<&'static str>,
+    /// What a campaign that has not judged it lacks.
+    pub needs: &'static str,
+    /// The kinds of artefacts that count as checks, if the writes required them to hold an item.
+    artefact_kinds: &'static [&'static str],
+    /// Each has to be reached. Without `artefact_kinds`, they count as the checks.
     points: &'static [CoveragePoint],
 }
 
 #[doc(hidden)]
-pub const PROMISES: [Promise; 4] = [
+pub const PROMISES: [Promise; 6] = [
     Promise {
         name: "one-minute-window",
-        statement: "a backup is accurate to one minute",
-        check: "an on-demand backup is compared with the writes",
-        artefact_kind: Some("on-demand-backup"),
-        points: &[CoveragePoint::UserBackupRestored],
+        check: "backup",
+        needs: "a backup of items that are over a minute old",
+        artefact_kinds: &["on-demand-backup"],
+        points: &[],
+    },
+    Promise {
+        name: "survival",
+        check: "restore",
+        needs: "a restore of a deleted table's backup",
+        artefact_kinds: &[],
+        points: &[CoveragePoint::RestoreAfterDeletion],
     },
     Promise {
         name: "system-backup-expiry",
-        statement: "a SYSTEM backup expires after 35 days",
-        check: "a restore seconds before or after that time",
-        artefact_kind: None,
+        check: "check",
+        needs: "a restore just before and after the expiry",
+        artefact_kinds: &[],
         points: &[
             CoveragePoint::RestoreBeforeExpiry,
             CoveragePoint::GoneAfterExpiry,
@@ -44,22 +53,35 @@ pub const PROMISES: [Promise; 4] = [
     },
     Promise {
         name: "rate-limits",
-        statement: "calls within the rate limits succeed",
-        check: "a burst at exactly the limit",
-        artefact_kind: None,
+        check: "burst",
+        needs: "a burst of calls at a limit",
+        artefact_kinds: &[],
         points: &[CoveragePoint::BurstAtLimit],
     },
     Promise {
-        name: "survival",
-        statement: "a backup survives its table",
-        check: "a restore after the table's deletion",
-        artefact_kind: Some("system-backup"),
-        points: &[
-            CoveragePoint::RestoreAfterDeletion,
-            CoveragePoint::SystemBackupRestored,
-        ],
+        name: "point-in-time-recovery",
+        check: "restore",
+        needs: "a restore to the oldest restorable time",
+        artefact_kinds: &["point-in-time-restore"],
+        points: &[CoveragePoint::OldestTimeRestored],
+    },
+    Promise {
+        name: "exports",
+        check: "export",
+        needs: "an export that has to hold an item",
+        artefact_kinds: &["export", "export-at"],
+        points: &[],
     },
 ];
+
+impl Promise {
+    /// The number of checks, if the campaign has made every kind of check that the promise needs.
+    pub fn checks(&self, campaign: &Campaign) -> Option<u64> {
+        let is_reached = |it: &CoveragePoint| campaign.reached.get(it.name()) > Some(&0);
+        let count = *campaign.totals(|it| &it.checks_by_promise).get(self.name)?;
+        self.points.iter().all(is_reached).then_some(count)
+    }
+}
 
 impl SeedResult {
     pub(super) fn tally(&mut self, report: &Report) {
@@ -69,22 +91,22 @@ impl SeedResult {
             }
         };
         for entry in &report.history.entries {
-            match entry {
-                Entry::Fault(it) if !RECORDED_ENDS.contains(&it.kind.as_str()) => {
-                    add(&mut self.faults_by_kind, &it.kind, 1);
-                }
-                Entry::Artefact(it) => {
-                    let kind = Some(it.kind.as_str());
-                    for promise in PROMISES.iter().filter(|it| it.artefact_kind == kind) {
-                        add(&mut self.checks_by_promise, promise.name, 1);
-                    }
-                }
-                _ => {}
+            if let Entry::Fault(it) = entry
+                && !RECORDED_ENDS.contains(&it.kind.as_str())
+            {
+                add(&mut self.faults_by_kind, &it.kind, 1);
             }
         }
-        for promise in &PROMISES {
-            let counts = (promise.points.iter()).filter_map(|it| report.sometimes.get(it.name()));
-            add(&mut self.checks_by_promise, promise.name, counts.sum());
+        // What the checker could not decide may be any of these checks.
+        for promise in PROMISES.iter().filter(|_| self.unknowns == 0) {
+            let (kinds, points) = (promise.artefact_kinds.iter(), promise.points.iter());
+            let artefacts = kinds.filter_map(|it| report.verdict.nonempty_artefacts.get(*it));
+            let reached = points.filter_map(|it| report.sometimes.get(it.name()));
+            let count = match promise.artefact_kinds {
+                [] => reached.sum(),
+                _ => artefacts.sum(),
+            };
+            add(&mut self.checks_by_promise, promise.name, count);
         }
     }
 }

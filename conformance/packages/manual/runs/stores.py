@@ -7,17 +7,22 @@ from pathlib import Path
 
 from ..claims import example
 from ..pages import Part, require, source
-from ..shell import Shell
+from ..shell import FIGURES, Shell
 
 SHORT_LOAD = "--seed 1 --seconds 0.5 --clients 2"
 
 
+@example("simulation", "--system reference", "promises are kept")
+def promises(shell: Shell, simulate: Part, sample: Part) -> None:
+    """As it is written."""
+    shell.compare(shell.run(simulate, 0), sample, FIGURES)
+
+
 @example("simulation", "--bugs", caveat="the specimen's bugs, which the gate looks for; `--bugs` gets the model's")
-def seeds(shell: Shell, swarm: Part, bugs: Part, reference: Part) -> None:
+def seeds(shell: Shell, swarm: Part, bugs: Part) -> None:
     """The model's bugs take a quarter of the time."""
     shell.run(swarm, 0, "2 seeds", options="--seeds 2")
     shell.run(bugs, 0, "caught", options="--system reference --shrink-runs 0")
-    shell.run(reference, 0, "5 seeds", options="--seeds 5")
 
 
 @example("simulation", "--meta")

@@ -1,7 +1,7 @@
 //! Counts how much the writes decide about the items of backups, restores and exports.
 
 use super::CheckContext;
-use super::items::read_interval_of;
+use super::items::{ItemResults, read_interval_of};
 use super::live_writes::LiveWrites;
 use crate::register::{ABSENT, Changes as _, Effect};
 use crate::trace::{ItemChanges, OpSource, TracedItem};
@@ -13,8 +13,9 @@ pub(super) fn count(
     context: &CheckContext<'_>,
     changes: &mut ItemChanges<'_>,
     item: &TracedItem,
-    decided: &mut Decided,
+    results: &mut ItemResults,
 ) {
+    let decided = &mut results.decided;
     let ops = context.trace.ops_of(item);
     let mut live_writes = None;
     for read in ops {
@@ -49,6 +50,9 @@ pub(super) fn count(
             if may_be_absent && may_be_present {
                 break;
             }
+        }
+        if may_be_present && !may_be_absent {
+            results.nonempty_artefacts.insert(artefact);
         }
         *match (may_be_absent, may_be_present) {
             (true, true) => &mut decided.open,

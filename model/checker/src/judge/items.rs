@@ -1,6 +1,6 @@
 //! Checks each item for linearizability. Its value in an artefact counts as a read.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::thread;
 
 use super::CheckContext;
@@ -27,6 +27,8 @@ pub(super) struct ItemResults {
     /// The possible linearization points of each operation in an atomic group: a transaction, an atomic read or a snapshot.
     pub member_instants: Vec<MemberInstants>,
     pub decided: Decided,
+    /// The indices of the backups, restores and exports that had to hold some item.
+    pub nonempty_artefacts: BTreeSet<u32>,
 }
 
 /// Checks all items in parallel. Results are in item order.
@@ -62,6 +64,7 @@ impl ItemResults {
         self.non_linearizable.extend(other.non_linearizable);
         self.unknown.extend(other.unknown);
         self.decided.add(other.decided);
+        self.nonempty_artefacts.extend(other.nonempty_artefacts);
         self.member_instants.extend(other.member_instants);
         for (artefact, items) in other.outside_documented {
             *self.outside_documented.entry(artefact).or_default() += items;
@@ -84,7 +87,7 @@ fn judge_chunk(
     for (index, item) in items.iter().enumerate() {
         let item_index = u32::try_from(first_item_index + index).unwrap_or(u32::MAX);
         changes.select_item(item);
-        decided::count(context, &mut changes, item, &mut results.decided);
+        decided::count(context, &mut changes, item, &mut results);
         problem.load(context, item);
         let order = problem.check_linearizable(context, &mut solver, &mut changes, item);
         match order {

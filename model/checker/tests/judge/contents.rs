@@ -99,10 +99,9 @@ fn a_backup_of_which_nothing_was_decided_is_unknown() {
     let mut script = Script::new();
     script.put(90_000, 90_010, "recent", 1);
     script.backup(100_000, &[]);
-    assert_eq!(
-        Conclusion::of(&script.judge("dynamodb")).outcome(),
-        Outcome::Unknown
-    );
+    let verdict = script.judge("dynamodb");
+    assert_eq!(Conclusion::of(&verdict).outcome(), Outcome::Unknown);
+    assert!(verdict.nonempty_artefacts.is_empty());
 }
 
 #[test]
@@ -121,6 +120,7 @@ fn items_are_counted_by_what_the_writes_decide() {
     let verdict = script.judge("dynamodb");
     let it = verdict.decided;
     assert_eq!([it.one_value, it.present, it.absent, it.open], [2, 1, 1, 1]);
+    assert_eq!(verdict.nonempty_artefacts["on-demand-backup"], 1);
     assert_eq!(Conclusion::of(&verdict).outcome(), Outcome::Pass);
 }
 

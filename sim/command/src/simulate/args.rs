@@ -11,30 +11,28 @@ use super::systems::{AnyBug, SystemName};
 /// The footer of `-h`.
 pub const EXAMPLES: &str = "\
 Examples:
-  lookback simulate                          200 seeds of quick on all cores
-  lookback simulate --system reference       the reference model, over weeks
-  lookback simulate --profile swarm          random mixes of all faults
+  lookback simulate --system reference --seeds 8  all promises, on the model
+  lookback simulate --profile swarm --seeds 8     the store, under all faults
+  lookback simulate --bug system-backup-expires-early   a planted bug is caught
   lookback simulate --profile swarm --seed 17 --html 17.html
-  lookback simulate --bug segment-cut-short  a planted bug, until it is caught
 
-The first finding of each kind is shrunk and saved (docs/simulation.md).
+A seed takes a CPU second or two in an unoptimised build, so the default number of seeds takes minutes. The first finding of each kind is shrunk and saved (docs/simulation.md).
 
 Exit status: 0 nothing was found, 1 something was found, 2 the run could not be made, 130 Ctrl-C ended it.";
 
 /// The footer of `--help`.
 pub const LONG_HELP_EXAMPLES: &str = "\
 Examples:
-  lookback simulate                          200 seeds of quick on all cores
-  lookback simulate --system reference       the reference model, over weeks
-  lookback simulate --profile swarm          random mixes of all faults
+  lookback simulate --system reference --seeds 8  all promises, on the model
+  lookback simulate --profile swarm --seeds 8     the store, under all faults
+  lookback simulate --bug system-backup-expires-early   a planted bug is caught
   lookback simulate --profile swarm --seed 17 --html 17.html --trace > 17.log
-  lookback simulate --meta --seeds 20        checks that runs are deterministic
-  lookback simulate --bugs                   each planted bug, caught and shrunk
-  lookback simulate --bug segment-cut-short  one of them
+  lookback simulate --meta --seeds 4         checks that runs are deterministic
   lookback simulate --plan target/simulate/swarm-17-item-order.plan.json
-  lookback simulate --seeds 100000 --shard 3/16 --json part-3.json
+  lookback simulate --bugs                   every planted bug, which takes long
+  lookback simulate --seeds 100000 --shard 3/16 --json part-3.json   takes hours
 
-The first finding of each kind is shrunk and saved (docs/simulation.md).
+A seed takes a CPU second or two in an unoptimised build, so the default number of seeds takes minutes. The first finding of each kind is shrunk and saved (docs/simulation.md). That takes up to 400 more runs, and --bugs does it for each bug.
 
 Exit status: 0 nothing was found, 1 something was found (a violation, an operation that does not finish, logs that differ, \
 a planted bug that escapes, a rare situation that was not reached), 2 the run could not be made, 130 Ctrl-C ended it.
@@ -64,7 +62,7 @@ pub struct SimulateArgs {
     /// Run the plan in this file
     #[arg(long, value_name = "FILE", conflicts_with_all = ["seeds", "seed", "from", "shard", "profile", "mutant"])]
     pub plan: Option<PathBuf>,
-    /// Run with this planted bug
+    /// Run with this planted bug: until it is caught, or with --seeds or --json, all seeds
     #[arg(long = "bug", visible_alias = "mutant", value_name = "NAME", value_parser = parse_bug)]
     pub mutant: Option<AnyBug>,
     /// Run with every planted bug of the system, one after the other, until each is caught
@@ -79,6 +77,9 @@ pub struct SimulateArgs {
     /// Write the results as JSON; `lookback simulate merge` merges those of shards
     #[arg(long, value_name = "FILE")]
     pub json: Option<PathBuf>,
+    /// Also list the rare situations that no seed has reached
+    #[arg(short, long)]
+    pub verbose: bool,
     /// The first seed
     #[arg(long, value_name = "S", default_value = "1", help_heading = CAMPAIGNS)]
     pub from: u64,
@@ -172,4 +173,7 @@ pub struct MergeArgs {
     /// Write the merged results as JSON
     #[arg(long, value_name = "FILE")]
     pub json: Option<PathBuf>,
+    /// Also list the rare situations that no seed has reached
+    #[arg(short, long)]
+    pub verbose: bool,
 }

@@ -25,6 +25,8 @@ pub fn run(args: &SimulateArgs, config: CampaignConfig) -> Result<u8, CommandErr
     let started = Instant::now();
     let mut campaign = Campaign::new(config.clone());
     let mut printed_causes = BTreeSet::new();
+    // One seed is enough to show a planted bug. Those who ask for a number of seeds or for a file want them all.
+    let stops_when_caught = args.mutant.is_some() && args.seeds.is_none() && args.json.is_none();
     let work = |seed: &u64| {
         let mut seed_result = Campaign::new(config.clone());
         seed_result.add(
@@ -47,15 +49,20 @@ pub fn run(args: &SimulateArgs, config: CampaignConfig) -> Result<u8, CommandErr
             }
             let joined = campaign.join(seed_result);
             joined.map_err(|why| CommandError(format!("seed {seed}: {why}")))?;
-            bar.set_message(summary::progress_message(&campaign, started.elapsed()));
+            bar.set_message(summary::progress_message(&campaign));
             let plateau_seeds = (campaign.seeds.len() / 4).max(PLATEAU_SEEDS_MIN);
-            Ok(!(args.until_flat && campaign.is_flat(plateau_seeds)))
+            let is_caught = stops_when_caught && !failure_lines.is_empty();
+            Ok(!(is_caught || args.until_flat && campaign.is_flat(plateau_seeds)))
         },
     )?;
     if interrupt.is_requested() {
         campaign.interrupted_of(seeds.len() as u64);
     }
-    print(&summary::text(&campaign, Some(started.elapsed())));
+    print(&summary::text(
+        &campaign,
+        Some(started.elapsed()),
+        args.verbose,
+    ));
     if let Some(path) = &args.json {
         let shards = args.shard.and_then(|shard| NonZeroU64::new(shard.count()));
         let planned = shards.map(|shards| ShardedSeeds::new(args.from, seed_count(args), shards));

@@ -1,6 +1,7 @@
 //! Shrinks, saves and reports a failing plan.
 
 use indicatif::ProgressBar;
+use lookback_checker::format_duration;
 use lookback_sim::shrink::{Budget, Size};
 use lookback_sim::{Finding, RunOptions};
 use serde_json::Value;
@@ -58,6 +59,8 @@ impl FailingPlan {
         args: &SimulateArgs,
         interrupt: &Interrupt,
     ) -> Result<(), CommandError> {
+        let runs = counted(args.shrink_runs, "run");
+        eprintln!("shrinking the finding, in up to {runs} (--shrink-runs)");
         let bar = super::pool::progress_bar(args.shrink_runs as usize, "runs");
         let shrunk = self.shrink_plan(args.shrink_runs, &bar, interrupt);
         bar.finish_and_clear();
@@ -82,15 +85,15 @@ impl FailingPlan {
             " (shrinking stopped early)"
         };
         print(&format!(
-            "{}   # the same {}: {} of {}, {} of {}, {:.1} of {:.1} s of load, after {}{suffix}\n",
+            "{}   # the same {}: {} of {}, {} of {}, {} of {} of load, after {}{suffix}\n",
             command::for_plan(&files.plan),
             self.finding,
             after.steps,
             counted(before.steps, "step"),
             after.faults,
             counted(before.faults, "fault"),
-            after.load_us as f64 / 1e6,
-            before.load_us as f64 / 1e6,
+            format_duration(after.load_us),
+            format_duration(before.load_us),
             counted(shrunk.runs, "run"),
         ));
         let plan: Value = serde_json::from_str(&shrunk.plan.to_json()).unwrap_or_default();

@@ -60,11 +60,11 @@ pub fn run(args: &MergeArgs) -> Result<u8, CommandError> {
         print(&format!("{gap}\n"));
     }
     print(&summary::failure_lines(campaign, &mut Default::default()));
-    print(&summary::text(campaign, None));
+    print(&summary::text(campaign, None, args.verbose));
     let without_result = count_missing_seeds(campaign);
     if without_result > 0 && gaps.is_empty() && campaign.interrupted.is_none() {
         print(&format!(
-            "  the files skip {} between the first and the last: is a range missing?\n",
+            "the files skip {} between the first and the last: is a range missing?\n",
             counted(without_result, "seed")
         ));
     }

@@ -10,14 +10,14 @@ pub const MODES: &[Mode] = &[
         commands: SIMULATE,
         applies: |it| it.has("bugs"),
         when: "with --bugs, which shows no single run",
-        unread: Only("html trace"),
+        unread: Only("html trace verbose"),
         refused: "",
     },
     Mode {
         commands: SIMULATE,
         applies: |it| it.has("meta"),
         when: "with --meta, which only compares event logs",
-        unread: Only("save shrink-runs json"),
+        unread: Only("save shrink-runs json verbose"),
         refused: "",
     },
     Mode {
@@ -31,7 +31,7 @@ pub const MODES: &[Mode] = &[
         commands: SIMULATE,
         applies: |it| it.has("seed plan"),
         when: "on the single run of --seed or --plan",
-        unread: Only("jobs"),
+        unread: Only("jobs verbose"),
         refused: "",
     },
 ];

@@ -2,7 +2,7 @@
 
 mod timeline;
 
-use lookback_checker::picture;
+use lookback_checker::{format_duration, picture};
 use lookback_command::counted;
 use lookback_sim::Report;
 use maud::{PreEscaped, html};
@@ -22,8 +22,8 @@ pub fn render(report: &Report, reproduce_command: &str) -> String {
     let headline = headline.or_else(unfinished);
     let headline = headline.unwrap_or_else(|| "Nothing was found".to_owned());
     let statistics = format!(
-        "{:.1} s of virtual time, {}, {}, {}, {}",
-        stats.virtual_us as f64 / 1e6,
+        "{} of virtual time, {}, {}, {}, {}",
+        format_duration(stats.virtual_us),
         counted(stats.calls, "call"),
         counted(stats.artefacts, "artefact"),
         counted(report.fault_count(), "fault"),

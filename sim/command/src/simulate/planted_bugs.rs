@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use comfy_table::{CellAlignment, presets};
 use indicatif::ProgressBar;
+use lookback_checker::format_duration;
 use lookback_sim::campaign::Interrupted;
 use lookback_sim::shrink::Size;
 use lookback_sim::{Finding, RunOptions};
@@ -207,14 +208,14 @@ fn render_results(
             it.mutant.name().to_owned(),
             it.seeds
                 .map_or_else(|| "ESCAPED".to_owned(), |seeds| seeds.to_string()),
-            format!("{:.0} s", it.virtual_s),
+            format_duration((it.virtual_s * 1e6) as i64),
             format!("{:.1} s", it.real_s),
             it.found
                 .as_ref()
                 .map_or_else(|| "-".to_owned(), ToString::to_string),
             shrink_cell(it, |size| size.steps.to_string()),
             shrink_cell(it, |size| size.faults.to_string()),
-            shrink_cell(it, |size| format!("{:.1} s", size.load_us as f64 / 1e6)),
+            shrink_cell(it, |size| format_duration(size.load_us)),
             format!("{:.1} s", it.shrink_s),
         ]);
     }

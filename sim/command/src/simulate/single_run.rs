@@ -3,6 +3,7 @@
 use std::fmt::Write;
 use std::time::Instant;
 
+use lookback_checker::format_duration;
 use lookback_checker::picture::{self, Glyphs};
 
 use lookback_sim::{Finding, Level, Report, RunOptions};
@@ -87,11 +88,11 @@ fn render_report(report: &Report, real_s: f64) -> String {
     let bug = plan.bug.map(|bug| format!(" with {}", bug.name()));
     let _ = writeln!(
         text,
-        "seed {} of {}{}: {:.1} s of virtual time in {real_s:.2} s, log {:08x} of {} lines",
+        "seed {} of {}{}: {} of virtual time in {real_s:.2} s, log {:08x} of {} lines",
         plan.seed,
         plan.profile.name,
         bug.unwrap_or_default(),
-        stats.virtual_us as f64 / 1e6,
+        format_duration(stats.virtual_us),
         report.logged.digest,
         report.logged.lines,
     );

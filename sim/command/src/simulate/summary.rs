@@ -5,41 +5,27 @@ use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::time::Duration;
 
+use lookback_checker::format_duration;
 use lookback_command::counted;
-use lookback_sim::campaign::PROMISES;
+use lookback_gate::lines::Lines;
+use lookback_sim::campaign::{REACHES_ALL_FROM, SeedResult};
 use lookback_sim::{Campaign, Finding, Sometimes, recovery};
 
-use super::command;
+use super::{command, promises};
 
-const FAULT_KINDS_PER_LINE: usize = 5;
-const UNREACHED_LISTED_MAX: usize = 30;
+const FAULT_KINDS_PER_LINE: usize = 7;
 /// How many seeds are named for one cause.
 const SEEDS_LISTED_MAX: usize = 5;
 
-/// The progress bar's message: findings and throughput.
-pub fn progress_message(campaign: &Campaign, elapsed: Duration) -> String {
-    let (seeds_per_s, virtual_s_per_s) = throughput(campaign, elapsed);
-    let failing_seeds = campaign.failing().count();
-    format!(
-        "{failing_seeds} with a finding, {seeds_per_s:.1} seeds/s, {virtual_s_per_s:.0} virtual s/s"
-    )
+/// The progress bar's message.
+pub fn progress_message(campaign: &Campaign) -> String {
+    let (failing_seeds, time) = (campaign.failing().count(), virtual_time(campaign));
+    format!("{failing_seeds} with a finding, {time} of virtual time")
 }
 
-/// Seeds and simulated seconds, each per second of wall-clock time.
-fn throughput(campaign: &Campaign, elapsed: Duration) -> (f64, f64) {
-    let real_s = elapsed.as_secs_f64().max(0.001);
-    (
-        campaign.seeds.len() as f64 / real_s,
-        virtual_s(campaign) / real_s,
-    )
-}
-
-fn virtual_s(campaign: &Campaign) -> f64 {
-    campaign
-        .seeds
-        .values()
-        .map(|it| it.virtual_us as f64 / 1e6)
-        .sum()
+fn virtual_time(campaign: &Campaign) -> String {
+    let times_us = campaign.seeds.values().map(|it| it.virtual_us);
+    format_duration(times_us.fold(0, i64::saturating_add))
 }
 
 /// The failing seeds by their worst finding, in the order of the first seeds.
@@ -85,65 +71,54 @@ fn described(name: &str) -> String {
     }
 }
 
-/// How often each promise was checked, and which faults fired. Files of earlier releases have neither.
-fn promises_and_faults(campaign: &Campaign) -> String {
-    let checks = campaign.totals(|it| &it.checks_by_promise);
-    let mut faults = Vec::from_iter(campaign.totals(|it| &it.faults_by_kind));
-    let mut text = String::new();
-    if checks.is_empty() && faults.is_empty() {
-        return text;
+/// The summary, with the real time if it is given. Only `is_verbose` adds the coverage of a campaign that it does not fail.
+pub fn text(campaign: &Campaign, elapsed: Option<Duration>, is_verbose: bool) -> String {
+    let mut name = campaign.kind.profile_without_bug().to_owned();
+    let is_reference = name.starts_with(recovery::PROFILE);
+    if let Some(bug) = campaign.kind.planted_bug() {
+        let _ = write!(name, " with {}", bug.name());
     }
-    text += "  promises:\n";
-    for promise in &PROMISES {
-        let checked = match checks.get(promise.name) {
-            Some(count) => format!("{} ({})", counted(*count, "check"), promise.check),
-            None if campaign.kind.profile_without_bug() == recovery::PROFILE => {
-                "not checked".to_owned()
-            }
-            None => "not checked; --system reference checks it".to_owned(),
-        };
-        let _ = writeln!(text, "    {:<38} {checked}", promise.statement);
+    let seeds = format!("{} of {name}", counted(campaign.seeds.len(), "seed"));
+    let interrupted = campaign.interrupted;
+    let interrupted = interrupted.map(|it| format!("{it} seeds: the others were not run\n"));
+    let mut text = interrupted.unwrap_or_default();
+    if campaign.seeds.is_empty() {
+        return format!("{text}{seeds}: nothing was checked\n");
     }
-    faults.sort_by_key(|(_, count)| Reverse(*count));
-    let faults = Vec::from_iter(faults.iter().map(|(kind, count)| format!("{count} {kind}")));
-    if !faults.is_empty() {
-        let lines = faults.chunks(FAULT_KINDS_PER_LINE).map(|it| it.join(", "));
-        let _ = writeln!(
-            text,
-            "  faults that fired:\n    {}",
-            Vec::from_iter(lines).join(",\n    ")
+    let sum = |field: fn(&SeedResult) -> u64| campaign.seeds.values().map(field).sum::<u64>();
+    let system = match is_reference {
+        true => "Lookback's reference model",
+        false => "Lookback's small distributed store",
+    };
+    let _ = writeln!(
+        text,
+        "{system}, over {} of virtual time\n",
+        virtual_time(campaign)
+    );
+    let table = promises::Table::of(campaign);
+    let width = table.rows.iter().map(|it| it.0.len()).max();
+    for (promise, verdict) in &table.rows {
+        let _ = writeln!(text, "  {promise:0$}   {verdict}", width.unwrap_or(0));
+    }
+    text += if table.rows.is_empty() { "" } else { "\n" };
+
+    let mut lines = Lines::new(0, 7, None);
+    let (calls, recoveries) = (counted(sum(|it| it.calls), "call"), sum(|it| it.artefacts));
+    lines.line(
+        "checked",
+        &format!("{calls}, and the items of {recoveries} backups, restores and exports"),
+    );
+    lines.line("faults", &faults(campaign, sum(|it| it.faults as u64)));
+    if let unknowns @ 1.. = sum(|it| it.unknowns as u64) {
+        let checks = counted(unknowns, "check");
+        lines.line(
+            "unknown",
+            &format!("{checks} that the checker could not decide"),
         );
     }
-    text
-}
-
-/// The summary, with throughput if the elapsed time is given.
-pub fn text(campaign: &Campaign, elapsed: Option<Duration>) -> String {
-    let mut text = String::new();
-    let seeds = campaign.seeds.values();
-    let mut heading = format!(
-        "{} of {}",
-        counted(seeds.len(), "seed"),
-        campaign.kind.profile_without_bug()
-    );
-    if let Some(bug) = campaign.kind.planted_bug() {
-        let _ = write!(heading, " with {}", bug.name());
+    if is_verbose || !campaign.never_reached().is_empty() {
+        lines.line("reached", &coverage(campaign));
     }
-    let failing: Vec<u64> = campaign.failing().map(|(seed, _)| seed).collect();
-    let outcome = match failing.as_slice() {
-        [] if campaign.seeds.is_empty() => "nothing was checked".to_owned(),
-        [] if campaign.read_no_artefact() => {
-            "no backup, restore or export was read; a whole campaign must read one, so run more seeds"
-                .to_owned()
-        }
-        [] => "nothing was found".to_owned(),
-        [seed] => format!("a finding in seed {seed}"),
-        [first, ..] => format!(
-            "findings in {} of them, the first in seed {first}",
-            failing.len()
-        ),
-    };
-    let _ = writeln!(text, "{heading}: {outcome}");
     for (cause, seeds) in seeds_by_cause(campaign) {
         let listed = Vec::from_iter(seeds.iter().take(SEEDS_LISTED_MAX).map(u64::to_string));
         let more = if seeds.len() > listed.len() {
@@ -152,74 +127,85 @@ pub fn text(campaign: &Campaign, elapsed: Option<Duration>) -> String {
             ""
         };
         let count = counted(seeds.len(), "seed");
-        let _ = writeln!(text, "  {cause} in {count}: {}{more}", listed.join(", "));
+        lines.line(
+            "found",
+            &format!("{cause} in {count}: {}{more}", listed.join(", ")),
+        );
     }
-    if let Some(interrupted) = campaign.interrupted {
-        let _ = writeln!(text, "  {interrupted} seeds: the others were not run");
-    }
-    if campaign.seeds.is_empty() {
-        return text;
-    }
-    let sum = |field: fn(&lookback_sim::campaign::SeedResult) -> u64| -> u64 {
-        campaign.seeds.values().map(field).sum()
+    let failing = Vec::from_iter(campaign.failing().map(|(seed, _)| seed));
+    let outcome = match (failing.as_slice(), table.kept_count, table.rows.len()) {
+        ([seed], ..) => format!("a finding in seed {seed}"),
+        ([first, ..], ..) => format!("findings in {} of them, the first in seed {first}", failing.len()),
+        _ if campaign.read_no_artefact() => {
+            "no backup, restore or export was read; a whole campaign must read one, so run more seeds".to_owned()
+        }
+        _ if !campaign.never_reached().is_empty() => format!(
+            "a campaign of {REACHES_ALL_FROM} seeds must reach every rare situation, so this campaign fails"
+        ),
+        (_, kept, all) if kept == all => format!("nothing was found, and all {all} promises are kept"),
+        _ if is_reference => "nothing was found; more --seeds judge more promises".to_owned(),
+        _ => "nothing was found; --system reference judges all promises".to_owned(),
     };
-    let _ = writeln!(
-        text,
-        "  {}, {}, {}, {:.0} s of virtual time",
-        counted(sum(|it| it.calls), "call"),
-        counted(sum(|it| it.artefacts), "artefact"),
-        counted(sum(|it| it.faults as u64), "fault"),
-        virtual_s(campaign),
+    let time = elapsed.map(|it| format!(" ({:.1} s)", it.as_secs_f64()));
+    lines.line(
+        "result",
+        &format!("{seeds}: {outcome}{}", time.unwrap_or_default()),
     );
-    text += &promises_and_faults(campaign);
-    let unknowns = sum(|it| it.unknowns as u64);
-    if unknowns > 0 {
-        let _ = writeln!(
-            text,
-            "  {} that the checker could not decide",
-            counted(unknowns, "check")
-        );
+    text + &lines.text()
+}
+
+/// The faults that fired, the most frequent first. Files of earlier releases have only the number that was injected.
+fn faults(campaign: &Campaign, injected_count: u64) -> String {
+    let mut faults = Vec::from_iter(campaign.totals(|it| &it.faults_by_kind));
+    faults.sort_by_key(|(_, count)| Reverse(*count));
+    match Vec::from_iter(faults.iter().map(|(kind, count)| format!("{count} {kind}"))) {
+        kinds if kinds.is_empty() => injected_count.to_string(),
+        kinds => {
+            Vec::from_iter(kinds.chunks(FAULT_KINDS_PER_LINE).map(|it| it.join(", "))).join(",\n")
+        }
     }
+}
+
+/// How many rare situations and kinds of events were reached, and a line for each situation that was not.
+fn coverage(campaign: &Campaign) -> String {
+    let unreached = Vec::from_iter(campaign.reached.iter().filter(|(_, times)| **times == 0));
+    let (all, kinds) = (campaign.reached.len(), campaign.coverage.len());
+    let mut text = format!("{} of {all} rare situations", all - unreached.len());
     if let Some(last) = campaign.coverage.values().max() {
-        let kinds = campaign.coverage.len();
-        let _ = writeln!(
+        let _ = write!(
             text,
-            "  {kinds} kinds of events, the last new one in seed {last}"
+            ", and {kinds} kinds of events, the last new one in seed {last}"
         );
     }
-    if !campaign.reached.is_empty() {
-        let reached_count = campaign
-            .reached
-            .values()
-            .filter(|times| **times > 0)
-            .count();
-        let _ = writeln!(
-            text,
-            "  {reached_count} of {} rare situations reached",
-            campaign.reached.len()
-        );
-        let mut unreached = campaign.reached.iter().filter(|(_, times)| **times == 0);
-        for (name, _) in unreached.by_ref().take(UNREACHED_LISTED_MAX) {
-            let _ = writeln!(text, "    never: {}", described(name));
-        }
-        if let others @ 1.. = unreached.count() {
-            let _ = writeln!(text, "    and {others} more (--json has them all)");
-        }
-    }
-    if !campaign.never_reached().is_empty() {
-        let _ = writeln!(
-            text,
-            "  a campaign of {} seeds must reach every rare situation, so this campaign fails",
-            lookback_sim::campaign::REACHES_ALL_FROM
-        );
-    }
-    if let Some(elapsed) = elapsed {
-        let (seeds_per_s, virtual_s_per_s) = throughput(campaign, elapsed);
-        let _ = writeln!(
-            text,
-            "  {:.1} s: {seeds_per_s:.1} seeds/s, {virtual_s_per_s:.0} virtual seconds per second",
-            elapsed.as_secs_f64()
-        );
+    for (name, _) in unreached {
+        let _ = write!(text, "\nnever: {}", described(name));
     }
     text
+}
+
+#[cfg(test)]
+mod tests {
+    use lookback_sim::campaign::Kind;
+
+    use super::*;
+
+    #[test]
+    fn a_missed_situation_is_listed_on_request_or_if_it_fails_the_campaign() {
+        let summary = |seed_count: usize, is_verbose| {
+            let profile = "swarm".to_owned();
+            let mut campaign = Campaign::new(Kind {
+                profile,
+                mutant: None,
+            });
+            for seed in 0..seed_count as u64 {
+                campaign.seeds.entry(seed).or_default().artefacts = 1;
+            }
+            campaign.reached.insert("old-map".to_owned(), 0);
+            text(&campaign, None, is_verbose)
+        };
+        assert!(!summary(8, false).contains("old-map"));
+        assert!(summary(8, true).contains("never: old-map: A request"));
+        let failed = summary(REACHES_ALL_FROM, false);
+        assert!(failed.contains("never: old-map") && failed.ends_with("this campaign fails\n"));
+    }
 }

@@ -29,20 +29,22 @@ fn read(name: &str) -> Vec<u8> {
 
 #[test]
 fn seeds_have_no_findings_and_cover_forty_virtual_days() {
-    let printed = simulate("--system reference --seeds 6 --json clean.json", 0);
+    let printed = simulate("--system reference --seeds 8 --json clean.json", 0);
     let results: Value = serde_json::from_slice(&read("clean.json")).unwrap();
     let total = |tally: &str, name: &str| -> u64 {
         let seeds = results["seeds"].as_object().unwrap().values();
         seeds.filter_map(|it| it[tally][name].as_u64()).sum()
     };
     for promise in &lookback_sim::campaign::PROMISES {
-        let line = printed.lines().find(|it| it.contains(promise.statement));
-        let checks = format!(" {} check", total("checks_by_promise", promise.name));
-        assert!(line.unwrap().contains(&checks), "{printed}");
+        let count = total("checks_by_promise", promise.name);
+        let row = format!("  kept ({count} {}", promise.check);
+        assert!(printed.contains(&row), "{row}: {printed}");
     }
+    assert!(printed.contains("all 6 promises are kept"), "{printed}");
+    assert!(printed.lines().count() <= 15, "{printed}");
     let fired = format!(" {} delayed", total("faults_by_kind", "delayed"));
     assert!(printed.contains(&fired), "{printed}");
-    for seed in 1..=6 {
+    for seed in 1..=8 {
         let result = &results["seeds"][seed.to_string()];
         assert!(result["virtual_us"].as_i64() >= Some(40 * lookback_protocol::time::DAY_US));
         assert!(result["artefacts"].as_u64() > Some(0));
@@ -63,11 +65,12 @@ fn a_seed_gives_the_same_event_log_in_two_processes() {
 
 #[test]
 fn saved_plan_and_history_reproduce_a_shrunk_bug() {
-    let printed = simulate(
-        "--bug system-backup-expires-early --seeds 4 --save found",
-        1,
-    );
+    let printed = simulate("--bug system-backup-expires-early --save found", 1);
     assert!(printed.contains(r#"    {"DeleteTable":"#), "{printed}");
+    assert!(
+        printed.contains("35 days   broken in 1 seed\n"),
+        "{printed}"
+    );
     let name = printed
         .split_whitespace()
         .find_map(|word| word.strip_suffix(".jsonl"))
