@@ -24,7 +24,7 @@ use crate::serve;
 
 const EXAMPLES: &str = "\
 Examples:
-  lookback                                         check the reference server
+  lookback check --profile promises                the promises, on the model
   lookback check --start-cmd './yours -p {port}'   start and check your service
   lookback check --endpoint http://127.0.0.1:8000  check one that runs already
   lookback serve --port 8000                       the reference server alone
