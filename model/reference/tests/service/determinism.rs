@@ -112,7 +112,7 @@ fn any_choices() -> impl Strategy<Value = Choices> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(40))]
+    #![proptest_config(ProptestConfig::with_cases(if cfg!(feature = "slow") { 40 } else { 4 }))]
 
     #[test]
     fn responses_are_deterministic_and_shift_with_the_start_time(
