@@ -1,4 +1,4 @@
-//! `lookback soak --sql` on an existing PostgreSQL server: `cargo test --test postgres -- --ignored`.
+//! `lookback soak --sql` on an existing PostgreSQL server: `cargo test --features slow --test postgres -- --ignored`.
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic)]
 #![cfg(unix)]
 
