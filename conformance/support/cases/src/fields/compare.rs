@@ -281,7 +281,8 @@ impl Walk<'_> {
     pub fn report(&mut self, row: &Row, how: &str, wrong: Wrong, shown: Option<&Value>) {
         let (mut parts, name) = (self.parts.clone(), self.name());
         // A pattern cannot read the times of a manifest, so the document has them in seconds too.
-        if let ([Part::Field(first), _], Class::Time, Some(_)) = (&mut *parts, row.class, shown)
+        if let ([Part::Field(first), _], Class::Time | Class::Near, Some(_)) =
+            (&mut *parts, row.class, shown)
             && first == "summary"
         {
             "times".clone_into(first);

@@ -80,8 +80,14 @@ impl Shadow {
                 table.set("RestoreSummary", summary);
             }
         }
-        if status.is_some_and(|it| it == "FAILED") {
+        // The records of sizes, and of counts after an error, are all of DynamoDB JSON.
+        let has_failed = status.is_some_and(|it| it == "FAILED");
+        let is_json = description(&model).is("InputFormat", "DYNAMODB_JSON");
+        if has_failed || !is_json {
             open.push("ProcessedSizeBytes");
+        }
+        if has_failed && !is_json {
+            open.extend(["ProcessedItemCount", "ImportedItemCount", "ErrorCount"]);
         }
         // A new table may say DISABLED for a while, in which its recovery cannot be turned on (PITR-CFG-002).
         let recovery = "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/PointInTimeRecoveryStatus";

@@ -23,16 +23,20 @@ use crate::verdict::trail::NotCompared::{self, *};
 
 /// What a SYSTEM backup may or may not record (SYSTEM-BACKUP-011), and what a restore to a time before an update may take from
 /// either time (PITR-RESTORE-021, RESTORED-SETTINGS-005).
-const SHAPE: [&str; 8] = [
+const SHAPE: [&str; 9] = [
     "SourceTableFeatureDetails",
     "AttributeDefinitions",
     "GlobalSecondaryIndexes",
     "LocalSecondaryIndexes",
+    "BillingMode",
     "BillingModeSummary",
     "ProvisionedThroughput",
     "OnDemandThroughput",
     "SSEDescription",
 ];
+
+/// How long a backup may record a table's former settings: "minutes" (BACKUP-CREATE-019).
+const SETTINGS_LAG_S: f64 = 600.0;
 
 /// A change that was sent, and that the service has not accepted.
 struct Unsettled {
@@ -63,8 +67,10 @@ pub struct Shadow {
     updated_s: BTreeMap<String, f64>,
     /// The tables whose recovery period is not known (PITR-CFG-013).
     pub(super) open_windows: BTreeSet<String>,
-    /// Whether a backup may have recorded outdated maxima (BACKUP-CREATE-019).
-    has_changed_maxima: bool,
+    /// When any setting that a backup records was last changed, for each table.
+    reconfigured_s: BTreeMap<String, f64>,
+    /// The model's ARNs of the backups that may have recorded former settings.
+    early_backups: BTreeSet<String>,
     /// The model's ARNs of the SYSTEM backups.
     pub(super) system_backups: BTreeSet<String>,
     /// The model's ARNs of the backups that were deleted.
@@ -139,7 +145,8 @@ impl Shadow {
                 copies: BTreeMap::new(),
                 updated_s: BTreeMap::new(),
                 open_windows: BTreeSet::new(),
-                has_changed_maxima: false,
+                reconfigured_s: BTreeMap::new(),
+                early_backups: BTreeSet::new(),
                 system_backups: BTreeSet::new(),
                 deleted: BTreeSet::new(),
                 flaws: Vec::new(),
@@ -353,6 +360,12 @@ impl Shadow {
                 self.flaws
                     .extend(flaws.filter_map(|it| Some((name(&it)?, it.got))));
             }
+            "CreateBackup" => {
+                let changed_s = source_table(input).and_then(|it| self.reconfigured_s.get(it));
+                if changed_s.is_some_and(|it| sent_s - it < SETTINGS_LAG_S) {
+                    self.early_backups.insert(arns[0].to_owned());
+                }
+            }
             "DeleteBackup" => drop(self.deleted.insert(arns[0].to_owned())),
             "UpdateContinuousBackups" if self.open_windows.contains(&made) => {
                 return Err(OpenRecoveryPeriod);
@@ -381,12 +394,14 @@ impl Shadow {
         let mut open = self.open_fields(input);
         match operation {
             "UpdateTable" => {
-                self.has_changed_maxima |= input.to_string().contains("OnDemandThroughput")
-                    || input.get("BillingMode").is_some();
+                self.reconfigured_s.insert(table.clone(), sent_s);
                 self.copies.remove(&table);
                 self.updated_s.insert(table, sent_s);
             }
-            "UpdateTimeToLive" => self.writes.has_expiry = true,
+            "UpdateTimeToLive" => {
+                self.writes.has_expiry = true;
+                self.reconfigured_s.insert(table, sent_s);
+            }
             "DeleteTable" => {
                 self.copies.remove(&table);
                 self.open_windows.remove(&table);
@@ -426,9 +441,11 @@ impl Shadow {
         let backup = input
             .text("BackupArn")
             .and_then(|it| self.memory.arns.get(it));
-        match backup.is_some_and(|it| self.system_backups.contains(it)) {
+        match backup
+            .is_some_and(|it| self.system_backups.contains(it) || self.early_backups.contains(it))
+        {
             true => SHAPE.into(),
-            false => Vec::from_iter(self.has_changed_maxima.then_some("OnDemandThroughput")),
+            false => Vec::new(),
         }
     }
 
