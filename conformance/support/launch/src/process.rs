@@ -81,7 +81,9 @@ impl Process {
             .args(spec.command)
             .envs(spec.environment)
             .stdin(Stdio::piped())
-            .stdout(output.try_clone()?);
+            .stdout(output.try_clone()?)
+            // Whoever reads this program's output would otherwise wait until the service has stopped.
+            .stderr(output.try_clone()?);
         if let Some(folder) = &spec.folder {
             supervisor.current_dir(folder);
         }
