@@ -71,3 +71,10 @@ mod tiers;
 mod verify_export;
 
 use lookback_allocator as _;
+
+#[cfg(unix)]
+#[test]
+#[ignore = "one run, which the tests of stand_in::rehearsal start"]
+fn rehearsed_run() {
+    stand_in::rehearsal::run_in_this_process();
+}

@@ -10,6 +10,7 @@ mod emulator;
 mod gateway;
 mod policy;
 mod reach;
+pub mod rehearsal;
 mod service;
 mod suite;
 mod unattended;

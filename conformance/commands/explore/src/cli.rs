@@ -22,7 +22,7 @@ use lookback_command::{CommandError, EXIT_ERROR, INTERRUPTED, Signals, listen, p
 use lookback_gate::causes;
 use lookback_gate::causes::Gate;
 use lookback_launch::started::Monotonic;
-use lookback_service::aws::Location;
+use lookback_service::aws::{Location, MODEL_IS_SUSPECT};
 use lookback_service::connection::At;
 use lookback_service::owned::supervise;
 use lookback_traffic::program::Programs;
@@ -278,6 +278,10 @@ impl Session<'_> {
             .watch(|| recovery_progress(&explorer, total), recovery_phase)
             .await;
         sdk.report(&mut summary, &settings.gate);
+        // A probe ends before its restores do. The final clean-up waits for them, and names what it leaves.
+        if args.aws.aws {
+            summary.leftovers.clear();
+        }
         // Expectations have to list every cause, whether or not a later run has this folder.
         if let (Some(drafts), None) = (drafts, &args.expectations) {
             drafts.merge_findings(&mut summary);
@@ -414,6 +418,9 @@ impl Session<'_> {
             && run.recovery.programs > 0
         {
             notes.push("what the tests of features find was left out, because the expectations were written without it: run once with --update-expectations\n".to_owned());
+        }
+        if location.is_some() && run.exit_status() == 1 {
+            notes.push(format!("{MODEL_IS_SUSPECT}\nThe check command of a saved case writes a recording; please send us that with the case.\n"));
         }
         notes.extend(location.map(|it| format!("ran in {it}\n")));
         print(&((self.table_of_paths)(&run.recovery) + &run.text(&self.known) + &notes.concat()));

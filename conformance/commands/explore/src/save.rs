@@ -48,6 +48,8 @@ pub struct Options {
     pub duration_max: Option<Duration>,
     #[doc(hidden)]
     pub drafts: Option<Arc<Drafts>>,
+    /// Whether the corpus was only found, as in a checkout, so that nobody expects it to be written.
+    pub(crate) spares_corpus: bool,
 }
 
 impl Options {
@@ -68,8 +70,10 @@ impl Options {
     pub fn folder_in(&self, source: &Source) -> Folder {
         match (&self.folder, source) {
             (Some(folder), _) => Folder::of_tests(folder.clone()),
-            (None, Source::Folder(root)) => Folder::of_traces(root.join("traces")),
-            (None, Source::BuiltIn) => Folder::of_traces("traces".into()),
+            (None, Source::Folder(root)) if !self.spares_corpus => {
+                Folder::of_traces(root.join("traces"))
+            }
+            (None, _) => Folder::of_traces("traces".into()),
         }
     }
 }

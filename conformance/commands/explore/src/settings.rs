@@ -40,6 +40,8 @@ pub struct Settings {
     /// Whether the service is AWS, where programs provision no capacity: that would be most of their cost.
     #[doc(hidden)]
     pub is_billed: bool,
+    /// Set while the run is only planned. It learns where each batch of programs ends.
+    pub(crate) estimate: Option<lookback_cases::aws::cost::Estimate>,
     /// The faults that random programs take turns with.
     #[doc(hidden)]
     pub faults: Vec<lookback_cases::case::fault::Fault>,
@@ -65,6 +67,7 @@ impl Default for Settings {
             shared: Arc::default(),
             is_guided: false,
             is_billed: false,
+            estimate: None,
             faults: Vec::new(),
             searches_until: None,
             ends_at: None,

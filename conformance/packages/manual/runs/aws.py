@@ -36,12 +36,19 @@ def table_names(server: Server) -> list[str]:
     return list(server.client().list_tables()["TableNames"])
 
 
-@example("aws", "--record", "--replay", "--resume")
-def catalogue(shell: Shell, plan: Part, record: Part, replay: Part, resume: Part) -> None:
+@example("aws", "--profile promises", caveat="the run itself waits for minutes, so the product's tests rehearse it")
+def promises(shell: Shell, plan: Part, run: Part) -> None:
+    """The page gives the cost of the plan."""
+    shell.serve_as_aws("eu-west-1", clock="real")
+    shell.run(plan, 2, "estimate: $0.01", " minutes and ", f"add {ACCEPT}")
+    shell.run(run, 2, "is above --budget 0", options="--budget 0")
+
+
+@example("aws", "--record", "--resume")
+def catalogue(shell: Shell, record: Part, replay: Part, resume: Part) -> None:
     """With `--aws`, Lookback waits in real time, so the cases are one without a wait and one that starts with days."""
     shell.serve_as_aws("eu-west-1", clock="real")
     case = "--case restore/answer-says-creating"
-    shell.run(plan, 2, "estimate: $", f"add {ACCEPT}", options=case)
     shell.run(record, 0, f"account {ACCOUNT}", ONE_PASSED, PASSED, wrote=["run.jsonl.gz"], options=case)
     shell.run(replay, 0, ONE_PASSED, PASSED)
     shell.run(resume, 0, "pending", wrote=["run.json"], options="--case ttl/nothing-expires-while-it-is-off")

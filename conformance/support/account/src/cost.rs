@@ -13,6 +13,7 @@ use lookback_client::prices::{self, Dollars, gigabytes};
 use serde_json::Value;
 use serde_json::value::RawValue;
 
+use crate::timetable::{CaseTime, Timetable};
 use lookback_client::Need;
 use lookback_client::{Description, RawAnswer, Request, Target, Unreachable};
 
@@ -59,9 +60,28 @@ impl Charge {
 
 /// An estimated bill: the quantity and the dollars of each charge. Clones add to the same estimate.
 #[derive(Clone, Debug, Default)]
-pub struct Estimate(Arc<Mutex<BTreeMap<Charge, (f64, f64)>>>);
+pub struct Estimate(
+    Arc<Mutex<BTreeMap<Charge, (f64, f64)>>>,
+    Arc<Mutex<Timetable>>,
+);
 
 impl Estimate {
+    /// Says that the cases which were metered since the last call run together, `jobs` at a time, and before any later ones.
+    #[doc(hidden)]
+    pub fn end_batch(&self, jobs: usize) {
+        self.timetable().end_batch(jobs);
+    }
+
+    /// Adds work that takes this time by itself, with so many calls.
+    #[doc(hidden)]
+    pub fn add_time(&self, time: Duration, calls: f64) {
+        self.timetable().add(time, calls);
+    }
+
+    fn timetable(&self) -> MutexGuard<'_, Timetable> {
+        self.1.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     /// The sum of all charges.
     pub fn total(&self) -> Dollars {
         Dollars(self.lines().values().map(|(_, dollars)| dollars).sum())
@@ -153,6 +173,7 @@ impl fmt::Display for Estimate {
                 charge.unit(count.ceil())
             )?;
         }
+        writeln!(formatter, "{}", self.timetable())?;
         writeln!(
             formatter,
             "estimate: {} ({})",
@@ -180,8 +201,7 @@ struct HourlyUsage {
     backups: f64,
     capacity_units: f64,
     capacity_dollars_per_hour: f64,
-    /// The sum of the case's waits, which is taken as its duration.
-    waited: Duration,
+    time: CaseTime,
 }
 
 /// The sum of all numeric JSON members called `name`, at any depth.
@@ -302,7 +322,8 @@ impl Drop for Meter {
     /// Adds the hourly charges, now that the duration of the case is known.
     fn drop(&mut self) {
         let hourly = self.hourly();
-        let hours = (hourly.waited.as_secs_f64() / 3600.0).ceil().max(1.0);
+        self.estimate.timetable().add_case(hourly.time);
+        let hours = (hourly.time.whole.as_secs_f64() / 3600.0).ceil().max(1.0);
         let gb_months = gigabytes(hourly.bytes) * hours / prices::MONTH_HOURS;
         self.estimate.add(
             Charge::Capacity,
@@ -333,6 +354,7 @@ impl lookback_client::wrapper::Wrapper for Meter {
 
     fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
         Box::pin(async move {
+            self.hourly().time.add_call();
             let answer = match request.operation.as_str() {
                 "GetItem" | "BatchGetItem" | "TransactGetItems" | "Query" | "Scan" => {
                     self.call_item_operation(request, Charge::Reads, prices::READ_REQUEST_UNIT)
@@ -353,7 +375,7 @@ impl lookback_client::wrapper::Wrapper for Meter {
     }
 
     fn wait(&self, time: Duration) -> BoxFuture<'_, Result<(), Unreachable>> {
-        self.hourly().waited += time;
+        self.hourly().time.add_wait(time);
         self.model.wait(time)
     }
 }

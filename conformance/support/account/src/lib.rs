@@ -15,3 +15,4 @@ mod listing_error;
 pub mod names;
 pub mod propagation_delay;
 pub mod shared_bucket;
+mod timetable;

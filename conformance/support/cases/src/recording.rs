@@ -9,6 +9,7 @@ mod analysis;
 pub(crate) mod earlier_releases;
 mod events;
 pub(crate) mod file;
+mod foreign;
 mod header;
 mod journalled_target;
 mod playback;

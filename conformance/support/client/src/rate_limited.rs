@@ -5,10 +5,11 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures::future::BoxFuture;
 use tokio::sync::SetOnce;
+use tokio::time::Instant;
 
 use crate::Answer;
 use crate::in_flight::InFlight;
@@ -100,9 +101,11 @@ impl RateLimitedTarget {
     async fn call_with_retries(&self, request: &Request) -> Result<RawAnswer, Unreachable> {
         let mut retries = 0;
         loop {
-            let wait = self
-                .pacer
-                .reserve(request.caller, &request.operation, Instant::now());
+            let wait = self.pacer.reserve(
+                request.caller,
+                &request.operation,
+                Instant::now().into_std(),
+            );
             tokio::time::sleep(wait).await;
             let raw = self.call_authenticated(request).await?;
             if let Some(why) =
@@ -116,7 +119,7 @@ impl RateLimitedTarget {
             let pause = Duration::from_millis((FIRST_PAUSE_MS << retries).min(PAUSE_MS_MAX));
             retries += 1;
             self.throttles.fetch_add(1, Ordering::Relaxed);
-            let until = Instant::now() + pause;
+            let until = Instant::now().into_std() + pause;
             self.pacer
                 .delay_until(request.caller, &request.operation, until);
             tokio::time::sleep(pause).await;

@@ -106,6 +106,7 @@ impl Feature {
                 let input = json!({
                     "TableArn": variable("arn", 0),
                     "S3Bucket": BUCKET,
+                    "S3Prefix": "out",
                     "ExportType": "INCREMENTAL_EXPORT",
                     "IncrementalExportSpecification": merged(json!({ "ExportFromTime": "${now}" }), end),
                 });

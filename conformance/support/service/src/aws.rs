@@ -11,6 +11,9 @@ use serde_json::json;
 use crate::aws::args::{AwsArgs, BudgetArgs};
 use crate::connection::At;
 
+/// What a report says if DynamoDB differs from what is expected of it.
+pub const MODEL_IS_SUSPECT: &str = "DynamoDB differs from Lookback's model. It is probably the model that is wrong, and we would like to correct it.";
+
 /// Where a run on real DynamoDB took place. Each of its reports names it.
 pub struct Location {
     pub region: String,
@@ -66,7 +69,9 @@ pub async fn confirm_cost(
     if !args.aws || (args.i_accept_costs && budget.is_none()) {
         return Ok(());
     }
-    lookback_command::print_diagnostic("estimating the cost on the reference model");
+    lookback_command::print_diagnostic(
+        "estimating the cost and the duration on the reference model",
+    );
     let (name, estimate) = plan.await?;
     print(&format!("plan for {name} in {region}\n{estimate}"));
     let total = estimate.total();

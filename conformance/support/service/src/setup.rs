@@ -205,13 +205,17 @@ pub async fn connect_to_aws(
     let credentials = credentials(region, args.profile_name.as_deref()).await;
     let credentials = credentials.map_err(|error| CommandError(error.to_string()))?;
     let suffix = url.map_or_else(String::new, |url| format!(" at {url}"));
-    let account = describe_account(&credentials, region, url).await;
+    let in_process = url.and_then(in_process_at);
+    let account = match in_process {
+        Some(_) => "the account is not known".to_owned(),
+        None => describe_account(&credentials, region, url).await,
+    };
     lookback_command::print_diagnostic(&format!("{account}, {region}{suffix}"));
     let mut endpoint = Endpoint::aws(credentials, region, url).without(missing_capabilities);
     if let Some(s3) = &connection.s3_endpoint {
         endpoint = endpoint.with_s3(s3).map_err(ConnectError::S3Endpoint)?;
     }
-    let mut endpoint: Arc<dyn Target> = Arc::new(endpoint);
+    let mut endpoint = in_process.unwrap_or_else(|| Arc::new(endpoint));
     if let Some(location) = &args.bucket {
         endpoint = Arc::new(SharedBucket::new(endpoint, location.clone()));
     }

@@ -95,8 +95,12 @@ pub struct Gateway {
 
 impl Gateway {
     pub async fn start(region: &'static str, settings: Settings) -> Self {
+        Self::with_clock(region, settings, ClockKind::Real).await
+    }
+
+    pub async fn with_clock(region: &'static str, settings: Settings, clock: ClockKind) -> Self {
         let config = Config {
-            clock: ClockKind::Real,
+            clock,
             settings,
             ..Config::default()
         };

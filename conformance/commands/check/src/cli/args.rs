@@ -211,7 +211,7 @@ pub struct CheckArgs {
     /// The most that the run may cost
     #[command(flatten)]
     pub budget: BudgetArgs,
-    /// Keep every request and response of the cases, without secrets or account numbers; FILE.gz is compressed (docs/aws.md)
+    /// Keep every request and response of the cases, without secrets, account numbers or the names of other tables; FILE.gz is compressed (docs/aws.md)
     ///
     /// This works on any service, but not together with --resume. The file is JSON Lines, with a header and one line of at most
     /// 1 GiB for each case. It omits retried throttles, checks of the connection and the final sweep.

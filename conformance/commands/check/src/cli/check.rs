@@ -3,6 +3,7 @@
 mod against;
 mod case_files;
 mod clock;
+mod disagreement;
 mod evidence;
 mod execute;
 mod failed;
@@ -42,6 +43,7 @@ use crate::resume::{ResumeStore, invocation};
 use crate::run::{CaseResult, Options, PathQuestion, Shared, UnsupportedCapabilities};
 use crate::{explain, specification, traces};
 use case_files::CaseFile;
+use disagreement::SpareRecording;
 use output::Output;
 
 /// Runs the command and returns its exit status. `soak` is awaited if the level of `--level` needs one.
@@ -114,6 +116,8 @@ struct Results {
     options: Options,
     recorder: Option<Arc<Recorder>>,
     took_s: f64,
+    /// What to do if DynamoDB has failed a case.
+    advice: String,
 }
 
 impl<'a> Check<'a> {
@@ -287,6 +291,10 @@ impl<'a> Check<'a> {
             )
         };
         let recorder = args.record.as_deref().map(create).transpose()?;
+        let spare = (args.aws.aws && recorder.is_none()).then(SpareRecording::new);
+        // Nobody has asked for this recording, so a run does without it if it must.
+        let spare_recorder = spare.as_ref().and_then(|it| create(&it.0).ok());
+        let spare = spare.filter(|_| spare_recorder.is_some());
         let mut shared = Shared::with_unsupported(std::mem::take(&mut self.declared_unsupported));
         shared.service_ends_with_run = setup.started.is_some();
         shared.replacements = self.replacements();
@@ -296,7 +304,7 @@ impl<'a> Check<'a> {
         let is_first_look =
             self.selection.smoke.is_some() && !self.output.has_expectations && recorder.is_none();
         let shared = shared.for_first_look(is_first_look);
-        options.shared = Arc::new(shared.with_recorder(recorder.clone()));
+        options.shared = Arc::new(shared.with_recorder(recorder.clone().or(spare_recorder)));
         // Each of its cases has run alone anyway, so only a server error or a lost connection is worth a second run.
         if is_first_look && movable_clock && setup.started.is_some() {
             (options.policy, options.expecting) = (None, None);
@@ -312,6 +320,10 @@ impl<'a> Check<'a> {
         let (mut runs, completion) =
             execute::run_cases(args, setup, &cases, &options, watch, signals).await?;
         let took_s = started.elapsed().as_secs_f64();
+        let advice = match args.aws.aws {
+            true => disagreement::advice(&runs, spare, args.record.as_deref()),
+            false => String::new(),
+        };
         if let Some(store) = &self.resume_store {
             runs = invocation::with_earlier_results(store, runs);
         }
@@ -322,6 +334,7 @@ impl<'a> Check<'a> {
             options,
             recorder,
             took_s,
+            advice,
         })
     }
 
@@ -406,6 +419,7 @@ impl<'a> Check<'a> {
         if !self.output.answers_promises {
             self.print_hints(&report, &results);
         }
+        print(&results.advice);
         print(update_message.as_deref().unwrap_or_default());
         self.output.write(&report, &outcome, self.corpus)?;
         update_message?;

@@ -109,6 +109,10 @@ impl CheckArgs {
         match self.profile {
             // The runner says why it leaves out a case that waits too long.
             _ if self.profile() == Name::Promises => true,
+            // There a restore alone takes minutes, and without such waits three paths would not be judged.
+            _ if self.aws.aws && self.is_smoke() && case.is_story() && !case.has_bulk_data() => {
+                waits_s <= self.wait_s_max()
+            }
             Profile::Full => true,
             Profile::Quick if has_movable_clock && self.start_cmd.is_none() => true,
             Profile::Quick if waits_s <= QUICK_WAITS_S => !case.is_slow(),

@@ -219,7 +219,7 @@ pub struct ExploreArgs {
     /// Maximum number of attempts to shrink one program [default: 1500; 0 with --aws, because each is billed]
     #[arg(long, value_name = "N", default_value = "1500", hide_default_value = true, default_value_if("aws", "true", "0"), help_heading = SHRINKING)]
     pub shrink_tries: u32,
-    /// Where shrunk programs are written, as cases and pytest files [default: traces/ of the corpus, where pytest collects nothing by itself]
+    /// Where shrunk programs are written, as cases and pytest files [default: traces/ here or in --corpus, where pytest collects nothing by itself]
     #[arg(long, value_name = "DIR", help_heading = SHRINKING)]
     pub traces: Option<PathBuf>,
     /// Write the figures of this run into corpus/exploration/NAME.json
@@ -370,6 +370,7 @@ impl ExploreArgs {
         });
         save::Options {
             folder: self.regressions.clone().or_else(|| self.traces.clone()),
+            spares_corpus: self.corpus.is_none(),
             target: self.target.clone(),
             findings_max,
             // With `--shrink`, several findings may be saved for one kind of backup, restore or export.

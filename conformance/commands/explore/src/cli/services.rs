@@ -198,6 +198,7 @@ impl Session<'_> {
         };
         let mut settings = args.recovery_settings(seed, false, None)?;
         (settings.keeps_going, settings.is_guided) = (true, args.expectations.is_none());
+        settings.estimate = Some(estimate.clone());
         let (explorer, mut summary) = (
             Explorer::new(metered.factory.clone(), settings),
             Summary::default(),
@@ -220,6 +221,7 @@ impl Session<'_> {
             )?;
             item_plan.keeps_going = true;
             explore_shard(&pair, &item_plan, args.shard, &CampaignControl::default()).await;
+            estimate.end_batch(item_plan.jobs);
         }
         Ok((format!("an exploration with --seed {seed}"), estimate))
     }

@@ -167,6 +167,9 @@ impl Explorer {
         };
         let (mut runs, others) = futures::try_join!(run(of_paths, None), run(others, until))?;
         runs.extend(others);
+        if let Some(estimate) = &self.settings.estimate {
+            estimate.end_batch(self.settings.jobs);
+        }
         let executions = programs.into_iter().zip(cases).filter_map(|(it, case)| {
             let (run, is_late) = runs.remove(runs.iter().position(|it| it.0.id == case.id)?);
             let is_cut_off = is_late && run.trail.ending == Some(Ending::Indeterminate);

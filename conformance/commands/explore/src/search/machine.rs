@@ -12,6 +12,18 @@ use crate::judge::recovery::{Endings, Summary};
 use crate::run::Explorer;
 use crate::run::recovery::{Abort, Execution};
 
+const KEYS: &str = "AWS bills the use of KMS keys";
+/// What a run on AWS leaves out, even from its probes, and why.
+const BILLED: [(Feature, &str); 4] = [
+    (
+        Feature::CapacityChanges,
+        "AWS bills provisioned capacity by the hour",
+    ),
+    (Feature::RestoreOptions, KEYS),
+    (Feature::ExportOptions, KEYS),
+    (Feature::ImportOptions, KEYS),
+];
+
 impl Explorer {
     /// All probes run at once, and get only seconds, because a service says at once what it does not offer. So short a time
     /// proves no defect: the schedule repeats the probes that fail, beside its first programs.
@@ -22,7 +34,11 @@ impl Explorer {
         builds: Option<&Builds<'_>>,
     ) -> Result<Schedule<'_>, Abort> {
         let wait_s_max = self.settings.wait_s_max;
+        let billed = BILLED.into_iter().filter(|_| self.settings.is_billed);
+        let mut reasons = BTreeMap::from_iter(billed.map(|(it, why)| (it, why.to_owned())));
+        let mut support = BTreeMap::from_iter(reasons.keys().map(|it| (*it, Support::Missing)));
         let probes = Feature::on_real_clock()
+            .filter(|it| !support.contains_key(it))
             .map(|it| Planned::of_machine(move || it.quick_script(), Some(it), 0));
         let probes = self.run_batch(
             probes.collect(),
@@ -31,8 +47,6 @@ impl Explorer {
             builds,
             |_| {},
         );
-        let mut support = BTreeMap::new();
-        let mut reasons = BTreeMap::new();
         let mut unsupported = Vec::new();
         for (probe, number) in probes.await?.into_iter().zip(0..) {
             self.note_end(summary, &probe);
@@ -65,21 +79,6 @@ impl Explorer {
             }
         }
         self.record_aside(summary, unsupported).await;
-        if self.settings.is_billed {
-            let keys = "AWS bills the use of KMS keys";
-            for (feature, why) in [
-                (
-                    Feature::CapacityChanges,
-                    "AWS bills provisioned capacity by the hour",
-                ),
-                (Feature::RestoreOptions, keys),
-                (Feature::ExportOptions, keys),
-                (Feature::ImportOptions, keys),
-            ] {
-                support.insert(feature, Support::Missing);
-                reasons.insert(feature, why.to_owned());
-            }
-        }
         // Without this feature, the programs wait for the time to become restorable.
         reasons.remove(&Feature::RecentRestores);
         self.settings.shared.forget_stuck_polls();

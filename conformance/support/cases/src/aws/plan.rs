@@ -3,10 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use lookback_reference::{Choices, Settings};
 use lookback_traffic::{Pause, Profile, Step, Traffic};
 
 use super::cost::Estimate;
-use crate::case::Case;
+use crate::case::{Case, LAG_WAIT_S};
 use crate::run::{Options, Shared, TargetLost, UnsupportedCapabilities, run_case};
 use crate::target::model::Model;
 use crate::target::{Request, Target};
@@ -20,9 +21,19 @@ const SECOND_BOUNDARY_WAIT_US: u64 = 500_000;
 /// The number of checks at the end of a soak run, in addition to one Scan of each table.
 const FINAL_CHECKS: usize = 4;
 
-/// A fresh in-process reference model that adds the cost of each call to `estimate`.
+/// The slowest restore on record (record 2.27). No recorded export was slower either.
+const RESTORE_US: i64 = 767_000_000;
+
+/// A fresh in-process reference model, as slow as DynamoDB, that adds the cost of each call to `estimate`.
 pub fn metered_model(estimate: &Estimate) -> Arc<dyn Target> {
-    estimate.meter(Model::new(Default::default()))
+    let choices = Choices {
+        typical_restore_us: RESTORE_US,
+        ..Choices::typical()
+    };
+    estimate.meter(Model::new(Settings {
+        choices,
+        ..Settings::default()
+    }))
 }
 
 /// Estimates the cost of running `cases` to their end on a service that lacks the `unsupported` capabilities.
@@ -96,6 +107,14 @@ pub async fn add_soak_cost(
     } else {
         seconds * 1e6 / pause_us as f64
     };
+    // After the load, its last instant becomes restorable. Then come the restores in progress, and those of the final checks.
+    let restores = (profile.tables.len() + FINAL_CHECKS) as f64;
+    let after_s = LAG_WAIT_S + (restores + 1.0) * RESTORE_US as f64 / 1e6;
+    let polls = (admin_operations + restores) * RESTORE_US as f64 / 1e6;
+    estimate.add_time(
+        Duration::try_from_secs_f64(seconds + after_s).unwrap_or(Duration::MAX),
+        f64::from(clients) * seconds * 1e6 / CALL_US as f64 + polls,
+    );
     let keys_per_table_max = profile
         .tables
         .iter()

@@ -76,6 +76,8 @@ pub(crate) struct Entry {
 #[derive(Debug)]
 pub struct Recorder {
     path: PathBuf,
+    /// The prefix of the run's resource names.
+    prefix: String,
     output: Mutex<(File, Redactor)>,
     error: OnceLock<String>,
 }
@@ -108,6 +110,7 @@ impl Recorder {
         })?;
         Ok(Arc::new(Self {
             path: path.to_owned(),
+            prefix: header.prefix,
             output: Mutex::new((file, Redactor::new(caller_arn, &header.other_account))),
             error: OnceLock::new(),
         }))
@@ -132,6 +135,7 @@ impl Recorder {
         // All cases run in one async task, so redacting and writing a large log there would delay the other cases.
         let written = tokio::task::spawn_blocking(move || {
             let (file, redactor) = &mut *lock(&recorder.output);
+            super::foreign::hide(&mut entry.events, &recorder.prefix);
             redactor.redact_events(&mut entry.events, &case_text);
             entry.invalid_reason = entry
                 .invalid_reason

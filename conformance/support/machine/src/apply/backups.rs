@@ -9,6 +9,9 @@ use crate::state::{BAND_S, Backup, CHANGE_S_MAX, JOB_S_MAX, Job, Snapshot};
 use crate::step::{body, call, full_name, merged, status, variable};
 use crate::{Feature, Known, Machine, Path};
 
+/// Enough for two restores, and no more than a run on AWS allows a step.
+const BUSY_S_MAX: i64 = 7_200;
+
 impl Machine {
     /// A request that a running job may hold up.
     fn beside_jobs(&mut self, step: Call) -> Call {
@@ -22,7 +25,7 @@ impl Machine {
             "TableInUseException",
             "ContinuousBackupsUnavailableException",
         ];
-        step.retried(&errors, 2 * JOB_S_MAX)
+        step.retried(&errors, BUSY_S_MAX)
     }
 
     pub(super) fn create_backup(&mut self, name: Name) {

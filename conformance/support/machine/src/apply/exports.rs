@@ -99,7 +99,7 @@ impl Machine {
 
     /// The catalogue checks how it fails. Here it only has to leave later exports alone.
     pub(super) fn failing_export(&mut self, name: Name) {
-        let input = json!({ "TableArn": self.arn(name), "S3Bucket": full_name("no-such-bucket") });
+        let input = json!({ "TableArn": self.arn(name), "S3Bucket": full_name("no-such-bucket"), "S3Prefix": "out" });
         self.about("failing export", "");
         self.send(call("ExportTableToPointInTime", input).observed());
         self.wait(JOB_S_MAX);

@@ -34,10 +34,12 @@ impl Machine {
 
     pub(crate) fn any_export(&self, rng: &mut SeededRng, table: Name, scope: Scope) -> Export {
         let prefixes = ["out", "out", "out", "out2", "out/deep"].map(Some);
+        // An export without a prefix needs a whole bucket, which a run on AWS may not have.
+        let shortest = Some("out").filter(|_| !self.has(Feature::ExportOptions));
         Export {
             table,
             scope,
-            prefix: rng.pick(None, &prefixes),
+            prefix: rng.pick(shortest, &prefixes),
             is_open_ended: false,
             is_ion: rng.chance_per_mille(400) && self.has(Feature::IonExports),
             filter: (rng.chance_per_mille(200) && self.has(Feature::FilteredExports))

@@ -164,6 +164,7 @@ impl CheckArgs {
             .filter(|case| self.resume.is_some() || case.waits_s() <= self.wait_s_max());
         let estimate = estimate_cases(cases, unsupported).await;
         let estimate = estimate.map_err(|error| CommandError(error.to_string()))?;
+        estimate.end_batch(self.job_count(false));
         Ok((counted(selected.len(), "case"), estimate))
     }
 

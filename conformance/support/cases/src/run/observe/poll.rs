@@ -213,7 +213,7 @@ impl Poll {
         let wait_s_max = session.env.options.wait_s_max;
         let case_remaining_s = self.within_s - self.earlier_invocations_s;
         let extended_s = case_remaining_s.min(wait_s_max).max(self.allowed_s);
-        if is_pending(answer) {
+        if is_pending(answer) || work_in_progress(&request.operation, answer).is_some() {
             self.last_answer = None;
             let stuck = &session.env.shared().stuck_polls;
             if self.elapsed_at_request_s >= extended_s {

@@ -1,0 +1,111 @@
+//! Estimates how long a run takes on AWS, and how many calls it makes, from the calls and waits of its cases on the model.
+
+use std::fmt;
+use std::time::Duration;
+
+/// What a call is assumed to take from outside AWS, with its share of the pauses that rate limits require.
+const LATENCY: Duration = Duration::from_millis(100);
+/// A case that pauses no longer than this is polling, and keeps others from starting.
+const POLL_PAUSE_MAX: Duration = Duration::from_secs(5);
+/// The calls that begin a run and search for its leftovers, and the time for that.
+const FRAME: (Duration, f64) = (Duration::from_secs(60), 100.0);
+
+/// The time of one case.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct CaseTime {
+    pub whole: Duration,
+    /// The part in which it counts as one of the run's concurrent cases.
+    busy: Duration,
+    calls: f64,
+}
+
+impl CaseTime {
+    pub fn add_call(&mut self) {
+        self.add_wait(LATENCY);
+        self.calls += 1.0;
+    }
+
+    pub fn add_wait(&mut self, time: Duration) {
+        self.whole = self.whole.saturating_add(time);
+        if time <= POLL_PAUSE_MAX {
+            self.busy += time;
+        }
+    }
+}
+
+/// The batches of a run, which follow each other.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Timetable {
+    time: Duration,
+    calls: f64,
+    /// The cases of the batch that has not ended.
+    batch: Vec<CaseTime>,
+}
+
+impl Timetable {
+    pub fn add(&mut self, time: Duration, calls: f64) {
+        (self.time, self.calls) = (self.time.saturating_add(time), self.calls + calls);
+    }
+
+    pub fn add_case(&mut self, case: CaseTime) {
+        self.batch.push(case);
+    }
+
+    /// A case begins at the latest when the others have kept all jobs busy for as long as they can.
+    pub fn end_batch(&mut self, jobs: usize) {
+        let mut cases = std::mem::take(&mut self.batch);
+        cases.retain(|it| it.calls > 0.0);
+        let busy: Duration = cases.iter().map(|it| it.busy).sum();
+        let begin = |case: &CaseTime| match cases.len() > jobs {
+            true => busy.saturating_sub(case.busy).div_f64(jobs.max(1) as f64),
+            false => Duration::ZERO,
+        };
+        let end = cases
+            .iter()
+            .map(|it| begin(it).saturating_add(it.whole))
+            .max();
+        self.add(
+            end.unwrap_or_default(),
+            cases.iter().map(|it| it.calls).sum(),
+        );
+    }
+}
+
+impl fmt::Display for Timetable {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut whole = self.clone();
+        whole.end_batch(1);
+        whole.add(FRAME.0, FRAME.1);
+        let time = match whole.time.as_secs().div_ceil(60) {
+            minutes @ ..=120 => format!("{minutes} minutes"),
+            minutes @ ..=2_880 => format!("{} hours", minutes.div_ceil(60)),
+            minutes => format!("{} days", minutes.div_ceil(1_440)),
+        };
+        let calls = (whole.calls / 100.0).ceil() * 100.0;
+        write!(
+            out,
+            "duration: up to {time} and {calls} calls, if restores and exports are as slow as the slowest on record"
+        )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn duration(case_count: usize, pause_s: u64, jobs: usize) -> String {
+        let (mut timetable, mut case) = (Timetable::default(), CaseTime::default());
+        case.add_call();
+        (0..3_000 / pause_s).for_each(|_| case.add_wait(Duration::from_secs(pause_s)));
+        (0..case_count).for_each(|_| timetable.add_case(case));
+        timetable.end_batch(jobs);
+        timetable.to_string()
+    }
+
+    #[test]
+    fn waits_overlap_without_limit_and_polls_as_far_as_there_are_jobs() {
+        assert!(duration(80, 3_000, 8).contains("52 minutes and 200 calls"));
+        assert!(duration(8, 5, 8).contains("52 minutes"));
+        assert!(duration(80, 5, 8).contains("10 hours"));
+    }
+}
