@@ -477,6 +477,48 @@ async fn an_unusual_service_passes() {
     );
 }
 
+/// No record says how soon a backup has new settings, what invalid CSV counts as, or that a manifest ends with its export.
+async fn what_has_no_evidence_passes() {
+    let mut source = program().source;
+    let steps = source["steps"].as_array_mut().unwrap();
+    let update = steps
+        .iter()
+        .position(|it| it["call"] == "UpdateTable")
+        .unwrap();
+    let backup = json!({ "call": "CreateBackup", "in": { "TableName": "${case}-t", "BackupName": "early" }, "bind": { "early": "/BackupDetails/BackupArn" } });
+    let describe = json!({ "call": "DescribeBackup", "in": { "BackupArn": "${early}" } });
+    steps.splice(
+        update + 1..=update,
+        [
+            json!({ "wait_s": 5 }),
+            backup,
+            json!({ "wait_s": 5 }),
+            describe,
+        ],
+    );
+    let text = source
+        .to_string()
+        .replace("DYNAMODB_JSON", "CSV")
+        .replace("COMPLETED", "FAILED");
+    let case = load::parse(ID, ID, &text).unwrap();
+    let lagging = mutant("", "").edits_response(|_, _, body| {
+        if body["BackupDescription"]["BackupDetails"]["BackupName"] == "early" {
+            body.put(
+                "/BackupDescription/SourceTableDetails/ProvisionedThroughput/ReadCapacityUnits",
+                5,
+            );
+        }
+        if body["ImportTableDescription"]["ImportStatus"] == "FAILED" {
+            body.put("/ImportTableDescription/ErrorCount", 9);
+        }
+        if let Some(end_s) = body.number("/ExportDescription/EndTime") {
+            body.put("/ExportDescription/EndTime", end_s + 2.0);
+        }
+    });
+    let result = judge(target_of(&lagging), case.program()).await;
+    assert_eq!(wrong_fields(&result), []);
+}
+
 pub fn trials() -> Vec<Trial> {
     let trials = defects()
         .into_iter()
@@ -490,6 +532,9 @@ pub fn trials() -> Vec<Trial> {
     let passing = [
         trial("fields-legal", || {
             runner::runtime().block_on(any_legal_service_passes())
+        }),
+        trial("fields-without-evidence", || {
+            runner::runtime().block_on(what_has_no_evidence_passes())
         }),
         trial("fields-unusual", || {
             runner::runtime().block_on(an_unusual_service_passes())
