@@ -114,10 +114,17 @@ fn only_loading_saving_and_checksums_read_the_json_of_a_case() {
         "reproduce/src/literal.rs",
     ];
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-    let reads = regex::Regex::new(
-        r"(?s)\b(case|plain)\s*\.source\b|impl (super::)?Case \{.*self\s*\.source\b",
-    )
-    .unwrap();
+    let reads = |code: &str| {
+        let is_read_of = |name| {
+            let mut before = code
+                .match_indices(".source")
+                .map(|it| code.split_at(it.0).0);
+            before.any(|it| it.trim_end().ends_with(name))
+        };
+        is_read_of("case")
+            || is_read_of("plain")
+            || (code.contains("impl Case {") && is_read_of("self"))
+    };
     let crates = ["support", "commands"].map(|it| root.join(it).read_dir().unwrap());
     let mut readers = Vec::from_iter(
         crates
@@ -127,7 +134,7 @@ fn only_loading_saving_and_checksums_read_the_json_of_a_case() {
     );
     readers.retain(|path| {
         let text = std::fs::read_to_string(path).unwrap();
-        reads.is_match(text.split("#[cfg(test)]\nmod tests {").next().unwrap())
+        reads(text.split("#[cfg(test)]\nmod tests {").next().unwrap())
             && !ALLOWED.iter().any(|it| path.ends_with(it))
     });
     assert_eq!(readers, [] as [PathBuf; 0]);
