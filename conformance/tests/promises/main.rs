@@ -64,7 +64,25 @@ enum Clock {
     Real,
 }
 
+fn options() -> Options {
+    Options {
+        prefix: "mutant".to_owned(),
+        wait_s_max: 180.0,
+        ..Options::new()
+    }
+}
+
 fn run(mutant: &Mutant, ids: &[&str], clock: Clock) -> Vec<CaseResult> {
+    run_with(mutant, ids, clock, None, &options())
+}
+
+fn run_with(
+    mutant: &Mutant,
+    ids: &[&str],
+    clock: Clock,
+    url: Option<&str>,
+    options: &Options,
+) -> Vec<CaseResult> {
     let target = || {
         let behaviour = match &mutant.layer {
             Layer::Model(behaviour) => behaviour.clone(),
@@ -81,18 +99,14 @@ fn run(mutant: &Mutant, ids: &[&str], clock: Clock) -> Vec<CaseResult> {
             target.description.movable_clock = false;
             target.description.lacks = [Need::MovableClock].into();
         }
+        target.description.url = url.map(str::to_owned);
         Arc::new(target) as Arc<dyn Target>
     };
     let cases = Vec::from_iter(CORPUS.cases.iter().filter(|it| ids.contains(&&*it.id)));
     assert_eq!(cases.len(), ids.len(), "{ids:?}");
-    let options = Options {
-        prefix: "mutant".to_owned(),
-        wait_s_max: 180.0,
-        ..Options::new()
-    };
     let mut runtime = tokio::runtime::Builder::new_current_thread();
     let runtime = runtime.enable_time().start_paused(true).build().unwrap();
-    let results = judge_many(target, &cases, 1, &options, |_| {});
+    let results = judge_many(target, &cases, 1, options, |_| {});
     runtime.block_on(results).unwrap()
 }
 
@@ -166,6 +180,18 @@ fn a_system_backup_that_goes_early_or_stays_breaks_the_35_days() {
 #[test]
 fn a_lower_limit_of_any_operation_breaks_the_rates() {
     insta::assert_snapshot!(breaches("rate-limits", defects::of_rates()));
+}
+
+#[test]
+fn throttles_of_a_service_that_others_may_use_neither_break_nor_keep_the_rates() {
+    let (options, ids) = (options(), sample(&Promise::all()[3..=3]));
+    // The model runs in this process, and its address is only a description.
+    let url = Some("https://shared.invalid");
+    let runs = run_with(&defects::of_rates()[0], &ids, Clock::Real, url, &options);
+    assert!(options.shared.has_excused_throttle());
+    let mut rows = rows(&runs);
+    lookback_runner::report::promises::doubt_rates(&mut rows);
+    assert_eq!(rows[3].answer, Answer::NotJudged);
 }
 
 #[test]

@@ -38,7 +38,7 @@ use crate::corpus::{Corpus, Source};
 use crate::expectations::Standing;
 use crate::recording::Recorder;
 use crate::report::paths::TableOfPaths;
-use crate::report::{Judged, TargetReport};
+use crate::report::{Judged, TargetReport, promises};
 use crate::resume::{ResumeStore, invocation};
 use crate::run::{CaseResult, Options, PathQuestion, Shared, UnsupportedCapabilities};
 use crate::{explain, specification, traces};
@@ -356,6 +356,10 @@ impl<'a> Check<'a> {
             let cases = it.cases.iter_mut().filter(|it| flaky.contains(&it.id));
             cases.for_each(|it| it.standing = Standing::Expected);
         });
+        let throttles_on_aws = setup.aws.as_ref().map_or(0, |it| it.throttles());
+        if throttles_on_aws > 0 || results.options.shared.has_excused_throttle() {
+            promises::doubt_rates(&mut report.promises);
+        }
         // Some conformance levels also require a passing soak.
         let mut soak_status = Ok(0);
         if let Some(level) = self.selection.level.filter(|level| level.soak) {
@@ -393,7 +397,6 @@ impl<'a> Check<'a> {
             Some(problem) => outcome.and(EXIT_ERROR, &problem),
             None => outcome,
         };
-        let throttles_on_aws = setup.aws.as_ref().map_or(0, |it| it.throttles());
         let outcome = output::with_throttles(
             outcome,
             results.options.shared.throttles() + throttles_on_aws,

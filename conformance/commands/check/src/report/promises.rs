@@ -131,6 +131,18 @@ fn row(corpus: &Corpus, report: &Judged, promise: &'static Promise) -> Row {
     }
 }
 
+/// Takes "kept" from the rate limits, after throttles that other clients of the service may have caused.
+pub fn doubt_rates(rows: &mut [Row]) {
+    for (row, promise) in rows.iter_mut().zip(Promise::all()) {
+        if promise.path.is_none() && row.answer == Answer::Kept {
+            row.answer = Answer::NotJudged;
+            row.reason =
+                Some("calls were throttled, but other clients may share the limits".to_owned());
+            row.left_out.clear();
+        }
+    }
+}
+
 fn shown(corpus: &Corpus, report: &Judged, promise: &Promise, sampled: &Sampled) -> Shown {
     let run = report.cases.iter().find(|it| it.id == sampled.case);
     let case = corpus.cases.iter().find(|it| it.id == sampled.case);

@@ -46,6 +46,8 @@ pub(crate) struct ThrottledCases {
     pub suspects: BTreeSet<String>,
     /// Those whose next run is their second one.
     pub paced: BTreeSet<String>,
+    /// Whether one was throttled on a service that other clients may use too, which says nothing about its rate.
+    has_excused: bool,
 }
 
 /// When the last paced call got its response: on this machine, and on the target's clock.
@@ -60,6 +62,12 @@ impl Shared {
     #[doc(hidden)]
     pub fn throttles(&self) -> usize {
         self.throttles.load(Ordering::Relaxed)
+    }
+
+    /// Whether a case about a rate has passed only because other clients may have caused its throttles.
+    #[doc(hidden)]
+    pub fn has_excused_throttle(&self) -> bool {
+        lock(&self.throttled_cases).has_excused
     }
 
     pub(crate) fn is_throttled(&self, id: &str) -> bool {
@@ -142,6 +150,7 @@ impl Pacer {
             .fetch_add(is_throttled.into(), Ordering::Relaxed);
         let rate = Self::cited_rate(env, request);
         let Some(rate) = rate.filter(|_| is_exclusive(env.target.describe())) else {
+            lock(&shared.throttled_cases).has_excused |= is_throttled && rate.is_some();
             return Ok(None);
         };
         match (self.0, is_throttled) {

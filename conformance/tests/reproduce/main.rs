@@ -1,11 +1,8 @@
 //! Shrinks failures on models with one defect each.
 #![allow(clippy::unwrap_used, clippy::indexing_slicing)]
 
-#[path = "reproduce/faithful.rs"]
 mod faithful;
-#[path = "reproduce/readable.rs"]
 mod readable;
-#[path = "reproduce/waits.rs"]
 mod waits;
 
 use std::path::Path;
