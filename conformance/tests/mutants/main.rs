@@ -20,12 +20,12 @@
 //! - [`runner`]: runs cases on a mutant; [`report`]: reports which cases catch which mutant.
 //!
 //! ```text
-//! cargo test -p lookback-conformance --test mutants                # one test for each mutant
-//! cargo test -p lookback-conformance --test mutants -- incremental # mutants with this in their name
-//! LOOKBACK_MUTANTS=gate cargo test -p lookback-conformance --test mutants    # the quick profile over HTTP, in real time
-//! LOOKBACK_MUTANTS=smoke cargo test -p lookback-conformance --test mutants   # writes corpus/profiles/smoke.json
-//! LOOKBACK_MUTANTS=table cargo test -p lookback-conformance --test mutants   # which cases catch which mutant
-//! LOOKBACK_MUTANTS=matrix cargo test -p lookback-conformance --test mutants  # every mutant against every case
+//! cargo test --features slow --test mutants                # one test for each mutant
+//! cargo test --features slow --test mutants -- incremental # mutants with this in their name
+//! LOOKBACK_MUTANTS=gate cargo test --features slow --test mutants    # the quick profile over HTTP, in real time
+//! LOOKBACK_MUTANTS=smoke cargo test --features slow --test mutants   # writes corpus/profiles/smoke.json
+//! LOOKBACK_MUTANTS=table cargo test --features slow --test mutants   # which cases catch which mutant
+//! LOOKBACK_MUTANTS=matrix cargo test --features slow --test mutants  # every mutant against every case
 //! ```
 //!
 //! If a mutant is not caught, add a case; do not change the mutant.

@@ -1,7 +1,7 @@
 //! A snapshot of the model's error messages. Cases match messages loosely, because they vary by region and release, so this test
 //! catches accidental changes.
 //!
-//! After an intended change: `INSTA_UPDATE=always cargo test --test mutants unmodified-model-fails`.
+//! After an intended change: `INSTA_UPDATE=always cargo test --features slow --test mutants unmodified-model-fails`.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};

@@ -29,8 +29,7 @@ use crate::hooks::modified_target::{Hooks, ModifiedTarget};
 use crate::mutant::{Layer, Mutant};
 use crate::{data, runner, trial};
 
-const REMEDY: &str =
-    "run `LOOKBACK_MUTANTS=smoke cargo test -p lookback-conformance --test mutants`";
+const REMEDY: &str = "run `LOOKBACK_MUTANTS=smoke cargo test --features slow --test mutants`";
 /// A request costs an emulator about as much as this many bytes of items.
 const REQUEST_COST_BYTES: usize = 4096;
 /// The promises of 35 days. A service that breaks one has lost data, although it returns no wrong item.
