@@ -124,6 +124,18 @@ async fn one_more_lost_item_leads_every_report_and_is_all_that_runs_again() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn wrong_items_on_a_path_that_the_baseline_was_never_asked_for_do_not_pass() {
+    let folder = tempfile::tempdir().unwrap();
+    let stops_early: Defect =
+        |operation, _, _, _| (operation == "CreateTable").then_some("ValidationException");
+    let ran = against(stops_early, LOSES_ONE, folder.path(), RESTORE).await;
+    let is_named = ran.out.contains("no case got that far on the baseline");
+    assert!(ran.status == Some(3) && is_named, "{}", ran.out);
+    let ran = against(stops_early, |_, _, _, _| None, folder.path(), RESTORE).await;
+    assert_eq!(ran.status, Some(0), "{}", ran.out);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn an_operation_that_goes_is_worse_and_one_that_comes_shows_its_defects() {
     let folder = tempfile::tempdir().unwrap();
     let gone = against(LOSES_ONE, LACKS_RESTORES, folder.path(), RESTORE).await;

@@ -21,6 +21,8 @@ use crate::hooks::modified_backend::{ModifiedBackend, response};
 use crate::hooks::modified_target::{Hooks, ModifiedTarget};
 use crate::program::program;
 
+mod confirmation;
+
 /// An injected defect. Given the time, the operation and the request, it either edits the request
 /// or returns the status and body to respond with.
 type Defect = fn(i64, &str, &mut Value) -> Option<(u16, Value)>;

@@ -261,7 +261,7 @@ impl<'a> Builds<'a> {
             losses.partition(|it| it.standing == Standing::Worse);
         let why_invalid = match sample {
             Sample::Case { case, program, .. } if program.is_some() && !worse.is_empty() => {
-                model_failure(case).await
+                model_failure(case, Default::default()).await
             }
             _ => None,
         };

@@ -192,7 +192,7 @@ impl Session<'_> {
         Arc::new(CampaignControl {
             wait_max: Some(Duration::from_secs(settings.wait_s_max)),
             searches_until: budget.map(|it| self.started + it.for_search),
-            confirms: self.args.stands_alone() && !self.args.aws.aws,
+            confirms: settings.confirms,
             has_unmoved_timers: instances
                 .any(|it| it.has_moved_clock() && it.monotonic() != Monotonic::Moved),
             ..CampaignControl::default()

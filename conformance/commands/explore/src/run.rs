@@ -40,6 +40,8 @@ pub struct Explorer {
     pub(crate) judged_paths: Mutex<BTreeSet<RecoveryPath>>,
     /// How many features still wait for their probes, for the same.
     pub(crate) untested_count: AtomicUsize,
+    /// The causes whose cases have failed again.
+    pub(crate) confirmed: Mutex<BTreeSet<String>>,
 }
 
 impl Explorer {
@@ -62,6 +64,7 @@ impl Explorer {
             progress: AtomicU64::new(0),
             judged_paths: Mutex::default(),
             untested_count: AtomicUsize::new(0),
+            confirmed: Mutex::default(),
         }
     }
 
@@ -89,6 +92,7 @@ impl Explorer {
             progress: AtomicU64::new(0),
             judged_paths: Mutex::default(),
             untested_count: AtomicUsize::new(0),
+            confirmed: Mutex::default(),
         })
     }
 

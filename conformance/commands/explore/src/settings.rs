@@ -42,6 +42,9 @@ pub struct Settings {
     pub is_billed: bool,
     /// Set while the run is only planned. It learns where each batch of programs ends.
     pub(crate) estimate: Option<lookback_cases::aws::cost::Estimate>,
+    /// Whether the case of a new finding runs again before that counts.
+    #[doc(hidden)]
+    pub confirms: bool,
     /// The faults that random programs take turns with.
     #[doc(hidden)]
     pub faults: Vec<lookback_cases::case::fault::Fault>,
@@ -68,6 +71,7 @@ impl Default for Settings {
             is_guided: false,
             is_billed: false,
             estimate: None,
+            confirms: false,
             faults: Vec::new(),
             searches_until: None,
             ends_at: None,

@@ -37,7 +37,7 @@ pub use schedule::case::{judge_case, judge_program};
 pub use schedule::instances::{PathQuestion, run_on_instances};
 pub use schedule::many::{TargetLost, run_many};
 #[doc(hidden)]
-pub use schedule::many::{judge_many, judge_programs};
+pub use schedule::many::{judge_many, judge_programs, judge_programs_on};
 #[doc(hidden)]
 pub use steps::call::CALL_WITHIN_S;
 #[doc(hidden)]
@@ -107,6 +107,15 @@ pub struct Options {
     /// Whether the trail of a program that comes to its end has its variables.
     #[doc(hidden)]
     pub keeps_variables: bool,
+    /// Whether a case is spared the second run that a jump of the clock asks for, because its failure is confirmed later.
+    #[doc(hidden)]
+    pub trusts_clock: bool,
+    /// Whether a crash fails the cases that it ends, without a second run.
+    #[doc(hidden)]
+    pub blames_crash: bool,
+    /// The positions of the steps that are left out.
+    #[doc(hidden)]
+    pub omitted: Vec<String>,
 }
 
 /// State that all cases of a run share.
@@ -129,7 +138,7 @@ pub struct Shared {
     throttles: AtomicUsize,
     throttled_cases: Mutex<observe::throttling::ThrottledCases>,
     graces: observe::real_time::Graces,
-    stuck_jobs: observe::faults::StuckJobs,
+    jobs: observe::stuck::JobHistory,
     expiry: steps::catch_up::ExpirySeen,
     /// The capabilities that the target is declared not to offer.
     lacks: UnsupportedCapabilities,
@@ -247,6 +256,9 @@ impl Options {
             stops_at: None,
             compares_fields_of: None,
             keeps_variables: false,
+            trusts_clock: false,
+            blames_crash: false,
+            omitted: Vec::new(),
         }
     }
 

@@ -4,7 +4,7 @@
 //! | --- | --- |
 //! | is in a case that the reference model fails too | a fault of Lookback |
 //! | may be the work of a moved clock | not judged |
-//! | goes away when the service's other clocks move too | none |
+//! | goes away when the service's other clocks move too, or without an earlier wrong write | none |
 //! | has no evidence | a difference from the model, which fails only a strict run |
 //! | comes again when its case runs alone, or no second run was made | a failure |
 //! | does not come again, but lost or wrong items were seen | a flaky failure |
@@ -21,6 +21,8 @@ pub enum Repetition {
     ClockInDoubt,
     /// The service times an interval by its monotonic clock, and is right when that moves too.
     PassesOnAllClocks,
+    /// It passes without an earlier write that the service had to reject.
+    Explained,
 }
 
 /// What is known about a difference between a service and what was expected of it.
@@ -62,7 +64,7 @@ impl Difference {
         match self.repetition {
             _ if !self.passes_on_model => Ruling::FaultOfLookback,
             Repetition::ClockInDoubt => Ruling::NotJudged,
-            Repetition::PassesOnAllClocks => Ruling::Correct,
+            Repetition::PassesOnAllClocks | Repetition::Explained => Ruling::Correct,
             _ if !(self.has_evidence || is_strict) => Ruling::DiffersFromModel,
             Repetition::Fails | Repetition::Unknown => Ruling::Failure,
             Repetition::Passes if self.has_wrong_items => Ruling::FlakyFailure,

@@ -34,6 +34,7 @@ mod draw;
 mod feature;
 mod history;
 mod invariant;
+mod late_copies;
 mod object;
 mod operation;
 mod options;
@@ -131,7 +132,8 @@ impl Machine {
         self.script()
     }
 
-    fn script(self) -> Script {
+    fn script(mut self) -> Script {
+        late_copies::remove_harmful_disconnects(&mut self.program.steps);
         let (program, origins) = (self.program, self.origins);
         Script { program, origins }
     }

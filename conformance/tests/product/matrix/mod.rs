@@ -4,6 +4,7 @@
 //! process of its own, which captures their output. The services are in that process and share its virtual time, except under
 //! `--persistent`, which needs a process to kill.
 
+mod habits;
 mod options;
 mod service;
 mod ways;
@@ -135,7 +136,9 @@ fn complaint(row: &Row) -> Option<String> {
         }
         (Defect::None, _) => false,
         (_, "0") => is_excused,
-        (_, status) => matches!(status, "1" | "3"),
+        // Only a row that may not have come to the defect can be without a verdict.
+        (_, "3") => row.may_leave_out_paths(),
+        (_, status) => status == "1",
     };
     (!is_right).then_some(all)
 }
@@ -199,6 +202,7 @@ fn a_path_that_is_offered_and_not_judged_never_passes() {
             is_shard: false,
             is_replayed: false,
             is_persistent: false,
+            has_faults: false,
         };
         let [report, status, all] = result_of(&row);
         assert!(

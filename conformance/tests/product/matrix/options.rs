@@ -50,3 +50,26 @@ fn every_option_is_classified() {
     let differing = Vec::from_iter(options.symmetric_difference(&classified));
     assert!(differing.is_empty(), "classify or remove {differing:?}");
 }
+
+#[test]
+fn the_matrix_runs_each_command_with_each_of_its_options_that_choose_the_work() {
+    let lines = Vec::from_iter(
+        super::ways::rows(super::Defect::None)
+            .iter()
+            .map(super::Row::options),
+    );
+    let parser = Cli::parser();
+    for command in ["check", "explore", "soak"] {
+        let arguments = parser.find_subcommand(command).unwrap().get_arguments();
+        let options = arguments.filter_map(|it| it.get_long());
+        for option in options.filter(|it| ["faults", "minutes", "persistent", "shard"].contains(it))
+        {
+            let has_both =
+                |it: &String| it.starts_with(command) && it.contains(&format!("--{option}"));
+            assert!(
+                lines.iter().any(has_both),
+                "no row has {command} --{option}"
+            );
+        }
+    }
+}

@@ -33,6 +33,7 @@ pub struct Row {
     pub is_shard: bool,
     pub is_replayed: bool,
     pub is_persistent: bool,
+    pub has_faults: bool,
 }
 
 impl Row {
@@ -56,14 +57,13 @@ impl Row {
                 "--max-wait 30",
             ),
         };
-        let restarts = match self.tool {
-            Tool::Soak => "--persistent --faults",
-            _ => "--persistent",
-        };
+        // `soak` restarts a service as one of its faults.
+        let has_faults = self.has_faults || (self.is_persistent && self.tool == Tool::Soak);
         let further = [
             (self.has_time_limit, time_limit),
             (self.is_shard, "--shard 1/2"),
-            (self.is_persistent, restarts),
+            (self.is_persistent, "--persistent"),
+            (has_faults, "--faults"),
             // The lost tables are found again in each repetition, and every path that is tried on them waits in vain.
             (
                 (self.tool, self.gate, self.defect)
@@ -73,6 +73,11 @@ impl Row {
         ];
         let further = further.into_iter().filter(|it| it.0);
         let line = further.fold(own, |line, it| format!("{line} {}", it.1));
+        // The first random programs of `explore` have its faults.
+        let line = match self.is_persistent || self.has_faults {
+            true => line.replace("--steps 1 ", "--steps 60 "),
+            false => line,
+        };
         // On a real clock, the first writes of a load have to be older than the minute that a backup may miss.
         match self.has_real_clock {
             true => line.replace("--seconds 5", "--seconds 100"),
@@ -92,9 +97,14 @@ impl Row {
     /// Whether the command has these options together, and asks for what the defect strikes.
     fn is_possible(&self) -> bool {
         let is_rejected = match self.tool {
-            Tool::Check => self.is_shard || (self.is_replayed && self.gate == Gate::Baseline),
+            Tool::Check => {
+                self.has_faults
+                    || self.is_shard
+                    || (self.is_replayed && self.gate == Gate::Baseline)
+            }
             Tool::Explore => {
-                self.is_persistent || (self.has_time_limit && self.gate == Gate::Expectations)
+                (self.is_persistent || self.has_faults || self.has_time_limit)
+                    && self.gate == Gate::Expectations
             }
             Tool::Soak => self.is_shard || self.is_replayed,
         };
@@ -120,6 +130,7 @@ impl Row {
             self.is_shard,
             self.is_replayed,
             self.is_persistent,
+            self.has_faults,
         ];
         let on = switches.into_iter().enumerate().filter(|it| it.1);
         let mut ways = vec![(0, self.tool as usize), (1, self.gate as usize)];
@@ -138,7 +149,7 @@ pub fn rows(defect: Defect) -> Vec<Row> {
     let mut all = Vec::new();
     for tool in [Tool::Check, Tool::Explore, Tool::Soak] {
         for gate in [Gate::None, Gate::Baseline, Gate::Expectations] {
-            all.extend((0..1 << 7).map(|bits: u8| {
+            all.extend((0..=u8::MAX).map(|bits: u8| {
                 let has = |bit: u8| bits & (1 << bit) != 0;
                 Row {
                     defect,
@@ -151,6 +162,7 @@ pub fn rows(defect: Defect) -> Vec<Row> {
                     is_shard: has(4),
                     is_replayed: has(5),
                     is_persistent: has(6),
+                    has_faults: has(7),
                 }
             }));
         }

@@ -47,3 +47,61 @@ async fn soak_fails_a_crash_and_a_restart_that_does_not_end() {
         ["after a restart, the service ended", "store is corrupt"],
     );
 }
+
+const EXPLORE: &str = "--seed 1 --jobs 1 --small-data --lacks backups,pitr,imports,ttl";
+
+/// Runs `explore`, which has to fail, and then the first command of `check` that it prints, which has to fail too.
+#[track_caller]
+fn assert_found_and_repeated(command: &str, options: &str, texts: [&str; 2]) {
+    let folder = tempfile::tempdir().unwrap();
+    let options = format!(
+        "{EXPLORE} {options} --regressions {}",
+        folder.path().display()
+    );
+    let ran = run(
+        "explore",
+        command,
+        &format!("{options} --shrink 1 --shrink-tries 3"),
+    );
+    assert_fails_with(&ran, texts);
+    let printed = ran
+        .out
+        .lines()
+        .find(|it| it.starts_with("  lookback check"))
+        .unwrap();
+    let words = shlex::split(printed).unwrap();
+    let ran = crate::program::lookback(&Vec::from_iter(words[1..].iter().map(String::as_str)));
+    assert_fails_with(&ran, texts);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_service_that_does_not_start_again_fails_explore_and_its_saved_case() {
+    let ((command, _disk), folder) = (durable("").await, tempfile::tempdir().unwrap());
+    let command = worn_out(&command, &folder, 1);
+    assert_found_and_repeated(
+        &command,
+        "--persistent --steps 60",
+        ["the service does not start again", "store is corrupt"],
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_crash_soon_after_a_fault_fails_explore_and_its_saved_case() {
+    let (command, _disk) = durable("dies-of-half").await;
+    assert_found_and_repeated(
+        &command,
+        "--faults --steps 240",
+        ["the service crashes", "cannot bear half a request"],
+    );
+}
+
+#[test]
+fn a_restore_that_never_ends_fails_where_a_plainer_one_does_end() {
+    let options = "--case restore/indexes-hold-the-items --max-wait 31";
+    let ran = run(
+        "check",
+        &service::command("protocol stuck-restores"),
+        options,
+    );
+    assert_fails_with(&ran, ["CREATING", "1 fail"]);
+}

@@ -73,6 +73,16 @@ async fn serve() {
         ));
     }
     println!("process {}", std::process::id());
+    #[cfg(unix)]
+    if front.traits.contains("slow-stop") {
+        use tokio::signal::unix::{SignalKind, signal};
+        let mut signals = signal(SignalKind::terminate()).unwrap();
+        tokio::spawn(async move {
+            signals.recv().await;
+            tokio::time::sleep(WORK).await;
+            std::process::exit(0);
+        });
+    }
     let router = axum::Router::new()
         .fallback(accept)
         .with_state(Arc::new(front))
@@ -169,6 +179,8 @@ async fn answer(front: Arc<Front>, mut head: Parts, mut body: Bytes) -> Response
     let (mut head, mut body) = front.forward(&request, body).await.into_parts();
     if let Ok(mut output) = serde_json::from_slice(&body)
         && (front.hold_back_job(&mut output)
+            || front.fail_interrupted_exports(&operation, &mut output)
+            || front.keep_restore_creating(&mut output)
             || front.lose_clock(&mut output)
             || front.hold_back_backup(request, input, &mut output))
     {
@@ -237,6 +249,50 @@ impl Front {
             self.is_too_early(operation, input)
                 .then_some("ContinuousBackupsUnavailableException")
         }
+    }
+
+    /// With `EXPORTS` in the environment, an export fails unless the process that has started it has also described it. That
+    /// folder has a file for each that has not been described. Returns whether one was changed.
+    fn fail_interrupted_exports(&self, operation: &str, output: &mut Value) -> bool {
+        let Ok(folder) = std::env::var("EXPORTS") else {
+            return false;
+        };
+        let exports = match output.get_mut("ExportSummaries") {
+            Some(Value::Array(list)) => Vec::from_iter(list),
+            _ => Vec::from_iter(output.get_mut("ExportDescription")),
+        };
+        let (own, mut has_changed) = (std::process::id().to_string(), false);
+        for export in exports {
+            let name = export["ExportArn"]
+                .as_str()
+                .unwrap()
+                .replace(['/', ':'], "-");
+            let file = std::path::Path::new(&folder).join(name);
+            match std::fs::read_to_string(&file) {
+                Ok(process) if process == own => std::fs::remove_file(file).unwrap(),
+                Ok(_) => (export["ExportStatus"], has_changed) = (json!("FAILED"), true),
+                Err(_)
+                    if operation == "ExportTableToPointInTime"
+                        && export["ExportStatus"] == "IN_PROGRESS" =>
+                {
+                    std::fs::write(file, &own).unwrap()
+                }
+                Err(_) => {}
+            }
+        }
+        has_changed
+    }
+
+    /// With `stuck-restores`, a restored table with a sort key stays CREATING. Returns whether this is one.
+    fn keep_restore_creating(&self, output: &mut Value) -> bool {
+        let table = output.get_mut("Table").filter(|it| {
+            self.traits.contains("stuck-restores")
+                && it["TableName"].to_string().contains("-restored")
+                && it["KeySchema"][1].is_object()
+        });
+        table
+            .map(|it| it["TableStatus"] = json!("CREATING"))
+            .is_some()
     }
 
     /// New tables get the real time with `no-clock`, and with `loses-clock` once a day has passed. Returns whether this one did.

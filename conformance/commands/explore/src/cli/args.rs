@@ -8,6 +8,7 @@ use std::time::Duration;
 use clap::builder::Resettable;
 use clap::{Args, ValueEnum};
 use lookback_cases::case::fault::Fault;
+use lookback_cases::case::load;
 use lookback_cases::run::{Shared, UnsupportedCapabilities};
 use lookback_cases::tier::Tier;
 use lookback_command::{CommandError, Shard, quote};
@@ -425,6 +426,7 @@ impl ExploreArgs {
             settings.wait_s_max
         });
         (settings.programs.has_small_data, settings.is_billed) = (self.small_data, self.aws.aws);
+        settings.confirms = self.stands_alone() && !self.aws.aws;
         // The state that all programs of the run share.
         let shared =
             Shared::with_unsupported(unsupported).beside_baseline(self.baseline.name().is_some());
@@ -472,18 +474,22 @@ impl ExploreArgs {
             .into_iter()
             .filter_map(|(is_set, flag)| is_set.then_some(flag))
             .collect();
-        self.command_line("explore", &options) + &flags
+        self.command_line("explore", &options, true) + &flags
     }
 
     /// The command that runs a saved case on the explored service.
     pub(super) fn check_command(&self, case: &Path) -> String {
-        self.command_line(
-            "check",
-            &[
-                ("endpoint", self.url().map(str::to_owned)),
-                ("case-file", Some(path_text(case))),
-            ],
-        )
+        let options = [
+            ("endpoint", self.url().map(str::to_owned)),
+            ("case-file", Some(path_text(case))),
+        ];
+        // With `--persistent`, `check` would add restarts to a case that has none.
+        let saved = lookback_command::read(case)
+            .ok()
+            .and_then(|it| load::parse("saved/case", "", &it).ok());
+        let restarts =
+            saved.is_none_or(|it| it.program().faults().any(|it| it.shutdown().is_some()));
+        self.command_line("check", &options, restarts)
     }
 
     /// The command that shrinks so many cases of a folder, without a new search.
@@ -496,7 +502,7 @@ impl ExploreArgs {
             ("steps", Some("0".to_owned())),
             ("shrink", Some(count.to_string())),
         ];
-        self.command_line("explore", &options)
+        self.command_line("explore", &options, true)
     }
 
     /// The command that runs a written test on the explored service.
@@ -504,7 +510,12 @@ impl ExploreArgs {
         lookback_reproduce::files::pytest_command(test, self.url(), self.at.s3_endpoint.as_deref())
     }
 
-    fn command_line(&self, name: &str, options: &[(&str, Option<String>)]) -> String {
+    fn command_line(
+        &self,
+        name: &str,
+        options: &[(&str, Option<String>)],
+        may_restart: bool,
+    ) -> String {
         let connection_options = [
             ("start-cmd", self.start_cmd.clone()),
             ("s3-endpoint", self.at.s3_endpoint.clone()),
@@ -534,7 +545,7 @@ impl ExploreArgs {
         ];
         let restarts = restarts
             .into_iter()
-            .filter(|it| it.0)
+            .filter(|it| it.0 && may_restart)
             .map(|it| it.1.to_owned());
         format!(
             "lookback {name}{}",

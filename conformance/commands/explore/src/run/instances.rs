@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use futures::future::BoxFuture;
 use lookback_client::fault::Shutdown;
 use lookback_client::wrapper::Wrapper;
-use lookback_client::{RawAnswer, Request, Target, Unreachable};
+use lookback_client::{Identities, RawAnswer, Request, Target, Unreachable};
 use lookback_command::CommandError;
 use lookback_launch::started::{Instance, Launcher};
 use tokio::sync::Notify;
@@ -87,6 +87,12 @@ pub(crate) struct Lease<'a> {
 }
 
 impl Lease<'_> {
+    /// The process, if Lookback has started it.
+    pub fn instance(&self) -> Option<Arc<Instance>> {
+        let own = self.process.clone().flatten();
+        own.or_else(|| self.owner.first_instance.clone())
+    }
+
     pub fn factory(&self) -> TargetFactory {
         let factory: TargetFactory = match self.process.clone().flatten() {
             Some(instance) => Arc::new(move || instance.clone()),
@@ -200,6 +206,10 @@ impl Instances {
         self.failed_start.get()
     }
 
+    pub fn identities(&self) -> Identities {
+        (self.first)().describe().identities.clone()
+    }
+
     /// How many requests programs have sent to DynamoDB's API.
     pub fn request_count(&self) -> u64 {
         self.request_count.load(Ordering::Relaxed)
@@ -212,6 +222,14 @@ impl Instances {
     /// Waits until a program can run.
     pub async fn lease(&self) -> Result<Lease<'_>, CommandError> {
         let Some(count_max) = self.count_max else {
+            if let Some(instance) = &self.first_instance
+                && !Box::pin(instance.revive()).await
+            {
+                let why = self.failed_start.get_or_init(|| {
+                    CommandError("the service has crashed, and does not start again".to_owned())
+                });
+                return Err(CommandError(why.0.clone()));
+            }
             return Ok(Lease {
                 owner: self,
                 silence: Arc::default(),

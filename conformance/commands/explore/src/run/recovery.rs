@@ -1,17 +1,21 @@
 //! Runs recovery programs as test cases.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use lookback_cases::program::Program;
 use lookback_cases::run::{
-    CaseResult, Options, RerunPolicy, TargetLost, Verdict, judge_program, judge_programs,
+    CaseResult, Options, RerunPolicy, TargetLost, Verdict, judge_program, judge_programs_on,
 };
+use lookback_cases::target::Identities;
 use lookback_cases::target::model::Model;
 use lookback_cases::verdict::trail::Ending;
 use lookback_cases::words;
 use lookback_command::CommandError;
+use lookback_gate::confirmation::Ruling;
 use lookback_machine::Feature;
+use lookback_reference::{Choices, Settings};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
@@ -41,6 +45,26 @@ pub(crate) struct Execution {
     pub is_cut_off: bool,
     /// Whether only its findings and recoveries count, and neither its steps nor a lack of a verdict.
     pub is_aside: bool,
+    /// What has become of each cause that was examined.
+    pub rulings: BTreeMap<String, Ruling>,
+    /// Why one of them has no verdict.
+    pub not_judged: Option<String>,
+}
+
+/// How cases run. By default that is as in `check`.
+#[derive(Clone, Default)]
+pub(crate) struct Manner {
+    /// Spares a failure its second run on a careful clock. A search and a shrinker have theirs confirmed later.
+    pub trusts_clock: bool,
+    /// The positions of the steps that are left out.
+    pub omitted: Vec<String>,
+}
+
+impl Manner {
+    pub const HASTY: Self = Self {
+        trusts_clock: true,
+        omitted: Vec::new(),
+    };
 }
 
 impl Explorer {
@@ -55,6 +79,11 @@ impl Explorer {
         wait_s_max: u64,
         mut on_finished: impl FnMut(&CaseResult),
     ) -> Result<Vec<CaseResult>, TargetLost> {
+        // Two builds and an expectation file are compared as they always were.
+        let manner = Manner {
+            trusts_clock: !self.settings.confirms,
+            ..Manner::default()
+        };
         // A restart would hit the other cases of its process.
         let restarts = |it: &Program| it.faults().any(|it| it.shutdown().is_some());
         let width = if cases.iter().any(restarts) {
@@ -65,7 +94,7 @@ impl Explorer {
         let mut runs = Vec::new();
         for cases in cases.chunks(width) {
             runs.extend(
-                self.run_cases_until(cases, wait_s_max, None, &mut on_finished)
+                self.run_cases_as(cases, wait_s_max, None, manner.clone(), &mut on_finished)
                     .await?,
             );
         }
@@ -87,17 +116,24 @@ impl Explorer {
         {
             let control = program.without_faults().ending_at(last);
             let cases = [Drawn::Machine(control.into()).runnable(0)];
-            let runs = self.run_cases(&cases, self.settings.wait_s_max, |_| {});
+            let runs = self.run_cases_as(
+                &cases,
+                self.settings.wait_s_max,
+                None,
+                Manner::HASTY,
+                |_| {},
+            );
             execution.without_faults = runs.await?.pop();
         }
         Ok(())
     }
 
-    async fn run_cases_until(
+    pub(crate) async fn run_cases_as(
         &self,
         cases: &[Program],
         wait_s_max: u64,
         until: Option<Instant>,
+        manner: Manner,
         mut on_finished: impl FnMut(&CaseResult),
     ) -> Result<Vec<CaseResult>, TargetLost> {
         let defaults = Options::new();
@@ -109,6 +145,9 @@ impl Explorer {
             ),
             wait_s_max: wait_s_max as f64,
             stops_at: until,
+            trusts_clock: manner.trusts_clock,
+            omitted: manner.omitted,
+            blames_crash: true,
             // Expectations need the findings that their seed has always had.
             compares_fields_of: self.settings.is_guided.then_some(crate::draw::PROGRAM_IDS),
             shared: Arc::clone(&self.settings.shared),
@@ -123,18 +162,32 @@ impl Explorer {
         if cases.is_empty() {
             return Ok(Vec::new());
         }
-        let lease = self
-            .instances
-            .lease()
-            .await
-            .map_err(|it| TargetLost(it.0))?;
+        let lease = match self.instances.lease().await {
+            Ok(lease) => lease,
+            Err(CommandError(why)) => {
+                let why = format!("it was not run: {why}");
+                let unrun = cases
+                    .iter()
+                    .map(|it| CaseResult::new(&it.id, Verdict::Indeterminate, Some(why.clone())));
+                return Ok(unrun.collect());
+            }
+        };
+        let instance = lease.instance();
         let (factory, cases, jobs) = (lease.factory(), cases.to_vec(), self.settings.jobs);
         let (sender, mut finished) = tokio::sync::mpsc::unbounded_channel();
         // In the caller's task, comparing the items of one program would hold up all others. Dropping the set ends the task.
         let mut task = JoinSet::new();
         task.spawn(async move {
             let report = |run: &CaseResult| drop(sender.send(run.clone()));
-            Box::pin(judge_programs(&*factory, &cases, jobs, &options, report)).await
+            Box::pin(judge_programs_on(
+                instance.as_ref(),
+                &*factory,
+                &cases,
+                jobs,
+                &options,
+                report,
+            ))
+            .await
         });
         while let Some(run) = finished.recv().await {
             on_finished(&run);
@@ -160,7 +213,7 @@ impl Explorer {
                 let own = part.iter().filter(|(_, case)| case.id == run.id);
                 own.for_each(|(program, _)| on_finished(program));
             };
-            let runs = self.run_cases_until(&cases, wait_s_max, until, on_finished);
+            let runs = self.run_cases_as(&cases, wait_s_max, until, Manner::HASTY, on_finished);
             let runs = runs.await?.into_iter();
             let is_late = until.is_some_and(|it| Instant::now() >= it);
             Ok::<_, TargetLost>(Vec::from_iter(runs.map(|it| (it, is_late))))
@@ -182,25 +235,36 @@ impl Explorer {
                 without_faults: None,
                 is_cut_off,
                 is_aside: is_cut_off,
+                rulings: BTreeMap::new(),
+                not_judged: None,
             })
         });
         Ok(executions.collect())
     }
 }
 
-/// Runs a case on the reference model, and returns why it does not pass; `None` if it passes.
-pub(crate) async fn model_failure(case: &Program) -> Option<String> {
+/// Runs a case on the reference model, with exact and with adversarial choices, and returns why it does not pass.
+pub(crate) async fn model_failure(case: &Program, identities: Identities) -> Option<String> {
     let case = case.clone();
     // The model never yields. In the caller's task it would hold up the programs that run on the service.
     let judged = tokio::spawn(async move {
-        let (model, options) = (Model::new(Default::default()), Options::new());
-        Box::pin(judge_program(&model, &case, 0, &options)).await
+        for (choices, has_to_pass) in [(Choices::exact(), true), (Choices::adversarial(1), false)] {
+            let model = Model::new(Settings {
+                choices,
+                ..Settings::default()
+            })
+            .with_identities(identities.clone());
+            match Box::pin(judge_program(&model, &case, 0, &Options::new())).await {
+                Ok(run)
+                    if run.verdict == Verdict::Pass
+                        || !(has_to_pass || run.verdict == Verdict::Fail) => {}
+                Ok(run) => return Some(explanation(&run)),
+                Err(error) => return Some(error.to_string()),
+            }
+        }
+        None
     });
-    match joined(judged.await) {
-        Ok(run) if run.verdict == Verdict::Pass => None,
-        Ok(run) => Some(explanation(&run)),
-        Err(error) => Some(error.to_string()),
-    }
+    joined(judged.await)
 }
 
 /// Why a case did not pass.

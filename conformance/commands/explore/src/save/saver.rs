@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use futures::StreamExt as _;
 use lookback_cases::corpus::{Corpus, Source};
 use lookback_command::{CommandError, print_diagnostic};
+use lookback_gate::confirmation::Repetition;
 use lookback_reproduce::files::write_new;
 use lookback_reproduce::{NotReproduced, Reproduction, reproduce};
 
@@ -18,6 +19,7 @@ use crate::judge::items::Pair;
 use crate::judge::items::difference::Cause;
 use crate::judge::items::results::CauseReport;
 use crate::run::Explorer;
+use crate::run::recovery::model_failure;
 use crate::settings::{Gate, Plan};
 use crate::shrink::assertion::failing_case;
 use crate::shrink::{Shrunk, case_file, shrink, shrink_until};
@@ -293,7 +295,17 @@ impl<'a> Saver<'a> {
         let limits = explorer.limits(tries_max, stops, &note);
         Some(
             match reproduce(&entry.case, &entry.failure, limits, service).await {
+                Ok(shrunk) if self.is_spoilt(explorer, open, &entry, &shrunk).await => {
+                    Shrinking::Failed(entry.into(), NotReproduced::ByService, true)
+                }
                 Ok(shrunk) => Shrinking::Done(entry.into(), shrunk.into()),
+                Err(why @ NotReproduced::ByModel)
+                    if model_failure(&entry.case.program(), explorer.instances.identities())
+                        .await
+                        .is_some() =>
+                {
+                    Shrinking::Failed(entry.into(), why, false)
+                }
                 Err(why) => {
                     let fails = entry.is_replayed
                         || stops()
@@ -304,6 +316,28 @@ impl<'a> Saver<'a> {
                 }
             },
         )
+    }
+
+    /// Whether shrinking, which trusts the clock and asks only the exact model, has left a case that accuses a correct service.
+    async fn is_spoilt(
+        &self,
+        explorer: &Explorer,
+        open: Open<'_>,
+        entry: &Entry,
+        shrunk: &Reproduction,
+    ) -> bool {
+        let (Open::Recovery(_), Ok(corpus)) = (open, clauses(&self.source)) else {
+            return false;
+        };
+        let mut entry = entry.clone();
+        entry.replace_case(shrunk, &corpus, "");
+        let examined =
+            Box::pin(explorer.examine(&entry, Vec::new(), explorer.instances.has_forced_clock()))
+                .await;
+        // The shrinker has measured how often it fails.
+        examined.is_ok_and(|(it, _)| {
+            it.repetition != Repetition::Passes && !it.rule(false).is_failure()
+        })
     }
 
     fn write(

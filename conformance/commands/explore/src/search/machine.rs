@@ -51,7 +51,7 @@ impl Explorer {
         for (probe, number) in probes.await?.into_iter().zip(0..) {
             self.note_end(summary, &probe);
             if probe.run.verdict == Verdict::Pass && self.settings.shard.contains(number) {
-                self.record(summary, &probe, None);
+                self.record(summary, &probe);
             }
             let Some(feature) = probe.probed else {
                 continue;
@@ -78,7 +78,7 @@ impl Explorer {
                 unsupported.push(probe);
             }
         }
-        self.record_aside(summary, unsupported).await;
+        self.record_aside(summary, unsupported);
         // Without this feature, the programs wait for the time to become restorable.
         reasons.remove(&Feature::RecentRestores);
         self.settings.shared.forget_stuck_polls();

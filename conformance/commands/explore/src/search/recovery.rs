@@ -19,20 +19,17 @@ use crate::draw::Planned;
 use crate::draw::schedule::{FIRST_PROGRAMS, Schedule, Support};
 use crate::judge::recovery::{Endings, Finding, Summary};
 use crate::run::Explorer;
-use crate::run::recovery::{Abort, Execution, model_failure};
+use crate::run::recovery::{Abort, Execution};
 use crate::save::Drafts;
-
-/// The result of a program, and why the reference model fails it too, if it has findings and the model does.
-type Confirmed = (Execution, Option<String>);
 
 /// Each batch that has started and is not recorded, by its first number, with its results once it has ended. Results count in the
 /// order of their programs, so that the report does not depend on which ends first.
 #[derive(Default)]
-struct InOrder(BTreeMap<u64, Option<Vec<Confirmed>>>);
+struct InOrder(BTreeMap<u64, Option<Vec<Execution>>>);
 
 impl InOrder {
     /// The results of the first batch, if it has ended, and no program that is still `waiting` to start precedes it.
-    fn release(&mut self, waiting: u64) -> Option<Vec<Confirmed>> {
+    fn release(&mut self, waiting: u64) -> Option<Vec<Execution>> {
         let first = self.0.first_entry();
         first
             .filter(|it| it.get().is_some() && *it.key() < waiting)?
@@ -190,6 +187,7 @@ impl Explorer {
             while running.len() < batches_max
                 && !self.is_interrupted()
                 && !has_enough(summary)
+                && self.instances.failed_start().is_none()
                 && let Some((number, batch)) = self.next_batch(&mut schedule)
             {
                 in_order.0.insert(number, None);
@@ -200,12 +198,11 @@ impl Explorer {
             if let Some((number, results)) = running.next().await {
                 let mut results = results?;
                 schedule.note_end(number);
-                for (execution, model_failure) in &mut results {
+                for execution in &mut results {
                     self.note_end(summary, execution);
                     learn_from_probe(execution, &mut schedule, endings, summary);
                     // An earlier program may wait for a real timer for minutes, and a run may be killed meanwhile.
-                    if settings.keeps_going && execution.probed.is_none() && model_failure.is_none()
-                    {
+                    if settings.keeps_going && execution.probed.is_none() {
                         save(&self.summary_of(execution));
                     }
                 }
@@ -218,8 +215,8 @@ impl Explorer {
             };
             while let Some(results) = in_order.release(waiting) {
                 let is_wanted = builds.is_some() || !has_enough(summary);
-                for (execution, model_failure) in results.into_iter().filter(|_| is_wanted) {
-                    self.record(summary, &execution, model_failure);
+                for execution in results.into_iter().filter(|_| is_wanted) {
+                    self.record(summary, &execution);
                     save(summary);
                 }
             }
@@ -251,7 +248,7 @@ impl Explorer {
         &self,
         batch: Vec<(u64, Planned)>,
         builds: Option<&Builds<'_>>,
-    ) -> Result<Vec<Confirmed>, Abort> {
+    ) -> Result<Vec<Execution>, Abort> {
         if let Some(builds) = builds
             && !builds.may_search().await
         {
@@ -268,7 +265,7 @@ impl Explorer {
         for (execution, number) in executions.iter_mut().zip(numbers) {
             execution.is_aside |= !settings.shard.contains(number);
         }
-        Ok(self.confirm(executions).await)
+        Ok(executions)
     }
 
     /// Takes note of what does not wait for the turn of its program.
@@ -311,6 +308,8 @@ impl Explorer {
             for execution in &mut executions {
                 self.run_without_faults(execution).await?;
             }
+            let rulings = executions.iter_mut().map(|it| self.rule_on(it));
+            futures::future::try_join_all(rulings).await?;
             return Ok(executions);
         };
         // Where the change has found nothing, a baseline that has no time left could show no regression.
@@ -389,32 +388,16 @@ impl Explorer {
         }
         if !self.settings.gate.omits_probes {
             summary.has_probes = true;
-            self.record_aside(summary, probes).await;
+            self.record_aside(summary, probes);
         }
         Ok(missing)
     }
 
-    async fn confirm(&self, executions: Vec<Execution>) -> Vec<Confirmed> {
-        let mut confirmed = Vec::new();
-        for execution in executions {
-            let failure = match execution
-                .findings(&self.settings.gate)
-                .iter()
-                .all(Finding::is_of_field)
-            {
-                true => None,
-                false => model_failure(&execution.case).await,
-            };
-            confirmed.push((execution, failure));
-        }
-        confirmed
-    }
-
     /// Adds what probes have seen, which are no programs of the run.
-    pub(super) async fn record_aside(&self, summary: &mut Summary, probes: Vec<Execution>) {
-        for (mut execution, model_failure) in self.confirm(probes).await {
+    pub(super) fn record_aside(&self, summary: &mut Summary, probes: Vec<Execution>) {
+        for mut execution in probes {
             execution.is_aside = true;
-            self.record(summary, &execution, model_failure);
+            self.record(summary, &execution);
         }
     }
 
@@ -427,13 +410,8 @@ impl Explorer {
         }
     }
 
-    /// Adds one program's results to `summary`. Its findings count only if the reference model passes the same case.
-    pub(super) fn record(
-        &self,
-        summary: &mut Summary,
-        execution: &Execution,
-        model_failure: Option<String>,
-    ) {
+    /// Adds one program's results to `summary`.
+    pub(super) fn record(&self, summary: &mut Summary, execution: &Execution) {
         if !execution.is_aside {
             summary.programs += 1;
             summary.steps += execution.program.operation_count();
@@ -469,17 +447,11 @@ impl Explorer {
                     .map(|(_, reason)| reason.to_owned()),
             );
         }
-        if let Some(reason) = model_failure {
-            summary.not_compared.push(format!("a program that the reference model fails too, which is a defect of Lookback: {reason}"));
-        } else {
-            // One step may differ in several places with the same cause.
-            let mut seen = BTreeSet::new();
-            findings
-                .into_iter()
-                .filter(|it| {
-                    seen.insert((it.step, it.cause.clone(), it.former_cause.clone(), it.tier))
-                })
-                .for_each(|finding| summary.add(finding, &self.settings.gate));
-        }
+        // One step may differ in several places with the same cause.
+        let mut seen = BTreeSet::new();
+        findings
+            .into_iter()
+            .filter(|it| seen.insert((it.step, it.cause.clone(), it.former_cause.clone(), it.tier)))
+            .for_each(|finding| summary.add(finding, &self.settings.gate));
     }
 }

@@ -8,7 +8,7 @@ use lookback_reproduce::Limits;
 
 use crate::judge::recovery::Finding;
 use crate::run::Explorer;
-use crate::run::recovery::model_failure;
+use crate::run::recovery::{Manner, model_failure};
 
 /// No further program is tried after this time.
 const DURATION_MAX: Duration = Duration::from_secs(45);
@@ -56,7 +56,9 @@ impl Explorer {
                 .into_iter()
                 .find(|it| it.cause == best.cause);
             if let Some(same) = same
-                && model_failure(&execution.case).await.is_none()
+                && model_failure(&execution.case, self.instances.identities())
+                    .await
+                    .is_none()
             {
                 best = same;
             }
@@ -65,10 +67,16 @@ impl Explorer {
     }
 
     pub(crate) async fn run_case(&self, case: Program) -> Option<CaseResult> {
-        self.run_cases(&[case], self.settings.wait_s_max, |_| {})
-            .await
-            .ok()?
-            .pop()
+        self.run_cases_as(
+            &[case],
+            self.settings.wait_s_max,
+            None,
+            Manner::HASTY,
+            |_| {},
+        )
+        .await
+        .ok()?
+        .pop()
     }
 
     pub(crate) fn limits<'a>(

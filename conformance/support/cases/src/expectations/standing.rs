@@ -1,5 +1,6 @@
 //! How a verdict compares with the expected one.
 
+use lookback_gate::confirmation::Difference;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -51,10 +52,14 @@ impl Rules {
         let file = self.expectations.as_ref();
         let recorded_verdict = file.and_then(|file| file.recorded_verdict(&run.id));
         // Weak evidence is a reason not to demand a behaviour, but none to overlook that it has changed.
-        let is_weak = is_weak && recorded_verdict.is_none();
+        let difference = Difference {
+            has_evidence: !is_weak || recorded_verdict.is_some(),
+            ..Difference::default()
+        };
+        let is_weak = !difference.rule(self.strict).is_failure();
         if let Some((standing, _)) = self.compare_failure(run, tier) {
             return match standing {
-                Standing::Unexpected if is_weak && !self.strict => Standing::Weak,
+                Standing::Unexpected if is_weak => Standing::Weak,
                 standing => standing,
             };
         }
@@ -100,7 +105,7 @@ impl Rules {
                 Standing::Expected
             }
             (Verdict::Indeterminate, _) => Standing::Unsettled,
-            (Verdict::Fail, _) if is_weak && !self.strict && known.is_none() => Standing::Weak,
+            (Verdict::Fail, _) if is_weak && known.is_none() => Standing::Weak,
             (Verdict::Unsupported, Verdict::Pass) if !self.wants_everything => Standing::Expected,
             _ => Standing::Unexpected,
         }

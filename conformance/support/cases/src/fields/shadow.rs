@@ -108,6 +108,13 @@ pub(super) fn description(response: &Value) -> &Value {
         .map_or(&Value::Null, |it| it.1)
 }
 
+async fn described_arn(env: Env<'_>, input: &Value) -> Option<String> {
+    let name = input.get("TableName")?;
+    let request = Request::of("DescribeTable", &serde_json::json!({ "TableName": name }));
+    let answer = Answer::new(env.call(&request).await.ok()?);
+    answer.text("/Table/TableArn").map(str::to_owned)
+}
+
 fn new_model(table_arn: &str, now_s: f64) -> Option<Box<dyn Target>> {
     let identities = match *Vec::from_iter(table_arn.split(':')) {
         [_, _, _, region, account, _] if account.len() == 12 => {
@@ -241,7 +248,12 @@ impl Shadow {
         sent_s: f64,
     ) -> Option<()> {
         if self.memory.changes.is_empty() {
-            self.model = new_model(arn_of(description(shown)).unwrap_or_default(), sent_s);
+            let arn = match arn_of(description(shown)) {
+                Some(arn) => Some(arn.to_owned()),
+                // A fault may have taken the response.
+                None => described_arn(env, input).await,
+            };
+            self.model = new_model(&arn.unwrap_or_default(), sent_s);
             for name in &env.program.buckets {
                 let bucket = format!("{}-{name}", self.prefix).to_ascii_lowercase();
                 self.model.as_ref()?.buckets()?.create(&bucket).await.ok()?;

@@ -13,6 +13,8 @@ pub enum Harm {
     LostTable { table: String, are_all: bool },
     /// The service has stopped listening.
     Crash,
+    /// The service has not come back from a restart.
+    FailedRestart,
     /// The job of this operation keeps this status.
     StuckJob { operation: String, status: String },
     /// A retry of this operation, with the same token, has started another job.
@@ -41,6 +43,7 @@ impl Harm {
             Self::LostTable { are_all: true, .. } => "every table is lost".to_owned(),
             Self::LostTable { .. } => "a table is lost".to_owned(),
             Self::Crash => "the service crashes".to_owned(),
+            Self::FailedRestart => "the service does not start again".to_owned(),
             Self::StuckJob { operation, status } => format!("{operation} stays {status}"),
             Self::SecondJob { operation } => format!("{operation} runs twice despite its token"),
             Self::ChangedDescription {
@@ -79,7 +82,10 @@ impl Harm {
                 "DeleteTable" => Some("TABLE-012"),
                 _ => None,
             },
-            Self::Crash | Self::ChangedDescription { .. } | Self::WrongIndex { .. } => None,
+            Self::Crash
+            | Self::FailedRestart
+            | Self::ChangedDescription { .. }
+            | Self::WrongIndex { .. } => None,
         }
     }
 
@@ -95,6 +101,10 @@ impl Harm {
             } => operation == "DescribeBackup" && field.is_empty() && !has_come_back,
             _ => true,
         }
+    }
+
+    pub fn is_outage(&self) -> bool {
+        matches!(self, Self::Crash | Self::FailedRestart)
     }
 
     /// Whether two are the same defect, as far as their words tell. A shrunk case may have fewer tables to lose.

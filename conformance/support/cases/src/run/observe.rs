@@ -2,7 +2,7 @@
 //!
 //! [`session`] is the state of the case, with its [`mod@env`], its [`cursor`] and its [`variables`].
 //! [`send`], [`reads`] and [`poll`] make its requests, and allow for [`propagation`], [`real_time`],
-//! [`overtime`], [`transient`] statuses, [`throttling`] and [`short_page`]s. [`control`] and [`twins`] gather the evidence that blame
+//! [`overtime`], [`stuck`] jobs, [`transient`] statuses, [`throttling`] and [`short_page`]s. [`control`] and [`twins`] gather the evidence that blame
 //! needs. [`detour`], [`lacks`] and [`omitted_indexes`] get past what the service does not offer. [`meanwhile`] is a second client,
 //! [`faults`] injects those of steps, and [`printed`] keeps the output of a failing step.
 
@@ -29,6 +29,7 @@ pub(super) mod send;
 pub(super) mod service_clock;
 pub(super) mod session;
 pub(super) mod short_page;
+pub(super) mod stuck;
 pub(super) mod throttling;
 pub(super) mod transient;
 pub(super) mod twins;

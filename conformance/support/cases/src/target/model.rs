@@ -73,14 +73,21 @@ impl Model {
             restorable_lag_us: 0,
             ..Choices::exact()
         };
-        let mut model = Self::new(Settings {
+        let model = Self::new(Settings {
             choices,
             ..Settings::default()
         });
         lock(&model.state).now_us = (now_s * 1e6) as i64;
-        model.local_buckets.owner.clone_from(&identities.access_key);
-        model.description.identities = identities;
-        model
+        model.with_identities(identities)
+    }
+
+    /// Lets it be called in another account and region.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_identities(mut self, identities: Identities) -> Self {
+        self.local_buckets.owner.clone_from(&identities.access_key);
+        self.description.identities = identities;
+        self
     }
 
     /// Replaces the in-memory buckets.

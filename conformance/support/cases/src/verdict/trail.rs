@@ -4,10 +4,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use lookback_client::{Answer, Request};
+use lookback_gate::confirmation::Repetition;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::finding::{Aspect, Finding, Place, Read};
+use crate::finding::{Aspect, Finding, Findings, Place, Read};
 
 /// What tells one check of a case from the others. It is the same on every service.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -133,6 +134,10 @@ impl Calls {
         *steps.entry(position).or_default() |= has_succeeded;
     }
 
+    pub fn has_sent(&self, operation: &str) -> bool {
+        self.by_operation.contains_key(operation)
+    }
+
     /// Whether this run has sent an operation wherever the other has, and with no less success.
     pub fn cover(&self, other: &Self, operation: &str) -> bool {
         match [self, other].map(|it| it.by_operation.get(operation)) {
@@ -205,6 +210,10 @@ pub struct Trail {
     pub ending: Option<Ending>,
     /// Whether a persistent service was killed and started again during the steps.
     pub was_restarted: bool,
+    /// The failure that the case has if it is to blame for an outage of its service.
+    pub outage: Option<Findings>,
+    /// If a jump of the clock may have failed a first run: what follows for the findings that this one does not have.
+    pub clock_doubt: Option<Repetition>,
 }
 
 impl Trail {

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use crate::definition::Definition;
 use crate::operation::Restart;
 use crate::state::{CHANGE_S_MAX, JOB_S_MAX};
-use crate::step::{call, full_name};
+use crate::step::{body, call, full_name};
 use crate::{Feature, Machine};
 
 /// A description may be stale for so long after a change.
@@ -77,10 +77,55 @@ impl Machine {
         let (fault, input) = (restart.fault, RestartInput { keeps, load });
         self.push(Action::Restart(program::Restart { fault, input }));
         self.state.pass(0, RESTART_S);
+        self.check_settings();
         if restart.load.is_some() {
             self.about("deletion of a table", "TABLE-012");
             self.send(call("DeleteTable", json!({ "TableName": table })));
             self.await_table(&table, "GONE", CHANGE_S_MAX);
+        }
+    }
+
+    /// Compares the settings with the state. What the service said before the restart may have been damaged by an earlier one.
+    fn check_settings(&mut self) {
+        let mut checks = Vec::new();
+        for table in self.state.tables.iter().filter(|it| it.deleted_s.is_none()) {
+            let settings = [
+                (
+                    table.is_protected,
+                    "DescribeTable",
+                    "TABLE-014",
+                    json!({ "Table": { "DeletionProtectionEnabled": true } }),
+                ),
+                (
+                    table.has_stream,
+                    "DescribeTable",
+                    "TABLE-024",
+                    json!({ "Table": { "StreamSpecification": { "StreamEnabled": true } } }),
+                ),
+                (
+                    table.expiry_attribute.is_some(),
+                    "DescribeTimeToLive",
+                    "TTL-001",
+                    json!({ "TimeToLiveDescription": { "AttributeName": table.expiry_attribute } }),
+                ),
+                (
+                    table.recovery.is_some(),
+                    "DescribeContinuousBackups",
+                    "PITR-CFG-015",
+                    json!({ "ContinuousBackupsDescription": { "PointInTimeRecoveryDescription": { "PointInTimeRecoveryStatus": "ENABLED" } } }),
+                ),
+            ];
+            checks.extend(
+                settings
+                    .into_iter()
+                    .filter(|it| it.0)
+                    .map(|it| (table.name, it)),
+            );
+        }
+        for (name, (_, operation, clause, setting)) in checks {
+            self.about("setting of a table", clause);
+            let describe = call(operation, json!({ "TableName": full_name(name) }));
+            self.send(describe.until(body(setting), CHANGE_S_MAX));
         }
     }
 

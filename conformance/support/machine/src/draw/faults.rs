@@ -164,6 +164,12 @@ impl Draw {
         choices.insert(0, |it, table| it.count(table, 0, None).map(drop));
         self.each(choices);
         self.check(1);
+        // Only here can the late copy of a transaction not outlive its token.
+        if fault == Fault::Disconnect {
+            let table = self.table()?;
+            self.count(table, 0, None);
+            self.apply(Operation::CheckTable(table));
+        }
         Some(())
     }
 

@@ -8,7 +8,7 @@ use lookback_gate::baseline::{Entry, Standing};
 use super::Sources;
 use crate::case::{Case, Step};
 use crate::check::{Pair, Sighting, Suspect};
-use crate::finding::mask_volatile;
+use crate::finding::{RecoveryPath, mask_volatile};
 use crate::run::Verdict;
 
 /// How many reasons the entry about unreached steps gives.
@@ -33,6 +33,7 @@ impl Sources<'_> {
         let cases = Vec::from_iter(cases);
         let mut entries = self.unfinished(&cases, command);
         entries.extend(self.crashes(command));
+        entries.extend(self.untried_paths());
 
         entries.extend(unreached(&cases));
         let mut verdicts = self.report.cases.iter().map(|it| it.verdict);
@@ -72,6 +73,47 @@ impl Sources<'_> {
             if standing == Standing::Undecided {
                 entry = entry.with("accept", format!("--accept {}", ids.join(",")));
             }
+            self.listed(entry, ids)
+        });
+        entries.collect()
+    }
+
+    /// The paths on which the change has wrong items, and which the baseline was never asked for. It may well get them right.
+    fn untried_paths(&self) -> Vec<Entry> {
+        let baseline = Vec::from_iter(
+            self.suspects
+                .cases()
+                .flatten()
+                .map(|it| &it[0].run.trail.calls),
+        );
+        let is_tried = |path: RecoveryPath| {
+            let mut operations = path.operations().iter();
+            operations.any(|it| baseline.iter().any(|calls| calls.has_sent(it)))
+        };
+        let mut untried = BTreeMap::<_, BTreeSet<_>>::new();
+        for sighting in self.suspects.sightings() {
+            let id = sighting.case_id();
+            if sighting.standing == Standing::NewlyVisible && !self.suspects.is_accepted(id) {
+                let findings = sighting.difference.defects.iter().map(|it| &it.finding);
+                let paths = findings
+                    .filter(|it| it.shows_wrong_items())
+                    .filter_map(|it| it.recovery_path());
+                for path in paths.filter(|it| !is_tried(*it)) {
+                    untried.entry(path).or_default().insert(id.to_owned());
+                }
+            }
+        }
+        let entries = untried.into_iter().map(|(path, ids)| {
+            let (name, ids) = (path.display_name(), Vec::from_iter(ids));
+            let title = format!(
+                "{name}: the change has wrong items, and no case got that far on the baseline"
+            );
+            let entry = Entry::new(Standing::Undecided, title)
+                .with(
+                    "next",
+                    format!("compare more cases, with --case {}/", path.group()),
+                )
+                .with("accept", format!("--accept {}", ids.join(",")));
             self.listed(entry, ids)
         });
         entries.collect()

@@ -30,8 +30,11 @@ impl Cause {
     /// The ids of the clauses and records against the service's response to `request`; `None` without evidence. What always has
     /// evidence may cite nothing.
     pub(crate) fn evidence(&self, request: &str) -> Option<&'static [String]> {
-        let [model_fails, service_fails] = [&self.expected, &self.found]
-            .map(|error| CONDITION_ERRORS.iter().any(|it| error.starts_with(it)));
+        let model_fails = CONDITION_ERRORS
+            .iter()
+            .any(|it| self.expected.starts_with(it));
+        // A transaction is also cancelled for an invalid action.
+        let service_fails = self.found.starts_with(CONDITION_ERRORS[0]);
         // A service that has evaluated the condition of a request has taken that for valid.
         let kind = match self.kind {
             Kind::Error if service_fails && !model_fails => Kind::Accepted,

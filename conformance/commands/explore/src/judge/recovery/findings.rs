@@ -3,11 +3,12 @@
 use std::sync::Arc;
 
 use lookback_cases::blame::strength::clause_of_files;
-use lookback_cases::finding::{Blamed, Kind, RecoveryPath};
+use lookback_cases::finding::{Blamed, Harm, Kind, RecoveryPath};
 use lookback_cases::released::outline::{StepDifference, by_step};
 use lookback_cases::run::Verdict;
 use lookback_cases::tier::Tier;
 use lookback_cases::words;
+use lookback_gate::confirmation::Ruling;
 use lookback_machine::Feature;
 use lookback_reproduce::Failure;
 
@@ -17,6 +18,8 @@ use crate::run::recovery::Execution;
 use crate::settings::Gate;
 
 pub(crate) const LIVE_TABLE: &str = "live table";
+/// How much of what a service has printed before an outage is shown.
+const OUTPUT_LINES: usize = 3;
 
 /// The failure that a difference stands for, which is the one that the report shows.
 fn failure_of<'f>(difference: &StepDifference, failures: &'f [Failure]) -> Option<&'f Failure> {
@@ -134,6 +137,23 @@ impl Execution {
             self.name_fault(&mut finding);
             findings.push(finding);
         }
+        findings.retain(|it| self.rulings.get(&it.cause).is_none_or(|it| it.is_failure()));
+        for finding in &mut findings {
+            let own = finding.failure.as_ref().map(|it| &it.0);
+            if let Some(own) = own.filter(|it| it.harm().is_some_and(Harm::is_outage)) {
+                let last = own.printed.iter().rev().take(OUTPUT_LINES).rev();
+                let last = Vec::from_iter(last.map(|it| it.trim())).join(" | ");
+                finding.detail += &format!(
+                    "; its last output: {}",
+                    if last.is_empty() { "none" } else { &last }
+                );
+            }
+            if self.rulings.get(&finding.cause) == Some(&Ruling::FlakyFailure) {
+                finding
+                    .detail
+                    .insert_str(0, "flaky, since it did not happen again: ");
+            }
+        }
         findings
     }
 
@@ -170,6 +190,7 @@ impl Execution {
     /// The verdict and the reason, if the program ended inconclusively: it neither passed nor failed.
     pub fn inconclusive_verdict(&self) -> Option<(Verdict, &str)> {
         match (&self.run.failure, self.run.verdict) {
+            _ if let Some(why) = &self.not_judged => Some((Verdict::Indeterminate, why)),
             (Some(failure), _) => failure.ending(),
             (None, Verdict::Pass) => None,
             (None, verdict) => Some((verdict, self.run.reason.as_deref().unwrap_or_default())),

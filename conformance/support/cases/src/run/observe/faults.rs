@@ -15,7 +15,7 @@ mod network;
 mod restart;
 
 use futures::future::BoxFuture;
-pub use job::StuckJobs;
+pub use job::arn as job_arn;
 pub use restart::run_restart;
 
 use super::control::end_states;

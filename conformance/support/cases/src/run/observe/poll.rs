@@ -330,7 +330,10 @@ impl Poll {
                     .real_time
                     .get_or_insert_with(|| RealTime::new(session, self.within_s, self.can_fail));
                 goes_on = real_time.pause(session).await;
-                is_cut_short = !goes_on && real_time.is_cut_short(session);
+                let waited = real_time.elapsed();
+                is_cut_short = !goes_on
+                    && real_time.is_cut_short(session)
+                    && !Box::pin(session.is_stuck(waited)).await;
             }
             self.is_answer_final = !journal.flag("is_cut_short", is_cut_short);
             return Ok(journal.flag("polls_in_real_time", goes_on));

@@ -57,6 +57,10 @@ impl RealTime {
         }
     }
 
+    pub fn elapsed(&self) -> Duration {
+        self.wait.elapsed()
+    }
+
     pub fn elapsed_s(&self) -> f64 {
         self.wait.elapsed().as_secs() as f64
     }
@@ -67,7 +71,9 @@ impl RealTime {
         let is_pending = session.last_answer().is_some_and(is_pending);
         let expects_change = match is_pending {
             true => {
-                self.can_fail && self.shared.stuck_polls.load(Ordering::Relaxed) < STUCK_POLLS_MAX
+                self.can_fail
+                    && self.shared.stuck_polls.load(Ordering::Relaxed) < STUCK_POLLS_MAX
+                    && !session.is_stuck_again(self.wait.elapsed())
             }
             false => is_item_operation(operation) && session.timed.may_see_expiry(session.env),
         };
@@ -103,7 +109,7 @@ impl RealTime {
                 .graces
                 .with(operation, |count| *count = count.map(|it| it + 1));
         }
-        if self.is_cut_short(session) {
+        if self.is_cut_short(session) && !session.is_stuck_again(self.wait.elapsed()) {
             self.shared.stuck_polls.fetch_add(1, Ordering::Relaxed);
         }
         false

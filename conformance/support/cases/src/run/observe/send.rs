@@ -160,6 +160,7 @@ impl Session<'_> {
             let found = Box::pin(shadow.compare(self.env, step, request, &answer)).await;
             self.note_fields(&request.operation, found);
         }
+        self.note_job(request, &answer);
         if let Some(before) = before {
             before.note(self, request, &answer);
         }

@@ -48,11 +48,14 @@ pub struct Session<'a> {
 
     /// The fault that the next request of the current step gets.
     pub fault: Option<Fault>,
+    /// When a fault has last closed a connection, and at which step.
+    pub last_cut: Option<(std::time::Instant, StepId)>,
 
     pub controls: Controls,
     pub datasets: ContentsCache,
     pub detours: super::detour::Detours,
     pub exports: crate::run::steps::shared_prefix::Exports,
+    pub jobs: super::stuck::Jobs,
     pub meanwhile: super::meanwhile::Meanwhile,
     pub omitted_indexes: OmittedIndexes,
     pub output: super::printed::Output,
@@ -90,11 +93,13 @@ impl<'a> Session<'a> {
             resume_point: None,
             last_exchange: None,
             fault: None,
+            last_cut: None,
             transcript,
             at: Default::default(),
             datasets: Default::default(),
             detours: Default::default(),
             exports: Default::default(),
+            jobs: Default::default(),
             meanwhile: Default::default(),
             output: Default::default(),
             pacer: Default::default(),

@@ -3,7 +3,10 @@
 use std::time::Instant;
 
 use super::attempt::{self, AttemptPlan};
+use super::health::PROCESS_ENDED;
+use super::outage::{Watch, has_own_restarts};
 use crate::case::{Case, Expectation, Need, Raw};
+use crate::finding::StepId;
 use crate::journal::{Fact, Stop};
 use crate::program::{Action, Program};
 use crate::recording::JournalWriter;
@@ -72,8 +75,13 @@ pub async fn run_attempt(
         return Ok((run, None));
     }
     let mut session = Session::new(env, number, plan);
+    let watch = Watch::begin(env);
+    let process_ended = || Err(Stop::Indeterminate(PROCESS_ENDED.to_owned()));
     let outcome = match store.and_then(|store| Some((store, store.waiting(&program.id)?))) {
-        None => prepare_and_run_steps(&mut session).await,
+        None => (watch
+            .over(Box::pin(prepare_and_run_steps(&mut session)))
+            .await)
+            .unwrap_or_else(process_ended),
         Some((store, suspended)) => {
             // The tuple holds the resource name prefix, the created resources and the saved state.
             let waiting = suspended.2.clone();
@@ -85,7 +93,9 @@ pub async fn run_attempt(
             }
         }
     };
+    let mut outage = Box::pin(watch.after_steps(&session, &outcome)).await;
     let outcome = match (outcome, store) {
+        _ if outage.is_some() => process_ended(),
         (Err(Stop::TargetLost(why)), _) => return Err(TargetLost(why)),
         // Suspend only if no write may have been applied twice: the invocation that resumes the case would not know about it.
         (Err(Stop::Suspend(suspension)), Some(store))
@@ -108,11 +118,16 @@ pub async fn run_attempt(
         timed(env.journal.current().result(program)),
         &mut session.attempt,
     );
-    let mut run = attempt.conclude(env, session.controls.can_read, run);
+    let mut run = match outage {
+        Some(_) => run,
+        None => attempt.conclude(env, session.controls.can_read, run),
+    };
     let keeps_variables = options.keeps_variables && run.trail.calls.is_complete;
     run.trail.variables = keeps_variables.then(|| session.bindings.values().clone());
-    run.trail.was_restarted = env.instance.is_some_and(|it| it.was_restarted());
-    let (run, next_plan) = (
+    run.trail.was_restarted = env
+        .instance
+        .is_some_and(|it| it.was_restarted() || has_own_restarts(env));
+    let (mut run, next_plan) = (
         attempt.with_unrepeated(env.journal, run),
         attempt.next_plan.take(),
     );
@@ -120,8 +135,21 @@ pub async fn run_attempt(
     if env.journal.is_replay() {
         return Ok((run, None));
     }
-    let cleaned_up = save_verdict_and_clean_up(session, run);
-    Ok((env.slot.lend_if_slow(cleaned_up).await, next_plan))
+    if outage.is_none() {
+        let cleaned_up = Box::pin(save_verdict_and_clean_up(session, run.clone()));
+        match watch.over(env.slot.lend_if_slow(cleaned_up)).await {
+            Some(run) => return Ok((run, next_plan)),
+            None => {
+                outage = watch
+                    .outage()
+                    .map(|it| (it, StepId::of_any_call("steps/any", "clean-up")))
+            }
+        }
+    }
+    if let Some((outage, step)) = outage {
+        watch.note(&mut run, outage, &step);
+    }
+    Ok((run, None))
 }
 
 /// Deletes the case's resources. With `--resume`, the verdict is saved first, because it may have taken days to reach, and a

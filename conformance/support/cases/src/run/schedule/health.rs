@@ -5,7 +5,6 @@
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, Once, OnceLock};
-use std::time::Duration;
 
 use lookback_client::ledger::created_table_pointer;
 use lookback_launch::started::Instance;
@@ -23,7 +22,7 @@ const BROKEN_REASON_PREFIX: &str = "the service is broken";
 /// The same, in the files of releases up to 0.6.0.
 const FORMER_BROKEN_REASON_PREFIX: &str = "the target is broken";
 
-const PROCESS_CHECK_INTERVAL: Duration = Duration::from_millis(200);
+pub(super) const PROCESS_ENDED: &str = "the service is broken: its process has ended";
 
 /// Whether a case sends a request that may corrupt or crash a service: a malformed message, or the creation of a resource without
 /// a name.
@@ -118,7 +117,9 @@ impl Health {
         // On a real clock, cases share the process, and so most of its output is about others.
         let is_own = instance.describe().movable_clock || run.is_server_error();
         let mut findings = run.failure.iter_mut().flat_map(|it| &mut it.0);
-        if !is_own {
+        if run.trail.outage.is_some() {
+            // Its finding has the last output of the process.
+        } else if !is_own {
             findings.for_each(|it| it.printed.clear());
         } else if let Some(first) = findings.next().filter(|_| restart.is_some()) {
             // A new process has an output of its own, which begins with how it has read its files.
@@ -130,26 +131,16 @@ impl Health {
         lock(&self.suspects).skipped.contains(id)
     }
 
-    /// Runs a case. The loss of an instance becomes its result, at once, and the run continues on another instance.
-    pub async fn watch(
+    /// The loss of an instance becomes the result of its case, and the run continues on another instance.
+    pub fn survive(
         &self,
         program: &Program,
-        run: impl Future<Output = Result<CaseResult, TargetLost>>,
+        run: Result<CaseResult, TargetLost>,
     ) -> Result<CaseResult, TargetLost> {
-        if self.instance.is_none() {
-            return run.await;
+        match run {
+            Err(TargetLost(why)) if self.instance.is_some() => Ok(indeterminate(program, why)),
+            run => run,
         }
-        let process_ends = async {
-            while !self.has_process_ended() {
-                tokio::time::sleep(PROCESS_CHECK_INTERVAL).await;
-            }
-        };
-        let result = tokio::select! {
-            biased;
-            result = run => result,
-            () = process_ends => Err(TargetLost(format!("{BROKEN_REASON_PREFIX}: its process has ended"))),
-        };
-        Ok(result.unwrap_or_else(|TargetLost(why)| indeterminate(program, why)))
     }
 
     pub fn is_broken(&self) -> bool {

@@ -8,7 +8,7 @@ mod crash;
 mod replacements;
 mod rounds;
 
-use std::cell::RefCell;
+use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Once};
@@ -25,7 +25,7 @@ use super::moved_clock::run_in_slot;
 use super::rerun;
 use super::slots::{Slot, Slots};
 use crate::case::Case;
-use crate::run::{CaseResult, Options, TargetLost};
+use crate::run::{CaseResult, Options, TargetLost, Verdict};
 use crate::target::Target;
 
 pub use rounds::PathQuestion;
@@ -62,6 +62,7 @@ pub async fn run_on_instances(
         results: RefCell::new((Vec::new(), on_result)),
         has_movable_clock: first.describe().movable_clock,
         broken_operations: RefCell::default(),
+        failed_start: OnceCell::new(),
     };
     let runs_apart = pool.has_movable_clock || first.is_persistent();
     let mut jobs = jobs;
@@ -105,8 +106,9 @@ pub async fn run_on_instances(
     if options.is_interrupted() {
         runs.iter_mut()
             .for_each(|run| options.withdraw_throttled_pass(run));
-    } else if runs.iter().any(|run| options.needs_rerun(run)) {
-        let (instance, health) = pool.take().await?;
+    } else if runs.iter().any(|run| options.needs_rerun(run))
+        && let Some((instance, health)) = pool.take().await?
+    {
         pool.idle.borrow_mut().clear();
         let target = || -> Arc<dyn Target> { instance.clone() };
         let mut reruns = runs.clone();
@@ -142,6 +144,8 @@ struct Pool<'a, F> {
     has_movable_clock: bool,
     /// The operations of which a request got its connection closed.
     broken_operations: RefCell<BTreeSet<String>>,
+    /// Why no further instance starts, after one has not come back from a restart. Their store is then damaged.
+    failed_start: OnceCell<String>,
 }
 
 impl<F: FnMut(&CaseResult)> Pool<'_, F> {
@@ -168,14 +172,20 @@ impl<F: FnMut(&CaseResult)> Pool<'_, F> {
             }
             let _instance_permit = instances.acquire().await;
             let slot = slots.acquire_new().await;
-            let (instance, health) = self.take().await?;
-            let run = self
-                .run_alone(&instance, &health, case, number, &slot)
-                .await?;
+            let taken = self.take().await?;
+            let run = match &taken {
+                Some((instance, health)) => {
+                    self.run_alone(instance, health, case, number, &slot)
+                        .await?
+                }
+                None => self.not_started(case),
+            };
             self.record(&run);
             replacements.finish(case, Some(&run));
             rounds.finish(case, Some(&run).filter(|it| !self.options.needs_rerun(it)));
-            self.put_back(instance, health).await;
+            if let Some((instance, health)) = taken {
+                self.put_back(instance, health).await;
+            }
             Ok(())
         });
         try_join_all(runs).await.map(drop)
@@ -247,7 +257,12 @@ impl<F: FnMut(&CaseResult)> Pool<'_, F> {
     /// Runs the cases on one instance. If it breaks, those that have not started run on the next.
     async fn run_together(&self, mut cases: Numbered<'_>, jobs: usize) -> Result<(), TargetLost> {
         while !cases.is_empty() {
-            let (instance, health) = self.take().await?;
+            let Some((instance, health)) = self.take().await? else {
+                cases
+                    .iter()
+                    .for_each(|it| self.record(&self.not_started(it.1)));
+                break;
+            };
             let target = || -> Arc<dyn Target> { instance.clone() };
             let record = |run: &CaseResult| {
                 if !health.has_skipped(&run.id) {
@@ -263,15 +278,23 @@ impl<F: FnMut(&CaseResult)> Pool<'_, F> {
         Ok(())
     }
 
-    /// An idle instance, or else a new one.
-    async fn take(&self) -> Result<(Arc<Instance>, Health), TargetLost> {
+    fn not_started(&self, case: &Case) -> CaseResult {
+        CaseResult::new(
+            &case.id,
+            Verdict::Indeterminate,
+            self.failed_start.get().cloned(),
+        )
+    }
+
+    /// An idle instance, or else a new one. `None` if the service has not started since a restart.
+    async fn take(&self) -> Result<Option<(Arc<Instance>, Health)>, TargetLost> {
         let _start_permit = loop {
             // The proof of its clock may have ended an instance.
             self.idle
                 .borrow_mut()
                 .retain(|(instance, _)| !self.has_crashed(instance));
             if let Some(idle) = self.idle.borrow_mut().pop() {
-                return Ok(idle);
+                return Ok(Some(idle));
             }
             tokio::select! {
                 biased;
@@ -279,11 +302,27 @@ impl<F: FnMut(&CaseResult)> Pool<'_, F> {
                 permit = self.starts.acquire() => break permit,
             }
         };
-        let instance = self.launcher.start().await.map_err(|error| {
-            let advice = "if instances cannot run side by side, put {port} into the names of their files, or give --jobs 1";
-            TargetLost(format!("the start of another instance ({advice}): {}", error.0))
-        })?;
-        Ok((instance.clone(), Health::of_instance(&instance).await))
+        if self.failed_start.get().is_some() {
+            return Ok(None);
+        }
+        match self.launcher.start().await {
+            Ok(instance) => Ok(Some((
+                instance.clone(),
+                Health::of_instance(&instance).await,
+            ))),
+            Err(_) if self.launcher.has_failed_restart() => {
+                let why = "it was not run, because the service has not started since a restart";
+                self.failed_start.get_or_init(|| why.to_owned());
+                Ok(None)
+            }
+            Err(error) => {
+                let advice = "if instances cannot run side by side, put {port} into the names of their files, or give --jobs 1";
+                Err(TargetLost(format!(
+                    "the start of another instance ({advice}): {}",
+                    error.0
+                )))
+            }
+        }
     }
 
     async fn put_back(&self, instance: Arc<Instance>, health: Health) {

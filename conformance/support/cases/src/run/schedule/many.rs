@@ -5,11 +5,12 @@ use std::sync::Arc;
 
 use futures::TryStreamExt as _;
 use futures::stream::FuturesUnordered;
+use lookback_launch::started::Instance;
 
 use super::health::{Health, may_break_target};
 use super::moved_clock::run_in_slot;
 use super::slots::{Slot, Slots};
-use super::{omission, rerun};
+use super::{omission, outage, rerun};
 use crate::case::Case;
 use crate::program::Program;
 use crate::recording::JournalWriter;
@@ -62,9 +63,24 @@ pub async fn judge_programs(
     programs: &[Program],
     jobs: usize,
     options: &Options,
+    on_result: impl FnMut(&CaseResult),
+) -> Result<Vec<CaseResult>, TargetLost> {
+    judge_programs_on(None, target, programs, jobs, options, on_result).await
+}
+
+/// [`judge_programs`] on a `target` that leads to this `instance`, whose clock and process are then watched.
+pub async fn judge_programs_on(
+    instance: Option<&Arc<Instance>>,
+    target: impl Fn() -> Arc<dyn Target>,
+    programs: &[Program],
+    jobs: usize,
+    options: &Options,
     mut on_result: impl FnMut(&CaseResult),
 ) -> Result<Vec<CaseResult>, TargetLost> {
-    let health = &Health::of(target().as_ref()).await;
+    let health = &match instance {
+        Some(instance) => Health::of_instance(instance).await,
+        None => Health::of(target().as_ref()).await,
+    };
     let numbered = programs.iter().enumerate();
     let (risky, safe): (Vec<_>, Vec<_>) =
         numbered.partition(|(_, program)| may_break_target(program));
@@ -132,10 +148,11 @@ pub async fn run_once(
         journal: &journal,
         instance: health.instance.as_deref(),
     };
-    let run = health.watch(program, omission::run(env, number)).await;
+    let run = health.survive(program, omission::run(env, number).await);
     lock(&options.shared.current_steps).remove(&program.id);
     let run = run?;
     let verdict_before_health_check = run.verdict;
+    let run = outage::conclude(run, options.blames_crash);
     let run = health.check_after_case(target, options, program, run).await;
     if let Some(recorder) = recorder {
         recorder

@@ -9,6 +9,7 @@
 
 use std::time::Duration;
 
+use lookback_gate::confirmation::{Difference, Repetition, Ruling};
 use lookback_launch::started::{Care, Doubts, Monotonic};
 
 use super::health::Health;
@@ -37,11 +38,12 @@ pub(super) async fn run_in_slot(
         health.review_output(&mut run);
         Ok::<_, TargetLost>(run)
     };
-    let Some(instance) = health.instance.as_ref().filter(|it| it.has_moved_clock()) else {
+    let instance = health.instance.as_ref();
+    let Some(instance) = instance.filter(|it| it.has_moved_clock() && !options.trusts_clock) else {
         return run(number, options).await;
     };
     instance.begin_with(Care::default());
-    let first = run(number, options).await?;
+    let mut first = run(number, options).await?;
     let Doubts {
         has_jumped_over_work,
         has_jumped_over_interval,
@@ -57,6 +59,7 @@ pub(super) async fn run_in_slot(
     let monotonic = has_jumped_over_interval.then(|| instance.monotonic());
     if monotonic == Some(Monotonic::Real) {
         let why = "the service may time a token or a limit by its monotonic clock, which a tracer does not move";
+        first.trail.clock_doubt = Some(Repetition::ClockInDoubt);
         return Ok(first.not_judged(format!("{why}: {failure}")));
     }
     let moves_monotonic = monotonic == Some(Monotonic::Movable);
@@ -83,13 +86,24 @@ pub(super) async fn run_in_slot(
         false => "when the clock did not jump over its work",
     };
     let why = format!("passed {change}; before that it failed at {failure}");
+    // Wrong items that come and go may be a race of the service. An interval that runs out changes them for a reason.
+    let may_be_race = first.has_wrong_items() && !moves_monotonic;
+    let repetition = match may_be_race {
+        true => Repetition::ClockInDoubt,
+        false => Repetition::PassesOnAllClocks,
+    };
+    second.trail.clock_doubt = Some(repetition);
+    let ruling = Difference {
+        repetition,
+        ..Difference::default()
+    }
+    .rule(false);
     Ok(match second.verdict {
-        Verdict::Fail if first.has_wrong_items() && !second.has_wrong_items() => CaseResult {
+        Verdict::Fail if may_be_race && !second.has_wrong_items() => CaseResult {
             reason: Some(super::attempt::UNREPEATED.to_owned()),
             ..first
         },
-        // Wrong items that come and go may be a race of the service. An interval that runs out changes them for a reason.
-        Verdict::Pass if first.has_wrong_items() && !moves_monotonic => second.not_judged(why),
+        Verdict::Pass if ruling == Ruling::NotJudged => second.not_judged(why),
         Verdict::Pass => CaseResult {
             reason: Some(why),
             ..second

@@ -16,6 +16,7 @@ const OMITTED_MAX: usize = 100;
 /// Runs a case, and then what an invalid request has kept it from.
 pub(super) async fn run(env: Env<'_>, number: usize) -> Result<CaseResult, TargetLost> {
     let mut plan = AttemptPlan::default();
+    plan.omitted.clone_from(&env.options.omitted);
     let mut first = Box::pin(attempt::run(env, number, plan.clone())).await?;
     while let Some(Ending::NotRejected {
         position,

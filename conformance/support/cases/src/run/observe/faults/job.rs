@@ -1,7 +1,5 @@
 //! A restart while a job is in progress. The job may complete, fail or vanish, but has to end. Unless it completes, it is started again.
 
-use std::collections::BTreeSet;
-use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use lookback_client::fault::Shutdown;
@@ -20,14 +18,12 @@ use crate::run::observe::overtime::work_in_progress;
 use crate::run::observe::poll::Poll;
 use crate::run::observe::session::Session;
 use crate::run::steps::table::wait_for_table_status;
-use crate::sync::lock;
+
 use crate::target::{Caller, Request};
 
 /// The time allowed for a job, before its overtime: the rest of `--max-wait`, and four hours of a movable clock.
 pub const WITHIN_S: f64 = 60.0;
-const OVERTIME_S: f64 = 4.0 * 3600.0;
-/// The real time that a job gets if one of its kind has stayed in progress for all of `--max-wait`. Shrinking meets it again and again.
-const KNOWN_STUCK_AFTER: Duration = Duration::from_secs(2);
+
 const PROGRESS_WAIT_MAX: Duration = Duration::from_secs(3);
 const PROGRESS_PAUSE: Duration = Duration::from_millis(10);
 
@@ -45,10 +41,6 @@ const ARNS: [[&str; 3]; 3] = [
         "/ImportTableDescription/ImportArn",
     ],
 ];
-
-/// The operations whose jobs have stayed in progress after a fault.
-#[derive(Debug, Default)]
-pub struct StuckJobs(Mutex<BTreeSet<String>>);
 
 pub fn arn(answer: &Answer) -> Option<&Value> {
     ARNS.iter().find_map(|it| answer.at(it[2]))
@@ -150,21 +142,13 @@ pub async fn await_end(
     operation: &str,
     describe: &Request,
 ) -> Result<Answer, Stop> {
-    let (env, started) = (session.env, Instant::now());
-    let stuck = &env.shared().stuck_jobs.0;
-    let is_known = env.has_movable_clock() && lock(stuck).contains(operation);
-    let (mut poll, mut has_overtime) = (Poll::new(session, WITHIN_S, None), true);
+    let mut poll = Poll::new(session, WITHIN_S, None);
     loop {
         let answer = session.send(describe.clone()).await?;
         let Some(status) = work_in_progress(&describe.operation, &answer) else {
             return Ok(answer);
         };
-        let is_over = is_known && started.elapsed() > KNOWN_STUCK_AFTER;
-        if is_over && std::mem::take(&mut has_overtime) {
-            env.sleep(OVERTIME_S).await?;
-            continue;
-        }
-        if !is_over && poll.pause(session).await? {
+        if poll.pause(session).await? {
             continue;
         }
         let harm = Harm::StuckJob {
@@ -173,13 +157,9 @@ pub async fn await_end(
         };
         let wanted = "the job to complete, fail or vanish";
         let failure = session.fail(vec![harm.finding(wanted, Got::Status(status.to_owned()))]);
-        let stop = if is_over {
-            failure
-        } else {
-            poll.timed_out(failure)
-        };
+        let stop = poll.timed_out(failure);
         if let Stop::Fail(_) = stop {
-            lock(stuck).insert(operation.to_owned());
+            session.note_stuck();
             // The clean-up of the case would wait as long again.
             if let Some(name) = body_of(describe)
                 .text("TableName")

@@ -1,6 +1,6 @@
 //! A fault of the network, and the retry of the same request.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use lookback_client::fault::Cut;
 use serde_json::{Value, json};
@@ -110,6 +110,7 @@ async fn cut(session: &mut Session<'_>, request: &Request, cut: Cut) -> Result<(
         return Err(session.give_up(format!("the fault was not injected: {error}")));
     }
     if is_remote {
+        session.last_cut = Some((Instant::now(), session.at.id()));
         tokio::time::sleep(RETRY_PAUSE).await;
     }
     check_listens(session).await

@@ -41,7 +41,8 @@ impl<F: FnMut(&CaseResult)> Pool<'_, F> {
                 && started.elapsed() > WAITING_BUDGET;
             let is_skipped = is_late
                 || self.options.is_interrupted()
-                || self.broken_operations.borrow().is_empty();
+                || (self.broken_operations.borrow().is_empty()
+                    && runs.iter().all(|it| it.trail.outage.is_none()));
             let Some(index) = runs.iter().position(is_suspect).filter(|_| !is_skipped) else {
                 continue;
             };
@@ -49,7 +50,9 @@ impl<F: FnMut(&CaseResult)> Pool<'_, F> {
             for (instance, _) in self.idle.take() {
                 instance.stop().await;
             }
-            let (instance, health) = self.take().await?;
+            let Some((instance, health)) = self.take().await? else {
+                break;
+            };
             instance.take_broken_requests();
             instance.avoid_keep_alive();
             let run = self
@@ -65,8 +68,16 @@ impl<F: FnMut(&CaseResult)> Pool<'_, F> {
                 .crash(&instance)
                 .filter(|_| run.verdict == Verdict::Indeterminate);
             self.put_back(instance, health).await;
-            runs.remove(index);
-            match crash {
+            let first = runs.remove(index);
+            // A crash that comes by itself, or after a fault, breaks no request.
+            let step =
+                |it: &CaseResult| Some(it.trail.outage.as_ref()?.first()?.step.position.clone());
+            let repeated = run
+                .trail
+                .outage
+                .clone()
+                .filter(|_| step(&first) == step(&run));
+            match crash.or(repeated) {
                 Some(failure) => crashes.push(failed(case, run, failure)),
                 None => runs.push(run),
             }

@@ -1,0 +1,181 @@
+//! Tells a job that never ends from a slow one, on a movable clock.
+//!
+//! A job is *stuck* if it stays in progress for hours of that clock and for 30 s of real time, and the service has ended a job of
+//! the same kind and size in a tenth of that. A run waits so long once for each kind.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Mutex;
+use std::time::{Duration, Instant};
+
+use futures::future::BoxFuture;
+use lookback_client::ledger::created_table_pointer;
+
+use super::faults::job_arn;
+use super::overtime::work_in_progress;
+use super::session::Session;
+use crate::case::Case;
+use crate::corpus::{Corpus, Source};
+use crate::json::{Json, body_of};
+use crate::program::Action;
+use crate::run::{Answer, Options, judge_case};
+use crate::sync::lock;
+use crate::target::Request;
+
+const FIRST_WAIT_MIN: Duration = Duration::from_secs(30);
+const LATER_WAIT_MIN: Duration = Duration::from_secs(2);
+/// How many times as long as a comparable one a job may take.
+const SLOWNESS_MAX: u32 = 10;
+const STARTS: [&str; 8] = [
+    "CreateBackup",
+    "CreateTable",
+    "DeleteTable",
+    "ExportTableToPointInTime",
+    "ImportTable",
+    "RestoreTableFromBackup",
+    "RestoreTableToPointInTime",
+    "UpdateTable",
+];
+const SUBJECTS: [&str; 4] = ["TableName", "BackupArn", "ExportArn", "ImportArn"];
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Kind {
+    operation: String,
+    has_bulk_data: bool,
+    /// Whether its case injects faults, after which a job may be stuck for reasons of its own.
+    has_faults: bool,
+}
+
+/// What a run has seen of its service's jobs.
+#[derive(Debug, Default)]
+pub struct JobHistory {
+    /// The shortest real time in which a job has ended, by its operation and whether it had bulk data.
+    fastest: Mutex<BTreeMap<(String, bool), Duration>>,
+    stuck: Mutex<BTreeSet<Kind>>,
+}
+
+impl JobHistory {
+    /// The real time that a job deserves, if the service has ended a comparable one.
+    fn allowance(&self, kind: &Kind) -> Option<Duration> {
+        let fastest = lock(&self.fastest);
+        let took = fastest.get(&(kind.operation.clone(), kind.has_bulk_data))?;
+        Some(*took * SLOWNESS_MAX)
+    }
+}
+
+/// The jobs of one case that have not been seen to end, by the name or the ARN that describes them.
+#[derive(Default)]
+pub struct Jobs(BTreeMap<String, (Kind, Instant)>);
+
+fn subject(request: &Request) -> Option<String> {
+    let is_about_job =
+        request.operation.starts_with("Describe") || request.operation == "ListBackups";
+    let input = is_about_job.then(|| body_of(request))?;
+    SUBJECTS
+        .iter()
+        .find_map(|it| input.text(it))
+        .map(str::to_owned)
+}
+
+impl Session<'_> {
+    pub(super) fn note_job(&mut self, request: &Request, answer: &Answer) {
+        let (operation, program) = (request.operation.as_str(), self.env.program);
+        if !answer.is_ok() || !self.env.may_need_real_time() {
+            return;
+        }
+        if STARTS.contains(&operation) {
+            let input = body_of(request);
+            let table = input.text(created_table_pointer(operation).unwrap_or("TableName"));
+            let name = job_arn(answer).and_then(|it| it.as_str()).or(table);
+            let kind = Kind {
+                operation: operation.to_owned(),
+                has_bulk_data: program.has_bulk_data(),
+                has_faults: program.faults().next().is_some(),
+            };
+            (self.jobs.0).extend(name.map(|it| (it.to_owned(), (kind, Instant::now()))));
+        } else if ["Table", "Backup", "Export", "Import"]
+            .iter()
+            .any(|it| operation.strip_prefix("Describe") == Some(it))
+            && work_in_progress(operation, answer).is_none()
+            && let Some((kind, began)) = subject(request).and_then(|it| self.jobs.0.remove(&it))
+        {
+            let mut fastest = lock(&self.env.shared().jobs.fastest);
+            let key = (kind.operation, kind.has_bulk_data);
+            let took = fastest.entry(key).or_insert(Duration::MAX);
+            *took = began.elapsed().min(*took);
+        }
+    }
+
+    /// The kind of job that the last request has asked about.
+    fn polled_job(&self) -> Option<&Kind> {
+        Some(&self.jobs.0.get(&subject(self.last_request()?)?)?.0)
+    }
+
+    /// Whether one of its kind has been stuck, and this one has `waited` for long enough to be so too.
+    pub(super) fn is_stuck_again(&self, waited: Duration) -> bool {
+        let history = &self.env.shared().jobs;
+        let kind = self.polled_job();
+        kind.filter(|it| lock(&history.stuck).contains(*it))
+            .is_some_and(|it| {
+                waited
+                    > history
+                        .allowance(it)
+                        .unwrap_or_default()
+                        .max(LATER_WAIT_MIN)
+            })
+    }
+
+    /// Takes note that the job has used up all the time that its case allows.
+    pub(super) fn note_stuck(&self) {
+        lock(&self.env.shared().jobs.stuck).extend(self.polled_job().cloned());
+    }
+
+    /// Whether the job is stuck, after a poll has `waited` for it in real time.
+    pub(super) async fn is_stuck(&self, waited: Duration) -> bool {
+        let history = &self.env.shared().jobs;
+        let Some(kind) = self.polled_job().filter(|_| waited >= FIRST_WAIT_MIN) else {
+            return self.is_stuck_again(waited);
+        };
+        if history.allowance(kind).is_none() && !kind.has_bulk_data {
+            self.run_plainest_case(&kind.operation, waited / SLOWNESS_MAX)
+                .await;
+        }
+        let is_stuck = history.allowance(kind).is_some_and(|it| waited > it);
+        if is_stuck {
+            self.note_stuck();
+        }
+        is_stuck
+    }
+
+    /// Gives the service a comparable job. Only its duration counts.
+    fn run_plainest_case<'s>(&'s self, operation: &'s str, limit: Duration) -> BoxFuture<'s, ()> {
+        Box::pin(async move {
+            let Ok(corpus) = Corpus::load(&Source::BuiltIn) else {
+                return;
+            };
+            let awaits_job = |case: &&Case| {
+                let program = case.program();
+                let starts = program
+                    .calls()
+                    .any(|it| it.call == operation && !it.expects_error());
+                starts
+                    && !program.has_generated_data()
+                    && program
+                        .steps
+                        .iter()
+                        .any(|it| matches!(it, Action::Items(_) | Action::Export(_)))
+            };
+            let cases = corpus.cases.iter().filter(awaits_job);
+            let Some(case) = cases.min_by_key(|it| it.source.to_string().len()) else {
+                return;
+            };
+            let options = Options {
+                prefix: self.prefix.clone(),
+                wait_s_max: limit.as_secs_f64(),
+                keeper: None,
+                ..self.env.options.clone()
+            };
+            drop(judge_case(self.env.service, case, 0, &options).await);
+            lock(&options.shared.current_steps).remove(&case.id);
+        })
+    }
+}

@@ -1,0 +1,111 @@
+//! Ends a case when its service goes down, and keeps that as a finding.
+//!
+//! A service that does not come back from a restart fails the case at once. A crash may be the work of another case, so it waits
+//! in the trail until the case has [run alone](super::instances).
+
+use std::time::{Duration, Instant};
+
+use lookback_launch::started::{Instance, Outage, OutageKind};
+
+use super::health::PROCESS_ENDED;
+use crate::finding::{Findings, Got, Harm, StepId};
+use crate::journal::Stop;
+use crate::journal::mismatches::failure_up_to_step;
+use crate::run::CaseResult;
+use crate::run::observe::env::Env;
+use crate::run::observe::session::Session;
+
+/// How long after a closed connection a crash is put down to it. A server notices one when it writes its response.
+const AFTERMATH: Duration = Duration::from_millis(500);
+
+/// Watches the service during one attempt, if Lookback has started it.
+#[derive(Clone, Copy)]
+pub(super) struct Watch<'a> {
+    env: Env<'a>,
+    /// The instance, and how many outages it had before.
+    instance: Option<(&'a Instance, usize)>,
+}
+
+impl<'a> Watch<'a> {
+    pub fn begin(env: Env<'a>) -> Self {
+        if let Some(instance) = env.instance {
+            instance.set_own_restarts(has_own_restarts(env));
+        }
+        let instance = env.instance.map(|it| (it, it.outage_count()));
+        Self { env, instance }
+    }
+
+    /// `None` if the service goes down first.
+    pub async fn over<T>(self, work: impl Future<Output = T>) -> Option<T> {
+        let Some((instance, count)) = self.instance else {
+            return Some(work.await);
+        };
+        tokio::select! {
+            biased;
+            result = work => Some(result),
+            _ = instance.next_outage(count) => None,
+        }
+    }
+
+    /// The outage that has ended the steps or has come just after them, and the step that it belongs to.
+    pub async fn after_steps(
+        self,
+        session: &Session<'_>,
+        outcome: &Result<(), Stop>,
+    ) -> Option<(Outage, StepId)> {
+        let (instance, count) = self.instance?;
+        let is_recent = |it: &&(Instant, StepId)| it.0.elapsed() < 2 * AFTERMATH;
+        let cut = session.last_cut.as_ref().filter(is_recent);
+        if let Some((at, _)) = cut {
+            tokio::time::sleep(AFTERMATH.saturating_sub(at.elapsed())).await;
+        }
+        let outage = match outcome {
+            Err(Stop::Indeterminate(_) | Stop::TargetLost(_)) => {
+                instance.outage_behind_silence(count).await
+            }
+            _ => instance.outage_after(count),
+        }?;
+        let cut = cut.filter(|_| outage.kind == OutageKind::Crash);
+        Some((
+            outage,
+            cut.map_or_else(|| session.at.id(), |it| it.1.clone()),
+        ))
+    }
+
+    pub fn outage(self) -> Option<Outage> {
+        let (instance, count) = self.instance?;
+        instance.outage_after(count)
+    }
+
+    /// Puts an outage into the trail, with what the steps before it have found.
+    pub fn note(self, run: &mut CaseResult, outage: Outage, step: &StepId) {
+        let (harm, wanted, got) = match outage.kind {
+            OutageKind::Crash => (Harm::Crash, "a running service", "a crash".to_owned()),
+            OutageKind::FailedRestart(problem) => (
+                Harm::FailedRestart,
+                "a service that serves again",
+                format!("one that {problem}"),
+            ),
+        };
+        let mut finding = harm.finding(wanted, Got::Words(got));
+        finding.printed = outage.output;
+        let failure = Findings(vec![finding]).in_step(step);
+        let failure = failure_up_to_step(self.env.program, step.index, failure, run);
+        run.trail.outage = Some(failure);
+    }
+}
+
+pub(super) fn has_own_restarts(env: Env<'_>) -> bool {
+    env.program.faults().any(|it| it.shutdown().is_some())
+}
+
+/// The result of a case that may have had an outage. A run that `blames_crash` asks for no repetition.
+pub(super) fn conclude(run: CaseResult, blames_crash: bool) -> CaseResult {
+    let Some(failure) = run.trail.outage.clone() else {
+        return run;
+    };
+    match blames_crash || failure.0.iter().all(|it| it.harm() != Some(&Harm::Crash)) {
+        true => run.failed(failure, None),
+        false => run.not_judged(PROCESS_ENDED.to_owned()),
+    }
+}
