@@ -56,7 +56,8 @@ def run(words: list[str], folder: str, moto: str) -> bool:
     may_be_undecided = words[1:2] in (["soak"], ["history"]) and "--sql" not in words
     succeeded = ended.returncode == 0 or (ended.returncode == UNDECIDED and may_be_undecided)
     if shows_defect:
-        succeeded = ended.returncode == 1 and shows(ended.stdout, readers.readme_promises("moto").text)
+        shown = readers.readme_failure()[1] if "--case" in words else readers.readme_promises("moto")
+        succeeded = ended.returncode == 1 and shows(ended.stdout.replace(moto, "moto_server"), shown.text)
     elif words == FIRST:
         succeeded = succeeded and shows(ended.stdout, readers.readme_promises("model").text)
     if not succeeded:
@@ -83,7 +84,7 @@ def main() -> int:
     # On a real clock, the commands mostly wait.
     with ThreadPoolExecutor() as pool:
         real = pool.submit(run_all, [it + REAL_CLOCK for it in with_clock], options.moto)
-        has_passed = run_all(commands, options.moto)
+        has_passed = run_all([shlex.split(readers.readme_failure()[0]), *commands], options.moto)
         return 0 if real.result() and has_passed else 1
 
 

@@ -32,6 +32,12 @@ def readme_promises(service: str) -> Block:
     return block("README", "all 6 promises are kept" if service == "model" else "    broken: ")
 
 
+def readme_failure() -> tuple[str, Block]:
+    """Return the command that repeats the README's failure, and that failure."""
+    failure = block("README", "FAIL  pitr-restore/")
+    return failure.text.partition("  repeat    ")[2].strip(), failure
+
+
 def recovery_guide() -> Iterator[Block]:
     """Yield the files, tests, rehearsals and outputs of docs/recovery.md. A rehearsal is run for an output."""
     every = [it for it in blocks("recovery") if not it.text.startswith(PLAN_TEST)]
@@ -60,6 +66,7 @@ def claims() -> Iterator[tuple[Part, str]]:
     for test, reading, parts in [
         ("conformance/packages/readme.py", "readers.readme_commands()", list(readme_commands())),
         ("conformance/packages/readme.py", "readers.readme_promises(", _parts(map(readme_promises, ["model", "moto"]))),
+        ("conformance/packages/readme.py", "readers.readme_failure()", _parts([readme_failure()[1]])),
         ("conformance/packages/guide.py", "readers.recovery_guide()", _parts(recovery_guide())),
         ("conformance/tests/clients/gate_guide.py", "readers.ci_guide()", _parts(followed)),
         (

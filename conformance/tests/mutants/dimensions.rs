@@ -169,6 +169,7 @@ pub fn screen(corpus: &Corpus, mutant: &Mutant, ids: &[&str]) -> String {
         Default::default(),
         &Outcome::of(&report),
         false,
+        false,
         corpus,
     )
 }

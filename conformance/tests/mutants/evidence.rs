@@ -427,6 +427,7 @@ fn a_row_names_only_its_own_reasons(corpus: &Corpus) {
         Default::default(),
         &Outcome::of(&report),
         false,
+        false,
         corpus,
     );
     let (live, paths) = text.split_once("\n  backup ").unwrap();

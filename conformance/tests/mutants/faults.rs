@@ -242,6 +242,7 @@ impl Row {
         }
         let shrunk = self.shrunk().await;
         assert_eq!(shrunk.title(), self.3);
+        insta::assert_snapshot!(format!("story-{}", self.0), shrunk.story(None).text(None));
         assert!(
             shrunk.call_count() <= 6 && shrunk.deserves_test(),
             "{}",

@@ -219,8 +219,15 @@ pub fn of_exports() -> Vec<Mutant> {
             if !substitute.is_null() {
                 return model.forward(&call.with("ExportArn", substitute));
             }
-            let (reply, arn) = (model.forward(&call), "/ExportDescription/ExportArn");
-            if call.is(EXPORT) {
+            // The first export of the present goes where nobody looks, and a second one stands in for it.
+            let is_of_present = call.is(EXPORT) && !call.has("ExportTime");
+            let sent = call.edited(|it| {
+                if is_of_present {
+                    it["S3Prefix"] = json!("elsewhere");
+                }
+            });
+            let (reply, arn) = (model.forward(&sent), "/ExportDescription/ExportArn");
+            if is_of_present {
                 model.remember("export", json!([call.body, reply.body.text(arn)]));
             } else if call.is("PutItem")
                 && let [request, first] = &model.recall("export").list("")[..]

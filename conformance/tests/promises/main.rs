@@ -40,7 +40,7 @@ use lookback_conformance::target::model::Model as ModelTarget;
 use lookback_conformance::tier::Tier;
 use lookback_runner::check::Promise;
 use lookback_runner::report::promises::{Answer, Row};
-use lookback_runner::report::{Judged, RunInfo, TargetReport};
+use lookback_runner::report::{Judged, Outcome, RunInfo, TargetReport, terminal};
 
 use hooks::modified_target::ModifiedTarget;
 use mutant::Layer;
@@ -110,7 +110,7 @@ fn run_with(
     runtime.block_on(results).unwrap()
 }
 
-fn rows(runs: &[CaseResult]) -> Vec<Row> {
+fn report(runs: &[CaseResult]) -> Judged {
     let info = RunInfo {
         target: TargetReport {
             name: "mutant".to_owned(),
@@ -120,11 +120,14 @@ fn rows(runs: &[CaseResult]) -> Vec<Row> {
         },
         profile: "promises".to_owned(),
         took_s: 0.0,
-        repeat: String::new(),
+        repeat: "lookback check".to_owned(),
     };
     let policy = Policy::new(&CORPUS, &Rules::default(), Tier::Wording);
-    let report = Judged::of_results(&CORPUS, runs, &policy, info);
-    report.with_promises(&CORPUS).promises
+    Judged::of_results(&CORPUS, runs, &policy, info)
+}
+
+fn rows(runs: &[CaseResult]) -> Vec<Row> {
+    report(runs).with_promises(&CORPUS).promises
 }
 
 fn sample(promises: &'static [Promise]) -> Vec<&'static str> {
@@ -213,6 +216,41 @@ fn the_paths_without_a_promise_catch_a_lost_item() {
         let failure = run(defect, &[id], Clock::Movable).remove(0).failure;
         assert!(failure.is_some_and(|it| it.has_wrong_items()), "{id}");
     }
+}
+
+#[test]
+fn a_mutant_of_each_path_gets_a_short_story() {
+    let of_promises = [
+        (0, defects::of_the_minute()),
+        (2, defects::of_system_backups()),
+        (4, defects::of_recovery()),
+        (5, defects::of_exports()),
+    ];
+    let of_promises =
+        of_promises.map(|(index, mut all)| (all.remove(0), sample(&Promise::all()[index..=index])));
+    let others = defects::of_other_paths()
+        .into_iter()
+        .zip([vec![INCREMENTAL_CASE], vec![IMPORT_CASE]]);
+    let stories = of_promises.into_iter().chain(others).map(|(defect, ids)| {
+        let mut runs = run(&defect, &ids, Clock::Movable);
+        runs.retain(|it| it.failure.is_some());
+        let (report, layout) = (report(&runs[..1]), Default::default());
+        let text = terminal::of_run(
+            &report,
+            layout,
+            &Outcome::of(&report),
+            false,
+            false,
+            &CORPUS,
+        );
+        let story = text
+            .split("\n\n")
+            .find(|it| it.starts_with("FAIL"))
+            .unwrap();
+        assert!(story.lines().count() <= 15, "{story}");
+        format!("{}:\n{story}\n\n", defect.name)
+    });
+    insta::assert_snapshot!(String::from_iter(stories));
 }
 
 #[test]

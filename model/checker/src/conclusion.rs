@@ -37,7 +37,7 @@ impl Conclusion {
                 .count();
             let inferred_count = violation_count - documented_count;
             let phrase = format!(
-                "{violation_count} found: {documented_count} against the documentation, {inferred_count} against inferred rules"
+                "{violation_count} found: {documented_count} against the contract, {inferred_count} against inferred rules"
             );
             conclusion.violated.push(phrase);
         }

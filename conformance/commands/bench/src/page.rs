@@ -28,6 +28,7 @@ pub(crate) fn render(report: &Report) -> String {
             header {
                 h1 { "Services side by side" }
                 p.quiet { (measurement_conditions) }
+                @if !lookback_command::IS_OPTIMISED { p.bad { "This build of Lookback is not optimised, so these figures mislead." } }
             }
             @if !plottable_curves.is_empty() {
                 section aria-labelledby="curves" {

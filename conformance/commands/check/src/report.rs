@@ -326,7 +326,7 @@ fn case_report(
         view,
         failure: run.failure,
         changes,
-        records: evidence::record_lines(corpus, &case.records),
+
         dimension: case.dimension(),
     })
 }

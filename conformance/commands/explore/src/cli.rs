@@ -7,6 +7,7 @@ mod monitor;
 mod saved;
 mod services;
 
+use std::cell::RefCell;
 use std::panic::AssertUnwindSafe;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -43,6 +44,7 @@ use crate::search::regressions::load_regressions;
 use crate::settings::{CampaignControl, Plan, Settings};
 use args::{ExploreArgs, Focus};
 use monitor::{Monitor, recovery_progress};
+use saved::Failures;
 use services::Service;
 
 /// Words the table of paths as `check` does.
@@ -89,7 +91,9 @@ pub async fn run(args: &ExploreArgs, table_of_paths: TableOfPaths) -> Result<u8,
     let ended = match &args.report {
         Some(path) => Exploration::read(path).and_then(|mut run| {
             run.classify(&matchers);
-            session.report(&mut run, None)
+            let (status, notes) = session.report(&mut run, None)?;
+            session.conclude(&run, Failures::of(&run), None, &notes)?;
+            Ok(status)
         }),
         None => session.explore(matchers).await,
     };
@@ -309,15 +313,17 @@ impl Session<'_> {
         };
         let mut run = Exploration::new(Report::new(run_info, item_results), summary);
         let owned = target.owned.as_ref();
-        let status = self.report(&mut run, owned.and_then(|it| it.location.as_ref()))?;
+        let (status, notes) = self.report(&mut run, owned.and_then(|it| it.location.as_ref()))?;
         let saver = Saver::new(&options, &self.corpus_source, &run);
+        let (failures, mut saved) = (RefCell::new(Failures::of(&run)), Ok(()));
         if !run.items.interrupted {
             let saving = saver.save(&explorer, &pair, &plan, &control.ended, |it| {
-                saved::print_event(args, it)
+                failures.borrow_mut().note(it)
             });
-            monitor.watch(|| saver.progress(), saving).await?;
+            saved = monitor.watch(|| saver.progress(), saving).await;
         }
-        saved::print_rest(args, &saver);
+        self.conclude(&run, failures.into_inner(), Some(&saver), &notes)?;
+        saved?;
         let first = target
             .setup
             .started
@@ -375,12 +381,29 @@ impl Session<'_> {
         Ok((pair, plan))
     }
 
-    /// Prints the report, writes the files that the options name, and returns the exit status.
+    /// Prints the failures and the verdict.
+    fn conclude(
+        &self,
+        run: &Exploration,
+        failures: Failures,
+        saver: Option<&Saver<'_>>,
+        notes: &str,
+    ) -> Result<(), CommandError> {
+        let corpus = crate::save::clauses(&self.corpus_source)?;
+        print(
+            &(failures.text(self.args, &corpus, saver, &run.items.command)
+                + &run.closing()
+                + notes),
+        );
+        Ok(())
+    }
+
+    /// Prints what has run, and writes the files that the options name. Returns the exit status, and the notes below the verdict.
     fn report(
         &mut self,
         run: &mut Exploration,
         location: Option<&Location>,
-    ) -> Result<u8, CommandError> {
+    ) -> Result<(u8, String), CommandError> {
         let args = self.args;
         let is_complete =
             !run.items.interrupted && run.items.lost.is_none() && run.recovery.lost.is_none();
@@ -392,7 +415,10 @@ impl Session<'_> {
         }
         self.gate.set_unseen(self.expectations.unseen(run));
         run.add_to(&mut self.gate);
-        if run.against_baseline.is_none() && run.exit_status() != EXIT_ERROR {
+        if run.against_baseline.is_none()
+            && run.exit_status() != EXIT_ERROR
+            && !run.items.interrupted
+        {
             (self.gate).set_last_lines(run.evidence().last_lines(lookback_command::columns()));
         }
         let mut notes = Vec::new();
@@ -423,7 +449,10 @@ impl Session<'_> {
             notes.push(format!("{MODEL_IS_SUSPECT}\nThe check command of a saved case writes a recording; please send us that with the case.\n"));
         }
         notes.extend(location.map(|it| format!("ran in {it}\n")));
-        print(&((self.table_of_paths)(&run.recovery) + &run.text(&self.known) + &notes.concat()));
+        print(
+            &((self.table_of_paths)(&run.recovery)
+                + &run.opening(args.verbose.then_some(&self.known))),
+        );
         if let Some(path) = &args.json {
             lookback_command::write(path, &Location::add_to_json(location, run.json()))?;
         }
@@ -439,7 +468,7 @@ impl Session<'_> {
                 &args.target_version,
             )?;
         }
-        Ok(run.exit_status())
+        Ok((run.exit_status(), notes.concat()))
     }
 }
 

@@ -7,6 +7,7 @@ pub mod agreement;
 pub mod corpus;
 mod exploration;
 mod recovery;
+mod stories;
 pub mod table;
 
 use std::fmt::Write as _;
@@ -22,39 +23,49 @@ pub use crate::compat::{About, Line};
 
 /// The text report truncates each request and response to this many characters.
 const SHOWN_CHARS_MAX: usize = 600;
-/// The text report shows so many unclassified causes with an example, and names so many more.
-const CAUSES_SHOWN_MAX: usize = 5;
-const CAUSES_NAMED_MAX: usize = 15;
 
 impl Report {
-    /// The causes and the coverage, for a terminal.
-    pub(crate) fn details(&self, known: &KnownCauses) -> String {
+    /// What has run, and what was not judged.
+    pub(crate) fn outline(&self) -> String {
         let mut text = String::new();
-        let counts = self.seen();
         let open_count = self.without_evidence().count();
-        let classified_count = self.causes.len() - self.unjudged().count() - open_count;
-        self.write_heading(&mut text, classified_count);
+        self.write_heading(
+            &mut text,
+            self.causes.len() - self.unjudged().count() - open_count,
+        );
         if open_count > 0 {
             let _ = writeln!(
                 text,
-                "differences from the model: {} without a clause or a record; only --strict counts them",
-                counted(open_count, "further cause")
+                "  differences from the model: {open_count} without a clause or a record; only --strict counts them",
             );
         }
-        for cause_report in self.unjudged().take(CAUSES_SHOWN_MAX) {
-            cause_report.write(&mut text);
+        if let Some(first) = self.gaps.first() {
+            let more = (self.gaps.len() > 1).then(|| format!(", and {} more", self.gaps.len() - 1));
+            let _ = writeln!(text, "  not reached: {first}{}", more.unwrap_or_default());
         }
-        let others = Vec::from_iter(self.unjudged().skip(CAUSES_SHOWN_MAX));
-        if !others.is_empty() {
-            let more = counted(others.len(), "more cause");
+        text
+    }
+
+    /// The causes and the coverage.
+    pub(crate) fn details(&self, known: &KnownCauses) -> String {
+        let (mut text, counts) = (self.outline(), self.seen());
+        for it in self.unjudged() {
+            let (tier, request) = (
+                it.cause.tier().word().to_uppercase(),
+                truncate(it.first().1),
+            );
             let _ = writeln!(
                 text,
-                "\nand {more} (--json has them all), the most severe first:"
+                "\n{tier}: {} (seen {})\n  request   {request}",
+                it.cause.heading(),
+                it.count()
             );
-        }
-        for it in others.iter().take(CAUSES_NAMED_MAX) {
-            let (tier, heading) = (it.cause.tier().word(), it.cause.heading());
-            let _ = writeln!(text, "  {:6}  {tier}: {heading}", it.count());
+            let _ = writeln!(
+                text,
+                "  expected  {}\n  found     {}",
+                truncate(&it.expected),
+                truncate(&it.found)
+            );
         }
         if !counts.is_empty() {
             let _ = writeln!(text, "\nclassified: how often the causes were seen");
@@ -67,17 +78,14 @@ impl Report {
                 let _ = writeln!(text, "  {count:6}  expected, or below --tier");
             }
         }
-        // It says what a pass is worth. Beside many causes, it would push those off the screen.
-        if others.is_empty() {
-            let _ = writeln!(text, "\n{}", self.coverage_text());
-        }
-        for gap in &self.gaps {
+        let _ = writeln!(text, "\n{}", self.coverage_text());
+        for gap in self.gaps.iter().skip(1) {
             let _ = writeln!(text, "  not reached: {gap}");
         }
         text
     }
 
-    fn write_heading(&self, text: &mut String, classified_count: usize) {
+    fn write_heading(&self, text: &mut String, known_count: usize) {
         let rate = self.steps as f64 / self.took_s.max(1e-9);
         let _ = writeln!(
             text,
@@ -86,32 +94,30 @@ impl Report {
             counted(self.programs, "program"),
             self.took_s
         );
-        let rejected = self.steps.saturating_sub(self.accepted);
-        let _ = writeln!(
-            text,
-            "{} accepted, {rejected} rejected; {} answered differently: {} classified, {} not",
-            self.accepted,
-            self.differences,
-            counted(classified_count, "cause"),
-            self.unjudged().count()
-        );
+        if known_count > 0 {
+            let _ = writeln!(
+                text,
+                "  known, expected or below --tier: {}",
+                counted(known_count, "cause")
+            );
+        }
         if self.indeterminate > 0 {
             let _ = writeln!(
                 text,
-                "not compared: {} with a throttle or HTTP 502 to 504",
+                "  not compared: {} with a throttle or HTTP 502 to 504",
                 counted(self.indeterminate, "answer")
             );
         }
         if self.deaths > 0 {
             let _ = writeln!(
                 text,
-                "the service was gone {} and came back",
+                "  the service was gone {} and came back",
                 counted(self.deaths, "time")
             );
         }
         if !self.missing.is_empty() {
             let missing = self.missing.join(", ");
-            let _ = writeln!(text, "the service does not have: {missing}");
+            let _ = writeln!(text, "  the service does not have: {missing}");
         }
     }
 
@@ -144,24 +150,6 @@ impl Report {
             );
         }
         text.trim_end().to_owned()
-    }
-}
-
-impl CauseReport {
-    pub(crate) fn write(&self, text: &mut String) {
-        let cause = &self.cause;
-        let (program, request) = self.first();
-
-        let _ = writeln!(
-            text,
-            "\n{}: {} (seen {}, first in program {program})",
-            cause.tier().word().to_uppercase(),
-            cause.heading(),
-            self.count()
-        );
-        let _ = writeln!(text, "  request   {}", truncate(request));
-        let _ = writeln!(text, "  expected  {}", truncate(&self.expected));
-        let _ = writeln!(text, "  found     {}", truncate(&self.found));
     }
 }
 

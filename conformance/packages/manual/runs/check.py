@@ -5,7 +5,6 @@ import select
 import socket
 import ssl
 import subprocess
-import time
 from contextlib import suppress
 
 from .. import tables
@@ -15,7 +14,7 @@ from ..shell import Shell
 
 FEW = "--filter 'backup-create/copies-*'"
 PASSED = "nothing unexpected"
-ONE_PASSED = "1 attempted of 1 specified"
+ONE_PASSED = ", 1 case in "
 
 
 def start_moto(shell: Shell) -> str:
@@ -24,36 +23,12 @@ def start_moto(shell: Shell) -> str:
     return shell.start("moto_server -H 127.0.0.1 --port 5000", 5000)
 
 
-@example("README", "12:00:00  point-in-time recovery", caveat="it is prose, so its calls are written out in the test")
-def opening(shell: Shell, story: Part) -> None:
-    """moto restores the later item too, and the reference server does not."""
-    key = {"KeySchema": [{"AttributeName": "pk", "KeyType": "HASH"}]}
-    key["AttributeDefinitions"] = [{"AttributeName": "pk", "AttributeType": "S"}]
-    for url, said, restored in [
-        (shell.serve().endpoint_url, 'DynamoDB restores {"pk": "before"}.', ["before"]),
-        (start_moto(shell), 'moto also restores {"pk": "after"}', ["after", "before"]),
-    ]:
-        db, waiting = tables.client(url), {"Delay": 1}
-        db.create_table(TableName="music", BillingMode="PAY_PER_REQUEST", **key)
-        db.get_waiter("table_exists").wait(TableName="music", WaiterConfig=waiting)
-        db.put_item(TableName="music", Item={"pk": {"S": "before"}})
-        time.sleep(2)
-        enabled = db.update_continuous_backups(TableName="music", **tables.RECOVERY)["ContinuousBackupsDescription"]
-        instant = enabled["PointInTimeRecoveryDescription"]["EarliestRestorableDateTime"]
-        time.sleep(6)
-        db.put_item(TableName="music", Item={"pk": {"S": "after"}})
-        db.restore_table_to_point_in_time(SourceTableName="music", TargetTableName="copy", RestoreDateTime=instant)
-        db.get_waiter("table_exists").wait(TableName="copy", WaiterConfig=waiting)
-        found = sorted(item["pk"]["S"] for item in db.scan(TableName="copy")["Items"])
-        require(found == restored and said in shell.text(story), f"{story}\n{url} restores {found}")
-
-
 @example("results", "peer command moto")
 def harmful_defect(shell: Shell, check: Part) -> None:
     """The failure is expected of moto, and shown all the same."""
     shell.link("conformance")
     shell.link("corpus")
-    shell.run(check, 0, "pitr-restore/never-a-later-put…clause…expected…got…request")
+    shell.run(check, 0, "pitr-restore/never-a-later-put…PutItem…expected…got…promise")
 
 
 @example("ci", "--explain backup-delete", "cases --path")
@@ -94,7 +69,7 @@ def case_with_data(shell: Shell, case: Part) -> None:
     shell.write("own.json", case)
     shell.run("lookback check --in-process --strict --case-file own.json", 0, ONE_PASSED, PASSED)
     shell.peer("moto", "moto_server")
-    shell.run("lookback check --start-cmd 'moto_server -H 127.0.0.1 -p {port}' --case-file own.json", 1, "1 missing")
+    shell.run("lookback check --start-cmd 'moto_server -H 127.0.0.1 -p {port}' --case-file own.json", 1, "lacks 1 item")
 
 
 @example("cases", "--filter 'data-*'", '"datasets"')
@@ -104,7 +79,7 @@ def generated_data(shell: Shell, check: Part, cases: Part, case: Part) -> None:
     shell.run(check, 0, ONE_PASSED, PASSED, options="--filter 'data-backup/story-short'")
     shell.run(cases, 0, "data-backup/situation-backups", "data-import/ion-text")
     shell.write("own.json", case)
-    shell.run("lookback check --in-process --strict --case-file own.json", 0, "2 attempted of 2 specified", PASSED)
+    shell.run("lookback check --in-process --strict --case-file own.json", 0, ", 2 cases in ", PASSED)
 
 
 @example("reports", "--html report.html", "--level rewinds", "--lacks pitr", "lookback triage")

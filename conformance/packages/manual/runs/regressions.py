@@ -38,10 +38,11 @@ def track_record(shell: Shell, command: Part) -> None:
             require(reds - left, f"{name} {fixed} has not fixed: {reds}")
 
 
-@example("README", "peer gate", "got worse: UpdateItem")
-def released_regression(shell: Shell, command: Part, output: Part) -> None:
-    """The README shows one row of that table."""
-    shell.compare(gate(shell, shell.text(command).removeprefix(f"{PEER} gate "), 1), output)
+@example("README", "peer gate")
+def released_regression(shell: Shell, command: Part) -> None:
+    """The README has one row of that table."""
+    output = gate(shell, shell.text(command).removeprefix(f"{PEER} gate "), 1)
+    require("got worse: UpdateItem rejects a valid request" in output, f"{command}\nfinds something else")
 
 
 @example("results", "ministack --persistent")
@@ -52,10 +53,6 @@ def defects_under_faults(shell: Shell, ministack: Part, dynalite: Part, roto: Pa
     shell.link("conformance")
     for name, command, seed in [("ministack", ministack, 11321), ("dynalite", dynalite, 31815), ("roto", roto, 4711)]:
         subprocess.run([ROOT / PEER, "install", name], check=True)
-        titles = [
-            f"shrunk to {calls} call…: {title}\n"
-            for emulator, title, calls in rows
-            if emulator == name and not title.endswith(races)
-        ]
+        titles = [f"FAIL  {title}\n" for emulator, title, _ in rows if emulator == name and not title.endswith(races)]
         require(titles, f"{command}\nhas no row")
-        shell.run(command, 1, *titles, options=f"--seed {seed} --regressions {name}")
+        shell.run(command, 1, *titles, options=f"--seed {seed} --regressions {name} --verbose")

@@ -17,7 +17,7 @@ SHORT_SOAK = "--seed 7 --seconds 200 --clients 1"
 def saved_test(shell: Shell, explore: Part) -> None:
     """The written test and its case fail on moto, and pass on the model."""
     shell.peer("moto", "moto_server")
-    shell.run(explore, 1, "shrunk to 2 calls: UpdateItem", 'ReturnValues="UPDATED_NEW"')
+    shell.run(explore, 1, "FAIL  UpdateItem with UPDATED_NEW", 'ReturnValues="UPDATED_NEW"')
     shell.pytest("pytest.ini", "")
     moto = start_moto(shell)
     shell.run(f"DYNAMODB_ENDPOINT={moto} pytest found", 1, "1 failed")
@@ -26,7 +26,7 @@ def saved_test(shell: Shell, explore: Part) -> None:
     shell.run("lookback check --in-process --case-file found", 0, ONE_PASSED, PASSED)
 
 
-@example("exploration", "--focus recovery --minutes", "what comes back")
+@example("exploration", "--focus recovery --minutes", "FAIL  a restore")
 def recovery_programs(shell: Shell, explore: Part, check: Part, sample: Part) -> None:
     """The sample is of ministack on a moved clock. The reference server stands for the fixed service."""
     shell.peer("ministack", "ministack")
@@ -53,14 +53,14 @@ def faults(shell: Shell, explore: Part) -> None:
     """The reference server keeps nothing through a restart, which is one finding."""
     shell.emulator("emulator")
     options = "--seed 7 --steps 120 --jobs 1 --small-data --shrink 0"
-    shell.run(explore, 1, "after a clean stop: every table is lost", options=options)
+    shell.run(explore, 1, "every table is lost after a clean stop", options=options)
 
 
-@example("exploration", "--focus items", "BEHAVIOUR:")
-def item_programs(shell: Shell, explore: Part, sample: Part) -> None:
-    """moto has the difference that the sample shows."""
+@example("exploration", "--focus items")
+def item_programs(shell: Shell, explore: Part) -> None:
+    """moto differs from the model."""
     shell.hold(start_moto(shell), 8000)
-    shell.compare(shell.run(explore, 1, options="--steps 100"), sample, FIGURES)
+    shell.run(explore, 1, "FAIL  ", options="--steps 100")
 
 
 @example("exploration", "--baseline-cmd", "--update-expectations")

@@ -76,7 +76,7 @@ impl fmt::Display for Timetable {
         let mut whole = self.clone();
         whole.end_batch(1);
         whole.add(FRAME.0, FRAME.1);
-        let time = match whole.time.as_secs().div_ceil(60) {
+        let time = match whole.time.as_millis().div_ceil(60_000) {
             minutes @ ..=120 => format!("{minutes} minutes"),
             minutes @ ..=2_880 => format!("{} hours", minutes.div_ceil(60)),
             minutes => format!("{} days", minutes.div_ceil(1_440)),

@@ -73,6 +73,18 @@ pub struct Finding {
     /// For a field that differs from the reference model's. Reports leave it out.
     #[serde(skip)]
     pub assertion: Option<Arc<Assertion>>,
+    /// JSON leaves it out.
+    #[serde(skip)]
+    pub told: Option<Arc<Told>>,
+}
+
+/// The calls that have led to a finding.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Told {
+    /// The example that they were chosen for.
+    pub(crate) sides: (Wanted, Got),
+    /// Each with whether it is only about the item of that example.
+    pub(crate) events: Vec<(lookback_gate::story::Event, bool)>,
 }
 
 /// What tells apart the reads of one step that have the same [`Read`].
@@ -296,6 +308,7 @@ impl Finding {
             parts: Arc::default(),
             aspect: Aspect::default(),
             assertion: None,
+            told: None,
         }
     }
 

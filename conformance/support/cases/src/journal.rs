@@ -1,8 +1,10 @@
 //! What has happened in one attempt at a case, in order.
 //!
 //! The driver only appends to it. Everything else is a function of it: the [`mismatches`], the [`result`] with its verdict, the
-//! [`trail`] by which two builds are compared, the [transcript](crate::transcript) that blame rests on, and a recording.
+//! [`trail`] by which two builds are compared, the [transcript](crate::transcript) that blame rests on, the
+//! [`events`] of a failure's story, and a recording.
 
+mod events;
 pub mod mismatches;
 mod result;
 mod trail;
@@ -27,6 +29,16 @@ pub struct Journal(Vec<(StepId, Fact)>);
 #[derive(Debug)]
 pub enum Fact {
     Call(Call),
+    /// A step is about to send this, as often as it takes.
+    Requested(std::sync::Arc<lookback_client::Request>),
+    /// The error type of its last response, or the ARN of the job that it has started.
+    Responded {
+        error: Option<String>,
+        job: Option<String>,
+    },
+    Waited(f64),
+    /// The service's time, in seconds.
+    ClockShowed(f64),
     /// The name and value of something that was read from a clock, or from the state that cases share.
     Input(String, Value),
     Evidence(Evidence),

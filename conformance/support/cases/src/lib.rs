@@ -53,6 +53,8 @@ pub mod recording;
 pub mod released;
 pub mod resume;
 pub mod run;
+#[doc(hidden)]
+pub mod story;
 mod sync;
 pub mod target;
 mod transcript;

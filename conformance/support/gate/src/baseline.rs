@@ -93,6 +93,9 @@ pub struct Entry {
     /// Whether it is a crash or wrong data at a request that the baseline was never sent.
     #[serde(skip)]
     pub is_grave: bool,
+    /// The calls that lead to the example.
+    #[serde(skip)]
+    pub events: Vec<crate::story::Event>,
 }
 
 impl Entry {
@@ -105,6 +108,7 @@ impl Entry {
             sides: None,
             repeat: None,
             is_grave: false,
+            events: Vec::new(),
         }
     }
 

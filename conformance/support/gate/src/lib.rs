@@ -7,7 +7,7 @@
 //! Without a second build, a command compares its findings with a file of expectations, in a format of its own. `causes` does
 //! that for the commands whose work is random, and which therefore have causes in place of a fixed list of cases.
 //!
-//! Both share the rest: `files` tries the files before the work, `outcome` ranks and words results, and `lines`, `junit` and
+//! Both share the rest: `files` tries the files before the work, `outcome` ranks and words results, and `story`, `lines`, `junit` and
 //! `actions` report them. `folder` finds the cases and saved runs that a user keeps.
 
 #[doc(hidden)]
@@ -30,3 +30,5 @@ pub mod junit;
 pub mod lines;
 #[doc(hidden)]
 pub mod outcome;
+#[doc(hidden)]
+pub mod story;

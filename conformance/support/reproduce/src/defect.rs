@@ -13,7 +13,7 @@ use crate::reproduction::Reproduction;
 use crate::sequence::Sequence;
 use crate::step::{Action, Step};
 use crate::symptom::{Failure, Symptom};
-use crate::{edit, literal};
+use crate::{Trigger, edit, literal};
 
 /// Equal for cases that probably fail for the same reason.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -80,7 +80,16 @@ impl Defect {
             .as_deref()
             .filter(|_| finding.got == Got::Nothing && !check.reads_items())
             .and_then(|it| Some(it.get(1..)?.split_once('/')?.1.to_owned()));
+        let of_requests = BTreeSet::from_iter(
+            sequence
+                .iter()
+                .filter(|it| it.writes_items() || it.reads_items())
+                .flat_map(|it| Trigger::all_of(it.input())),
+        );
         let (symptom, triggers) = match (failure.job_failure(), failure.symptom()) {
+            _ if let (Some(key), None) = (Trigger::key(&of_requests), finding.recovery_path()) => {
+                (format!("{key:?}"), none())
+            }
             _ if let Some(harm) = finding.harm() => (harm.words(), none()),
             (Some((_, words)), _) if has_failed => (
                 format!("{is_export} {words:?}"),

@@ -47,6 +47,14 @@ impl Folder {
         }
     }
 
+    /// Whether only a neighbouring folder of the working directory has this file. pytest cannot collect two of one name.
+    fn has_namesake(&self, file: &str) -> bool {
+        let mut folders = Path::new(".").read_dir().into_iter().flatten().flatten();
+        self.path.is_relative()
+            && !self.path.join(file).exists()
+            && folders.any(|it| it.path().join(file).exists())
+    }
+
     /// Writes the test of a reproduction, unless a file of its name has the same statements. `text` makes the file for a name of
     /// its function, which is that of the file. Returns the path, and what is there.
     ///
@@ -62,6 +70,9 @@ impl Folder {
         if name.ends_with("_test") {
             name += "_fails";
         }
+        if self.has_namesake(&format!("{}_{name}.py", self.prefix)) {
+            name += &format!("_in_{}", snake_case(&self.path.to_string_lossy()));
+        }
         let version = |number| {
             let name = numbered(&name, '_', number);
             (
@@ -71,11 +82,6 @@ impl Folder {
         };
         write_first_free(version, |existing, _| existing.contains(&body))
     }
-}
-
-/// Where the test of this name belongs.
-pub fn test_path(folder: &Path, name: &str) -> PathBuf {
-    folder.join(format!("{COLLECTED}_{}.py", snake_case(name)))
 }
 
 /// Whether Lookback or pytest puts this beside cases, so that nobody takes it for one.

@@ -53,4 +53,5 @@ pub use {
     sequence::case_text,
     shrink::{Limits, NotReproduced, reproduce},
     symptom::Failure,
+    title::request::Trigger,
 };

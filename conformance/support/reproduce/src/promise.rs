@@ -87,6 +87,19 @@ impl Reproduction {
         if let Some(harm) = finding.harm() {
             return harm.clause();
         }
+        // No clause says which attributes `ReturnValues` selects.
+        let selects = self
+            .check()
+            .input()
+            .text("ReturnValues")
+            .is_some_and(|it| it != "ALL_NEW");
+        if selects
+            && finding
+                .pointer()
+                .is_some_and(|it| it.starts_with("/Attributes"))
+        {
+            return None;
+        }
         let first = cited.first()?;
         if self.check().marks.field.is_some() {
             return Some(first);

@@ -1,8 +1,10 @@
 //! The result of shrinking.
 
 use lookback_cases::case::Case;
+use lookback_cases::corpus::Clause;
 use lookback_cases::finding::{Insight, mask_volatile};
 use lookback_cases::words;
+use lookback_gate::story::{Story, plain};
 use serde_json::Value;
 
 use crate::json::Json;
@@ -101,19 +103,29 @@ impl Reproduction {
         }
     }
 
-    /// The lines of a report on how its test runs: whether repeatedly, and with restarts.
-    pub fn note_on_chance(&self) -> String {
-        let chance = (self.runs > 1).then(|| {
-            format!(
-                "  The failure depends on chance, so the test runs {} times.\n",
-                self.runs
-            )
-        });
-        let restarts = (self.sequence.restart_count() > 0).then(|| {
+    /// Its story, apart from the commands. `clause` is the promise that it breaks.
+    pub fn story(&self, clause: Option<&Clause>) -> Story {
+        let mut story = lookback_cases::story::of(&self.failure.0);
+        story.title = self.title();
+        if let Some(message) = self
+            .rejection
+            .as_ref()
+            .filter(|_| self.failure.0.is_wrong_acceptance())
+        {
+            story.fact("because", &plain::names(message));
+        }
+        story.fact("promise", &clause.map(Clause::citation).unwrap_or_default());
+        if self.runs > 1 {
+            story.fact(
+                "flaky",
+                &format!("it depends on chance, so the test runs {} times", self.runs),
+            );
+        }
+        if self.sequence.restart_count() > 0 {
             let name = pytest::RESTART_VARIABLE;
-            format!("  Set {name} to a command that stops the emulator by `kill -$SIGNAL`, and starts it again.\n")
-        });
-        chance.into_iter().chain(restarts).collect()
+            story.fact("note", &format!("for the test, set {name} to a command that stops the emulator by `kill -$SIGNAL`, and starts it again"));
+        }
+        story
     }
 
     /// Its calls as a case that cites no clause.
@@ -172,7 +184,7 @@ impl Reproduction {
         }
     }
 
-    /// The body of its test, for a report. Of a long one, the middle is left out.
+    /// The body of its test, for a page. Of a long one, the middle is left out.
     pub fn outline(&self) -> String {
         const LINES_MAX: usize = 30;
         let body = self.body();

@@ -1,14 +1,16 @@
 //! Says what is wrong in a shrunk case, as a sentence and as the name of its test.
 
+pub mod request;
 mod trigger;
 
-use lookback_cases::finding::{Got, Insight, Mismatch, RecoveryPath, Wanted};
+use lookback_cases::finding::{Got, Insight, Mismatch, RecoveryPath, Tier, Wanted};
 use lookback_cases::words;
 
 use crate::json::{Json, segments};
 use crate::pytest::snake_case;
 use crate::reproduction::Reproduction;
 use crate::step::Step;
+use request::Trigger;
 
 /// The most characters of a name.
 const NAME_CHARS_MAX: usize = 80;
@@ -64,7 +66,24 @@ impl Reproduction {
             && (self.check().operation().is_some() || self.check().is_restart())
     }
 
+    /// The symptom, with what the failing request needs for it.
     fn what(&self) -> String {
+        let (symptom, check) = (self.symptom(), self.check());
+        let start = format!("{} ", self.operation());
+        match symptom
+            .strip_prefix(&start)
+            .filter(|_| self.is_minimal && check.marks.field.is_none())
+        {
+            Some(rest) => format!(
+                "{}{} {rest}",
+                self.operation(),
+                Trigger::phrase(&Trigger::all_of(check.input()))
+            ),
+            None => symptom,
+        }
+    }
+
+    fn symptom(&self) -> String {
         let (finding, check) = (&self.failure.0, self.check());
         if let Some((title, _)) = &check.marks.field {
             return title.clone();
@@ -76,11 +95,10 @@ impl Reproduction {
         };
         let is_repeated =
             |it: &Step| it.input().has("ClientRequestToken") && it.input() == check.input();
-        let field = finding.pointer().into_iter().flat_map(|it| it.rsplit('/'));
         match &finding.insight {
             Some(Insight::Harm(harm)) => harm.words(),
             _ if self.failure_code().is_some() => self.failed_job(),
-            _ if finding.got == Got::OtherFormat => "an export ignores ExportFormat".to_owned(),
+            _ if finding.got == Got::OtherFormat => lookback_cases::story::title(finding),
             _ if check.is_items() && finding.got.reply().is_some() => {
                 let of_table = match finding.recovery_path() {
                     Some(RecoveryPath::Import) => " of an imported table",
@@ -142,12 +160,8 @@ impl Reproduction {
                     Vec::from_iter(part).join(" ")
                 )
             }
-            _ if let Some(field) = { field }.find(|it| it.starts_with(char::is_uppercase))
-                && matches!(finding.got, Got::Value(_))
-                && !matches!(finding.wanted, Wanted::Absent | Wanted::NoSuchMember)
-                && !field.ends_with("Status") =>
-            {
-                format!("{operation} returns a wrong {field}")
+            _ if finding.tier() > Some(Tier::Data) && finding.pointer().is_some() => {
+                lookback_cases::story::title(finding)
             }
             _ => words::cause(finding),
         }

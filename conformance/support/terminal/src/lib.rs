@@ -39,6 +39,6 @@ pub use replace::{discard, replace};
 pub use sanitise::{print_diagnostic, sanitised};
 pub use shard::Shard;
 #[doc(hidden)]
-pub use shell::note_if_unoptimised;
+pub use shell::{IS_OPTIMISED, note_if_unoptimised};
 pub use shell::{program, quote, relative};
 pub use signals::{Signals, listen};

@@ -13,7 +13,8 @@ pub fn quote(text: &str) -> String {
     format!("'{}'", text.replace('\'', r"'\''"))
 }
 
-const IS_OPTIMISED: bool = option_env!("LOOKBACK_UNOPTIMISED").is_none();
+#[doc(hidden)]
+pub const IS_OPTIMISED: bool = option_env!("LOOKBACK_UNOPTIMISED").is_none();
 
 /// Says in one line what a command suffers from a build without optimisation, if this is one.
 #[doc(hidden)]

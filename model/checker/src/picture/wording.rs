@@ -88,7 +88,7 @@ fn three_digits(number: f64) -> String {
 /// Describes how strong the evidence for a violation is.
 pub(super) fn evidence_label(grade: Grade) -> &'static str {
     match grade {
-        Grade::Documented => "against the documentation",
+        Grade::Documented => "against the contract",
         Grade::Inference => "against an inferred rule",
         Grade::Unspecified => "unspecified",
     }

@@ -6,7 +6,8 @@ use proptest::strategy::ValueTree;
 use proptest::test_runner::{RngAlgorithm, TestError, TestRng, TestRunner};
 
 use crate::fixture::*;
-use crate::program::{Tally, program};
+use crate::program::program;
+use crate::program::tally::Tally;
 use crate::service::pitr_property::run;
 
 /// Runs 60 programs and sums their counters. `choices` gives the model's configuration for each seed.
@@ -78,4 +79,32 @@ fn a_failing_program_shrinks_to_few_steps_and_short_gaps() {
     let gaps_us: i64 = shrunk.iter().map(|step| step.gap_us).sum();
     assert!(shrunk.len() <= 3, "{shrunk:?}");
     assert!(gaps_us <= SECOND_US, "{shrunk:?}");
+}
+
+impl Tally {
+    /// Adds the counts field by field.
+    fn plus(self, other: Self) -> Self {
+        Self {
+            writes: self.writes + other.writes,
+            transactions: self.transactions + other.transactions,
+            cancelled_transactions: self.cancelled_transactions + other.cancelled_transactions,
+            expired_items: self.expired_items + other.expired_items,
+            restores: self.restores + other.restores,
+            restores_differing_from_current_table: self.restores_differing_from_current_table
+                + other.restores_differing_from_current_table,
+            rejected_restore_times: self.rejected_restore_times + other.rejected_restore_times,
+            restores_without_recovery: self.restores_without_recovery
+                + other.restores_without_recovery,
+            system_backups_listed: self.system_backups_listed + other.system_backups_listed,
+            system_backups_restored: self.system_backups_restored + other.system_backups_restored,
+            full_length_windows: self.full_length_windows + other.full_length_windows,
+            shortened_windows: self.shortened_windows + other.shortened_windows,
+            backups_restored: self.backups_restored + other.backups_restored,
+            backups_differing_from_request_time: self.backups_differing_from_request_time
+                + other.backups_differing_from_request_time,
+            backups_in_use: self.backups_in_use + other.backups_in_use,
+            deleted_backups: self.deleted_backups + other.deleted_backups,
+            restores_into_original: self.restores_into_original + other.restores_into_original,
+        }
+    }
 }

@@ -4,7 +4,7 @@
 use lookback_reference::{Choices, Settings};
 use proptest::prelude::*;
 
-use crate::fixture::{DAY_US, SECOND_US, START_US};
+use crate::fixture::{DAY_US, START_US};
 use crate::program::{Action, ProgramRunner, Step, When, program};
 
 pub fn run(choices: Choices, program: &[Step]) -> ProgramRunner {

@@ -3,8 +3,7 @@
 
 mod oracle;
 mod run;
-mod tally;
+pub mod tally;
 
 pub use lookback_traffic::recovery::races::{Action, Step, When, program};
 pub use run::ProgramRunner;
-pub use tally::Tally;

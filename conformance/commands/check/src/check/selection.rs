@@ -190,9 +190,18 @@ pub fn find_case<'a>(cases: &'a [Case], id: &str) -> Result<&'a Case, SelectionE
             let is_other_group = id.split('/').next() != Some(case.capability());
             (is_other_group, strsim::levenshtein(&case.id, id))
         });
+        // Reports also print the ids of clauses.
+        let citing = cases.iter().find(|it| it.clause().eq_ignore_ascii_case(id));
+        let citing =
+            citing.or_else(|| cases.iter().find(|it| it.clauses.iter().any(|it| it == id)));
+        let is_near = |it: &&Case| {
+            id.contains('/') || it.id.contains(id) || strsim::levenshtein(&it.id, id) * 2 < id.len()
+        };
         SelectionError::UnknownCase {
             id: id.to_owned(),
-            nearest: nearest.map(|case| case.id.clone()),
+            nearest: citing
+                .or(nearest.filter(is_near))
+                .map(|case| case.id.clone()),
         }
     })
 }

@@ -437,12 +437,13 @@ impl<'a> Check<'a> {
                 print(&traces::text(&history_verdicts));
             }
         }
-        print(&outcome.last_lines(columns()));
-        if self.selection.smoke.is_some() {
-            let spared_count = match results.completion.is_complete() {
-                true => results.case_count.saturating_sub(results.runs.len()),
-                false => 0,
-            };
+        // An interrupted run lacks its results for that reason alone.
+        let is_complete = results.completion.is_complete() && outcome.status != INTERRUPTED;
+        if is_complete {
+            print(&outcome.last_lines(columns()));
+        }
+        if self.selection.smoke.is_some() && is_complete {
+            let spared_count = results.case_count.saturating_sub(results.runs.len());
             print(&profile::left_out_by_smoke(
                 self.selection,
                 self.corpus,

@@ -42,31 +42,26 @@ pub fn render_annotations(report: &Judged) -> String {
     let mut text = String::new();
     for case in unexpected_cases(report).take(ANNOTATIONS_MAX) {
         let title = format!("{} {}", verdict_label(case), case.id);
-        let why = shortened(&explanation(case), CASE_CHARS_MAX);
-        let message = format!("{}\n{why}\n{}", case.title, case.repeat);
+        let message = explanation(case);
         text.push_str(&annotation(&title, &message));
     }
     text
+}
+
+fn explanation(case: &JudgedCase) -> String {
+    match case.verdict {
+        Verdict::Pass => format!(
+            "the expectations say that it does not pass; --update-expectations takes it out of them\n{}",
+            case.repeat
+        ),
+        _ => super::terminal::stories::of_case(case, 1).text(None),
+    }
 }
 
 fn verdict_label(case: &JudgedCase) -> &'static str {
     match case.verdict {
         Verdict::Pass => "passes now",
         verdict => verdict.word(),
-    }
-}
-
-fn explanation(case: &JudgedCase) -> String {
-    if !case.changes.is_empty() {
-        return case.change_lines().join("\n");
-    }
-    match (&case.failure, case.why()) {
-        (Some(failure), _) => crate::words::summary(failure),
-        (None, Some(reason)) => reason,
-        (None, None) => {
-            "the expectations say that it does not pass; --update-expectations takes it out of them"
-                .to_owned()
-        }
     }
 }
 
@@ -167,19 +162,12 @@ fn baseline_changes(changes: &[CaseChange], now: &Judged) -> String {
 }
 
 fn details(case: &JudgedCase) -> String {
-    let why = shortened(&explanation(case), CASE_CHARS_MAX).replace("```", "'''");
-    let records = case.records.iter().map(|it| escape_html(it));
-    let records = String::from_iter(records.map(|it| format!("Record {it}\n\n")));
-    format!(
-        "<details><summary><b>{}</b> {}: {}</summary>\n\n{} ({}, {})\n\n{records}```text\n{why}\n```\n\n```sh\n{}\n```\n\n</details>\n\n",
-        verdict_label(case),
-        case.id,
+    let (title, story) = (
         escape_html(&case.title),
-        escape_html(&case.statement),
-        case.clause,
-        case.strength.words(),
-        case.repeat
-    )
+        explanation(case).replace("```", "'''"),
+    );
+    let summary = format!("<b>{}</b> {}: {title}", verdict_label(case), case.id);
+    format!("<details><summary>{summary}</summary>\n\n```text\n{story}```\n\n</details>\n\n")
 }
 
 fn escape_html(text: &str) -> String {

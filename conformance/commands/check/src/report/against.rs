@@ -95,6 +95,21 @@ pub fn conclude(
         comparison.entries.push(entry);
     }
     comparison.changed_rows = changed_rows(corpus, [&of_baseline, &report]);
+    // The row of the live table counts the rejections of recovery cases only, so it could call a table right that has got worse.
+    let mut worse = suspects
+        .sightings()
+        .into_iter()
+        .filter(|it| it.standing == Standing::Worse);
+    if worse.any(|it| {
+        it.difference
+            .defects
+            .iter()
+            .any(|it| it.finding.is_wrong_rejection())
+    }) {
+        comparison
+            .changed_rows
+            .retain(|it| it.path != super::paths::LIVE_TABLE);
+    }
     let report = report.edited(|view| {
         for case in &mut view.cases {
             if suspects.is_accepted(&case.id) {

@@ -64,12 +64,6 @@ pub(crate) fn citation_lines(corpus: &Corpus, clause: &str, records: &[String]) 
         .collect()
 }
 
-/// One short line for each of `records`, for a report that has no room for sources.
-pub(super) fn record_lines(corpus: &Corpus, records: &[String]) -> Vec<String> {
-    let records = records.iter().filter_map(|id| corpus.records.get(id));
-    Vec::from_iter(records.map(|it| format!("{}: {}", it.id, observation(it))))
-}
-
 /// Some facts only name a situation, whose outcome is among the exact values.
 fn observation(record: &Record) -> String {
     match &record.exact {

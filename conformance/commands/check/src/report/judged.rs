@@ -21,9 +21,6 @@ pub struct Found {
     /// How that differs from its known failure.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<Change>,
-    /// See [`JudgedCase::records`]. A stored report has them in its `evidence`.
-    #[serde(skip)]
-    pub records: Vec<String>,
     /// What the case varies on its path.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dimension: Option<Dimension>,
@@ -35,8 +32,6 @@ pub struct JudgedCase {
     pub view: CaseReport,
     pub failure: Option<Findings>,
     pub changes: Vec<Change>,
-    /// What DynamoDB was recorded to do. A case may demand that beyond its clause.
-    pub records: Vec<String>,
     pub dimension: Option<Dimension>,
 }
 
@@ -72,10 +67,8 @@ impl Judged {
             Some(Found {
                 findings,
                 changes,
-                records,
                 dimension,
             }) => JudgedCase {
-                records,
                 dimension,
                 failure: case.failure.is_some().then_some(findings),
                 view: case.clone(),
@@ -122,13 +115,11 @@ impl Judged {
 pub(super) fn found_in(cases: &[JudgedCase]) -> BTreeMap<String, Found> {
     let found = cases.iter().filter_map(|case| {
         let (findings, changes) = (case.failure.clone()?, case.changes.clone());
-        let records = case.records.clone();
         Some((
             case.id.clone(),
             Found {
                 findings,
                 changes,
-                records,
                 dimension: case.dimension,
             },
         ))

@@ -51,7 +51,7 @@ pub fn render(
         main {
             @match gate {
                 Gate::None => {}
-                Gate::Expectations => { (head::against_expectations(report, outcome)) }
+                Gate::Expectations => { (head::against_expectations(outcome)) }
                 Gate::Baseline(comparison) => { (comparison.section()) }
             }
             (head::header(report, &Row::of_judged(corpus, report), outcome, before, changes.as_deref(), gate))

@@ -402,7 +402,7 @@ impl Cell {
     /// Its class in a page.
     pub fn style(&self) -> &'static str {
         match self.answer {
-            Answer::RightData | Answer::RightForPaths => "good",
+            Answer::RightData | Answer::RightForPaths if self.unjudged.is_empty() => "good",
             Answer::WrongData | Answer::WrongResponses => "bad",
             _ => "quiet",
         }

@@ -88,7 +88,7 @@ impl From<&CaseReport> for JudgedCase {
                 .filter_map(|it| Some(change_of(it, failure.as_ref()?)))
                 .collect(),
             view: view.clone(),
-            records: Vec::new(),
+
             dimension: None,
             failure,
         }
@@ -124,7 +124,7 @@ pub mod terminal {
     /// Renders the report with a given outcome.
     pub fn with_outcome(report: &Report, layout: Layout, outcome: &Outcome) -> String {
         let is_gate = report.cases.iter().any(|case| case.expected.is_some());
-        view::render(&report.into(), layout, outcome, is_gate, None)
+        view::render(&report.into(), layout, outcome, [is_gate, false], None)
     }
 
     /// The violated clause, what was expected and why, what came back, and how to repeat it.

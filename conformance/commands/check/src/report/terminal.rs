@@ -1,9 +1,9 @@
 //! The terminal report, which shows what to do next. The page and the JSON hold everything.
 //!
-//! [`case`]: one case; [`by_cause`]: many cases; [`summary`]: the last lines; [`lines`]: two-column layout.
+//! [`stories`]: the failures in short; [`case`]: one case in full; [`summary`]: the last lines; [`lines`]: two-column layout.
 
-mod by_cause;
 mod case;
+pub(super) mod stories;
 mod summary;
 
 use comfy_table::{CellAlignment, Table, presets};
@@ -15,10 +15,10 @@ use super::{Figures, Judged, JudgedCase, Outcome, actions, causes};
 use crate::corpus::Corpus;
 use crate::expectations::Standing;
 use crate::run::Verdict;
-use crate::tier::Tier;
 pub(super) use case::details_of;
 pub use case::headline;
 use lookback_gate::lines::{self, Lines};
+use lookback_gate::story;
 pub(super) use summary::repairs;
 
 // Former names, kept for compatibility.
@@ -27,36 +27,17 @@ pub use crate::compat::laid_out;
 
 /// The length limit of requests and responses, in characters. The other formats show more.
 const SHOWN_CHARS_MAX: usize = 600;
-/// How many ids of unexpected cases, and of inconclusive ones, are listed at the end.
-const IDS_MAX: usize = 20;
-/// How many root causes of failures are listed. Causes of wrong data are always listed, and a verbose report lists all.
-const CAUSES_MAX: usize = 15;
 /// How many lines stand below a row of the table of paths.
 const REMARKS_MAX: usize = 3;
 
-/// Up to this many cases are shown in full. More are shown by cause.
+/// Up to this many failures are all named, even if they have one cause.
 #[doc(hidden)]
 pub const FEW_CASES: usize = 5;
-/// What the tables of a smoke run leave of 100 lines for cases in full.
-const FULL_LINES_MAX: usize = 35;
-/// The length limit of a report by cause. It leaves room, within 100 lines, for what `check` prints around the report.
-const LINES_MAX: usize = 88;
-
-/// How much a report says besides the cases that need attention.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Form {
-    /// All totals and causes: for a run with few failures, and on request.
-    Full,
-    /// The main totals: for a run with many failures.
-    Short,
-    /// Only what has changed: for a run against expectations.
-    Gate,
-}
 
 /// How a report is laid out.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Layout {
-    /// Whether expected failures are also shown in full.
+    /// Whether every failure is shown in full, expected ones too, and all totals.
     pub verbose: bool,
     /// The width at which lines wrap, if any. Commands never wrap, so that they can be copied.
     pub columns: Option<usize>,
@@ -64,28 +45,36 @@ pub struct Layout {
     pub groups: bool,
 }
 
-/// Renders the report with the table of paths. `is_gate`: expectations decide the outcome.
+/// Renders the report with the table of paths. `is_gate`: expectations decide the outcome. `names_cases`: known
+/// failures are told too.
 #[doc(hidden)]
 pub fn of_run(
     report: &Judged,
     layout: Layout,
     outcome: &Outcome,
     is_gate: bool,
+    names_cases: bool,
     corpus: &Corpus,
 ) -> String {
     let paths = Row::of_judged(corpus, report);
-    render(report, layout, outcome, is_gate, Some(&paths))
+    render(
+        report,
+        layout,
+        outcome,
+        [is_gate, names_cases],
+        Some(&paths),
+    )
 }
 
 pub(super) fn render(
     report: &Judged,
     layout: Layout,
     outcome: &Outcome,
-    is_gate: bool,
+    [is_gate, names_cases]: [bool; 2],
     paths: Option<&Row>,
 ) -> String {
     let mut cases = causes::cases_in_fix_order(report);
-    cases.retain(|case| match (layout.verbose, is_gate) {
+    cases.retain(|case| match (layout.verbose || names_cases, is_gate) {
         (true, _) => case.standing != Standing::Expected || case.verdict != Verdict::Pass,
         (false, true) => case.needs_attention() && case.standing != Standing::Weak,
         (false, false) => case.needs_attention(),
@@ -93,57 +82,42 @@ pub(super) fn render(
     if is_gate {
         cases.sort_by_key(|case| !case.needs_attention());
     }
-    let line_count = || {
-        cases
-            .iter()
-            .map(|it| in_full(it, layout).lines().count())
-            .sum::<usize>()
-    };
-    let is_first_look = report.profile.starts_with("smoke") && !is_gate;
-    let are_few = cases.len() <= FEW_CASES && !(is_first_look && line_count() > FULL_LINES_MAX);
-    let shows_each = layout.verbose || are_few;
-    let form = match (is_gate && !layout.verbose, shows_each) {
-        (true, _) => Form::Gate,
-        (false, true) => Form::Full,
-        (false, false) => Form::Short,
-    };
     let is_selection = report.profile.starts_with("selection");
-    let head = match form {
-        Form::Gate => what_got_worse(report, &cases, layout),
-        Form::Full if is_selection || is_gate => String::new(),
-        _ => paths.map_or_else(String::new, |it| table_of_paths(it, report)),
+    let head = match paths {
+        _ if is_gate && !layout.verbose => what_got_worse(report, &cases, layout),
+        // A table says no more than the story of a single case.
+        Some(paths) if !(is_gate || is_selection && report.cases.len() == 1) => {
+            table_of_paths(paths, report)
+        }
+        _ => String::new(),
     };
-    let mut foot = summary::render(report, outcome, layout, form, paths);
-    if form == Form::Full {
-        let causes = causes_section(report, layout).map(|it| it + "\n");
+    let foot = summary::render(report, outcome, layout, is_gate, paths);
+    let entry = |title: &str, body: &str| match layout.groups {
+        true => actions::group(title, body),
+        false => lines::wrapped(title, 6, layout.columns) + body,
+    };
+    if layout.verbose {
+        let in_full = |it: &JudgedCase| {
+            entry(
+                &headline(it),
+                &case::render(it, SHOWN_CHARS_MAX, layout.columns),
+            ) + "\n"
+        };
         let table = sanitised(&format!("{}\n\n", table(report)));
-        foot = table + &causes.unwrap_or_default() + &foot;
-        if outcome.status != 0 {
-            foot += &sanitised(&list_failing_ids(report));
-        }
+        let body = String::from_iter(cases.iter().map(|it| in_full(it)));
+        return head + &body + &table + &foot;
     }
-    let body = match shows_each {
-        true => String::from_iter(cases.iter().map(|case| in_full(case, layout) + "\n")),
-        false => {
-            let lines_max =
-                LINES_MAX.saturating_sub(head.lines().count() + foot.lines().count() + 1);
-            let blocked_ids = &paths.map(|it| it.blocked_ids(report)).unwrap_or_default();
-            let causes = by_cause::render(&cases, blocked_ids, lines_max, layout.columns);
-            format!("fix first\n{causes}")
-        }
-    };
-    head + &body + &foot
-}
-
-fn in_full(case: &JudgedCase, layout: Layout) -> String {
-    let rendered = match case.changes.is_empty() {
-        false if !layout.verbose => case::render_changes(case, layout.columns),
-        _ => case::render(case, SHOWN_CHARS_MAX, layout.columns),
-    };
-    match layout.groups {
-        true => actions::group(&headline(case), &rendered),
-        false => lines::wrapped(&headline(case), 6, layout.columns) + &rendered,
-    }
+    let blocked_ids = paths.map(|it| it.blocked_ids(report)).unwrap_or_default();
+    // No fix of a failure explains the cases without a finding, so they are never left out.
+    let lists = stories::of(&cases, &blocked_ids).map(|stories| {
+        story::listing(
+            &stories,
+            "--verbose and --html FILE show all",
+            layout.columns,
+            |it| entry(&it.title, &it.body(layout.columns)),
+        )
+    });
+    head + &lists.concat() + &foot
 }
 
 /// For the live table and each recovery path, whether the right data comes back.
@@ -235,57 +209,6 @@ pub fn table(report: &super::Report) -> Table {
         column.set_cell_alignment(CellAlignment::Right);
     }
     table
-}
-
-/// The causes of the failures, known ones included, each with one of its cases; `None` if fewer than two cases fail.
-fn causes_section(report: &Judged, layout: Layout) -> Option<String> {
-    let causes = causes::of(&report.cases);
-    let data_causes = causes
-        .iter()
-        .filter(|cause| cause.tier == Tier::Data)
-        .count();
-    let count_max = if layout.verbose {
-        causes.len()
-    } else {
-        data_causes.max(CAUSES_MAX)
-    };
-    let mut lines = Lines::new(2, 9, layout.columns);
-    for cause in causes.iter().take(count_max) {
-        lines.line(
-            cause.tier.word(),
-            &format!("{} ({})", cause.title, cause.count_summary()),
-        );
-        let selector = super::judged::selector(&report.cases, cause.cases.first()?);
-        lines.command("", &format!("  {selector}"));
-    }
-    if let Some(more @ 1..) = causes.len().checked_sub(count_max) {
-        lines.line(
-            "",
-            &format!(
-                "and {}; --html and --verbose list all",
-                counted(more, "more cause")
-            ),
-        );
-    }
-    (report.figures.fail + report.figures.fail_weak > 1)
-        .then(|| format!("fix first\n{}", lines.text()))
-}
-
-/// Lists the cases that caused a non-zero exit status, other than repairs.
-fn list_failing_ids(report: &Judged) -> String {
-    let mut lines = Vec::new();
-    for standing in [Standing::Unexpected, Standing::Unsettled] {
-        let cases = causes::cases_in_fix_order(report).into_iter();
-        let cases: Vec<_> = cases
-            .filter(|case| case.standing == standing && !case.is_repair())
-            .collect();
-        let listed = cases.iter().take(IDS_MAX);
-        lines.extend(listed.map(|case| format!("  {:<13} {}\n", case.verdict.word(), case.id)));
-        if let Some(more) = cases.len().checked_sub(IDS_MAX).filter(|more| *more > 0) {
-            lines.push(format!("  and {more} more, above\n"));
-        }
-    }
-    lines.concat()
 }
 
 #[cfg(test)]

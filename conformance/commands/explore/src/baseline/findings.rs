@@ -7,6 +7,8 @@ use lookback_cases::tier::Tier;
 use lookback_cases::words;
 use lookback_gate::baseline::{Badness, Sides, Standing};
 
+use lookback_gate::story::Event;
+
 use super::accept;
 use super::build::{Run, Sample};
 use crate::judge::items::difference::Kind;
@@ -29,6 +31,7 @@ pub(super) struct Loss {
     pub place: String,
     pub clause: Option<String>,
     pub sides: Sides,
+    pub events: Vec<Event>,
     /// Whether the other run has a result of the check.
     pub is_compared: bool,
     /// For an item program, the first wrong place.
@@ -52,6 +55,7 @@ impl Loss {
                 change: truncate(found),
             },
             is_compared: true,
+            events: Vec::new(),
             difference: None,
         }
     }
@@ -70,6 +74,7 @@ impl Loss {
         );
         Self {
             step: finding.step.index,
+            events: lookback_cases::story::events(&finding),
             clause: clause.map(str::to_owned),
             name: cause.name(),
             ..Self::new(title, &words::step(&finding), sides.map(String::as_str))

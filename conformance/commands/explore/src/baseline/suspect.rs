@@ -113,7 +113,7 @@ impl Loss {
         if standing == Standing::Better {
             std::mem::swap(&mut sides.baseline, &mut sides.change);
         }
-        entry.sides = Some(sides);
+        (entry.sides, entry.events) = (Some(sides), self.events.clone());
         let saved = match sample {
             Sample::Case { case, program } if program.is_none() => case.id.as_str(),
             _ => "",

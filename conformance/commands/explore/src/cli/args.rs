@@ -192,6 +192,9 @@ pub struct ExploreArgs {
     /// Also fail for differences from the model that no clause or record supports
     #[arg(long, help_heading = KNOWN)]
     pub(crate) strict: bool,
+    /// Print every cause with its raw request and responses, and what the run has reached
+    #[arg(long, short)]
+    pub(crate) verbose: bool,
     /// A feature or operation that the service does not offer, such as system-backups (docs/reports.md); may be repeated
     #[arg(long, value_name = "NAME", value_delimiter = ',', help_heading = RECOVERY)]
     pub lacks: Vec<String>,

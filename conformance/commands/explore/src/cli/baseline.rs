@@ -11,7 +11,7 @@ use lookback_command::{
     print_verbatim,
 };
 use lookback_gate::baseline::{Comparison, Entry, Files, Standing};
-use lookback_gate::lines::Lines;
+use lookback_gate::story::Story;
 use lookback_service::baseline::{creates_no_table, of_baseline};
 use lookback_service::owned::supervise;
 
@@ -236,10 +236,15 @@ impl Session<'_> {
                 facts.push(("shrunk to".to_owned(), text));
                 facts.push(("test".to_owned(), self.args.pytest_command(test)));
             }
-            let (repeat, mut lines) = (self.args.check_command(path), Lines::new(2, 9, None));
-            facts.iter().for_each(|(label, it)| lines.line(label, it));
-            lines.command("repeat", &repeat);
-            print(&format!("\nsaved: {title}\n{}", lines.text()));
+            let mut story = test.as_ref().map_or_else(
+                || Story::new(Default::default(), title),
+                |it| it.0.story(None),
+            );
+            let repeat = self.args.check_command(path);
+            test.iter()
+                .for_each(|it| story.command("test", &self.args.pytest_command(&it.1)));
+            story.command("repeat", &repeat);
+            print(&format!("\nsaved: {}", story.text(columns())));
             let mut entries = comparison.entries.iter_mut();
             if let Some(entry) =
                 entries.find(|it| it.standing == Standing::Worse && it.title == *title)

@@ -30,16 +30,11 @@ impl Exploration {
             }
         }
         for report in &items.causes {
-            let mut example = String::new();
-            report.write(&mut example);
-            example += &items.command;
-            let cause = report.cause.to_string();
-            gate.add(
-                "items",
-                &cause,
-                status(report.judged.is_none()),
-                example.trim_start(),
+            let (cause, example) = (
+                report.cause.to_string(),
+                report.story().text(None) + &items.command,
             );
+            gate.add("items", &cause, status(report.judged.is_none()), &example);
         }
         let essential = self.not_compared();
         for reason in essential
@@ -65,16 +60,27 @@ impl Exploration {
         }
     }
 
-    /// The report for a terminal.
+    /// The report for a terminal, with every cause.
     pub fn text(&self, known: &KnownCauses) -> String {
+        self.opening(Some(known)) + &self.closing()
+    }
+
+    /// What has run. With the `known` causes, also every cause and what was reached.
+    pub(crate) fn opening(&self, known: Option<&KnownCauses>) -> String {
         let items = &self.items;
-        let mut sections = vec![format!(
-            "{} against {}, seed {}\n{}",
-            items.target, items.against, items.seed, self.recovery
-        )];
-        if items.programs > 0 {
-            sections.push(items.details(known));
-        }
+        let (of_recovery, of_items) = match known {
+            Some(known) => (self.recovery.to_string(), items.details(known)),
+            None => (format!("{:#}", self.recovery), items.outline()),
+        };
+        let of_items = if items.programs > 0 { &of_items } else { "" };
+        format!(
+            "{} against {}, seed {}\n{of_recovery}{of_items}\n",
+            items.target, items.against, items.seed
+        )
+    }
+
+    pub(crate) fn closing(&self) -> String {
+        let items = &self.items;
         let mut closing_lines: Vec<String> = self
             .not_compared()
             .iter()
@@ -91,13 +97,12 @@ impl Exploration {
                 .interrupted
                 .then(|| "ended early: it was interrupted\n".to_owned()),
         );
-        sections.push(format!(
+        format!(
             "{}verdict: {}\nagain: {}\n",
             closing_lines.concat(),
             self.outcome().1,
             items.command
-        ));
-        sections.join("\n")
+        )
     }
 
     /// The report as JSON.

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use lookback_command::counted;
-use lookback_reproduce::replay::Listing;
+use lookback_reproduce::replay::{Listing, Outcome};
 
 use super::truncate;
 use crate::judge::recovery::Summary;
@@ -11,15 +11,18 @@ use crate::judge::recovery::Summary;
 /// The most pairs that were not reached, entries of `not_compared`, and `leftovers` that the text report lists.
 const LISTED_MAX: usize = 5;
 
-/// More wrong fields get one line each, so that they do not bury lost data.
-const DETAILED_FIELDS_MAX: usize = 8;
-
+/// The alternate form leaves out the causes, and what was reached.
 impl fmt::Display for Summary {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.replayed > 0 {
             let (heading, cases) = (
                 &format!("saved cases: {} replayed", self.replayed),
-                &self.saved_cases,
+                &Vec::from_iter(
+                    self.saved_cases
+                        .iter()
+                        .filter(|it| !out.alternate() || it.outcome != Outcome::New)
+                        .cloned(),
+                ),
             );
             write!(out, "{}", Listing { heading, cases })?;
         }
@@ -52,47 +55,63 @@ impl fmt::Display for Summary {
                 .map(|(it, count)| counted(*count, it.noun()));
             writeln!(out, "  faults: {}", Vec::from_iter(counts).join(", "))?;
         }
+        let mut unreached = Vec::new();
+        if out.alternate() {
+            let features = Vec::from_iter(self.left_out.keys().cloned()).join(", ");
+            let expected = self.findings.iter().filter(|it| !it.is_new).count();
+            if !features.is_empty() {
+                writeln!(out, "  left out: {features} (--verbose says why)")?;
+            }
+            if expected > 0 {
+                writeln!(
+                    out,
+                    "  expected, or below --tier: {}",
+                    counted(expected, "cause")
+                )?;
+            }
+        } else {
+            unreached = self.write_details(out)?;
+        }
+        for (heading, lines) in [
+            ("not reached", &unreached),
+            ("not compared", &self.not_compared),
+            ("not deleted", &self.leftovers),
+        ] {
+            let mut seen = std::collections::BTreeSet::new();
+            let lines = Vec::from_iter(lines.iter().filter(|it| seen.insert(*it)));
+            for line in lines.iter().take(LISTED_MAX) {
+                writeln!(out, "  {heading}: {}", truncate(line))?;
+            }
+            if lines.len() > LISTED_MAX {
+                writeln!(
+                    out,
+                    "  and {} more (--json has them all)",
+                    lines.len() - LISTED_MAX
+                )?;
+            }
+        }
+        self.lost
+            .iter()
+            .try_for_each(|reason| writeln!(out, "\nended early: {reason}"))
+    }
+}
+
+impl Summary {
+    /// Writes every cause and what came back. Returns what was not reached.
+    fn write_details(&self, out: &mut fmt::Formatter<'_>) -> Result<Vec<String>, fmt::Error> {
         for (feature, reason) in &self.left_out {
             writeln!(out, "  left out: {feature} ({})", truncate(reason))?;
         }
-        let new = self.findings.iter().filter(|it| it.is_new);
-        let has_many_fields =
-            new.clone().filter(|it| it.is_of_field()).count() > DETAILED_FIELDS_MAX;
-        let (fields, detailed): (Vec<_>, Vec<_>) =
-            new.partition(|it| has_many_fields && it.is_of_field());
-        for finding in detailed {
-            let clause = if finding.clause.is_empty() {
-                String::new()
-            } else {
-                format!(", {}", finding.clause)
-            };
+        for finding in self.findings.iter().filter(|it| it.is_new) {
+            let joint = if finding.clause.is_empty() { "" } else { ", " };
             writeln!(
                 out,
-                "\n{}: {} (seen {}{clause})\n  {}",
+                "\n{}: {} (seen {}{joint}{})\n  {}",
                 finding.tier.word().to_uppercase(),
                 finding.heading.as_ref().unwrap_or(&finding.cause),
                 finding.count,
+                finding.clause,
                 truncate(&finding.detail)
-            )?;
-        }
-        if has_many_fields {
-            writeln!(
-                out,
-                "\nwrong fields of recoveries (--json has their values):"
-            )?;
-        }
-        for finding in fields {
-            writeln!(
-                out,
-                "  {:6}  {} ({})",
-                finding.count, finding.cause, finding.clause
-            )?;
-        }
-        if self.has_new_findings() && !self.broken_features.is_empty() {
-            let names = Vec::from_iter(self.broken_features.iter().cloned()).join(",");
-            writeln!(
-                out,
-                "\nhint: these features fail even with plain items; declare those that the service does not offer:\n  --lacks {names}"
             )?;
         }
         if self.findings.iter().any(|it| !it.is_new) {
@@ -124,24 +143,6 @@ impl fmt::Display for Summary {
                 "  in {right} of {all} pairs of situation and path ({tried} tried)"
             )?;
         }
-        for (heading, lines) in [
-            ("not reached", &unreached),
-            ("not compared", &self.not_compared),
-            ("not deleted", &self.leftovers),
-        ] {
-            for line in lines.iter().take(LISTED_MAX) {
-                writeln!(out, "  {heading}: {}", truncate(line))?;
-            }
-            if lines.len() > LISTED_MAX {
-                writeln!(
-                    out,
-                    "  and {} more (--json has them all)",
-                    lines.len() - LISTED_MAX
-                )?;
-            }
-        }
-        self.lost
-            .iter()
-            .try_for_each(|reason| writeln!(out, "\nended early: {reason}"))
+        Ok(unreached)
     }
 }

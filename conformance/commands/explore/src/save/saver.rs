@@ -162,10 +162,18 @@ impl<'a> Saver<'a> {
         (&self.drafts.folder.path, self.drafts.count())
     }
 
+    /// The file of the case that stands for a cause, and its clause.
+    pub(crate) fn case_of(&self, cause: &str) -> Option<(std::path::PathBuf, String)> {
+        let name = self.drafts.name_of(cause)?;
+        let entries = self.drafts.entries();
+        let entry = entries.get(&name)?;
+        Some((entry.path()?.to_owned(), entry.case.clause().to_owned()))
+    }
+
     /// The findings to work on, each with whether it is shrunk.
     fn work(&self) -> Vec<(Open<'a>, bool)> {
         let mut selected = self.selected.clone();
-        selected.sort_by_key(|it| it.cost());
+        selected.sort_by_key(|it| (it.rank(), it.cost()));
         // Whoever asks for no shrinking gets the tests of the regressions as they are, unless tries cost money.
         let options = self.options;
         let wants_all =
@@ -348,7 +356,7 @@ impl<'a> Saver<'a> {
         gate: &Gate,
         observe: &dyn Fn(Event<'_>),
     ) -> Result<(), CommandError> {
-        let (cause, drafts) = (&open.heading(), &self.drafts);
+        let (cause, drafts) = (&open.cause(), &self.drafts);
         let is_regression = open.is_documented()
             && matches!(
                 shrinking,

@@ -182,7 +182,21 @@ impl Explorer {
             let detail = format!("{}: {}", case.id, explanation(&run));
             let (outcome, cause) = match (&run.failure, run.verdict) {
                 (Some(failure), _) => {
-                    let (finding, is_same) = self.replayed(case, failure, detail, drafts);
+                    let (mut finding, is_same) = self.replayed(case, failure, detail, drafts);
+                    let own = own_failure(None, failure)
+                        .filter(|_| is_same)
+                        .map(|it| it.0);
+                    let shown = own.or(failure.first().cloned());
+                    // The title of a shrunk case names its trigger. One that fails in another way gets the words for that.
+                    let title = case
+                        .found()
+                        .filter(|it| it.shrunk)
+                        .map(|_| case.title.clone());
+                    finding.heading = match is_same {
+                        true => title.or(finding.heading),
+                        false => shown.as_ref().map(lookback_cases::story::title),
+                    };
+                    finding.replayed = shown.map(|it| (case.id.clone(), it.into()));
                     let merged = case
                         .found()
                         .into_iter()

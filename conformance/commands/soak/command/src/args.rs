@@ -117,6 +117,9 @@ pub struct SoakArgs {
     /// Write the run as a page: its timeline, its figures, and pictures of its violations
     #[arg(long, value_name = "FILE")]
     pub html: Option<PathBuf>,
+    /// Also print the latencies, the rules that were applied, and a timeline of the first violations
+    #[arg(long, short)]
+    pub(crate) verbose: bool,
     /// Write figures, notes and the verdict as JSON
     #[arg(long, value_name = "FILE")]
     pub json: Option<PathBuf>,

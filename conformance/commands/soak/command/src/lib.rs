@@ -328,7 +328,7 @@ fn write_reports(
     if has_faults {
         evidence.add(FAULTS, report.coverage_of_faults());
     }
-    print(&report::text(report));
+    print(&report::text(report, args.verbose));
     gate.set_last_lines(evidence.last_lines(columns()));
     if let Some((path, json)) = json {
         write_report(path, &Location::add_to_json(location, json))?;

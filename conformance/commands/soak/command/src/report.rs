@@ -5,8 +5,9 @@ use std::fmt::Write;
 
 use comfy_table::{CellAlignment, Table, presets};
 use lookback_checker::history::{Header, Stats};
-use lookback_command::counted;
+use lookback_command::{columns, counted};
 use lookback_gate::baseline::Comparison;
+use lookback_gate::story;
 use lookback_soak::Report;
 use lookback_soak::artefact::Notes;
 use lookback_verdict::CheckedHistory;
@@ -35,7 +36,7 @@ fn checked_history(report: &Report) -> CheckedHistory {
 }
 
 /// The report for the terminal.
-pub fn text(report: &Report) -> String {
+pub fn text(report: &Report, is_verbose: bool) -> String {
     let stats = &report.stats;
     let mut text = String::new();
     let mut line = |name: &str, value: &str| {
@@ -112,13 +113,23 @@ pub fn text(report: &Report) -> String {
     } else if report.recorded.interrupted {
         line("ended", "early: what came after is not known");
     }
-    text.push_str(&latency_table(stats));
-    let verdict_text = shown::text(
-        &checked_history(report),
-        &report.conclusion(),
-        DETAILED_VIOLATIONS_MAX,
-        false, // Diagrams are not limited to ASCII.
-    );
+    let mut checked = checked_history(report);
+    if is_verbose {
+        text.push_str(&latency_table(stats));
+    } else {
+        let stories = story::listing(&report.stories(), "--json has all", columns(), |it| {
+            it.text(columns())
+        });
+        text += &format!("{}{stories}", if stories.is_empty() { "" } else { "\n" });
+        checked.verdict.rules.clear();
+    }
+    let diagrams_max = if is_verbose {
+        DETAILED_VIOLATIONS_MAX
+    } else {
+        0
+    };
+    // Diagrams are not limited to ASCII.
+    let verdict_text = shown::text(&checked, &report.conclusion(), diagrams_max, false);
     let _ = writeln!(text, "{}{}", verdict_text.trim_end(), report.not_counted());
     let _ = writeln!(text, "{:<9} {}", "again", report.command);
     text
@@ -229,7 +240,7 @@ pub(super) mod tests {
 
     #[test]
     fn the_text_shows_load_notes_and_verdict() {
-        insta::assert_snapshot!(text(&example()));
+        insta::assert_snapshot!(text(&example(), true));
     }
 
     #[test]
@@ -271,7 +282,13 @@ pub(super) mod tests {
 
         let failed = report_of("1", 8);
         let worst = "The files of an export contradict each other: a data file is not as it is listed (8 times)";
-        assert!(text(&failed).lines().nth(1).unwrap().ends_with(worst));
+        assert!(
+            text(&failed, false)
+                .lines()
+                .nth(1)
+                .unwrap()
+                .ends_with(worst)
+        );
         assert!(failed.html(None).contains(&format!("<h1>{worst}</h1>")));
         assert!(
             failed

@@ -188,7 +188,7 @@ mod tests {
         let history = lookback_checker::history::read(lost_write).unwrap();
         example.verdict = lookback_checker::judge(&history, &example.contract, &Default::default());
         name_statements(&mut example);
-        for text in [report::text(&example), example.html(None)] {
+        for text in [report::text(&example, true), example.html(None)] {
             assert!(
                 text.contains(": UPSERT {") && text.contains("SELECT *"),
                 "{text}"

@@ -1,6 +1,8 @@
 //! Ranks what a run has found by the harm that it does to a user's data.
 
+use lookback_checker::history::Entry;
 use lookback_checker::verdict::{Rule, Violation};
+use lookback_gate::story::{Event, Severity, Story, plain};
 
 use super::Report;
 use crate::artefact::Notes;
@@ -49,7 +51,55 @@ impl Report {
                     .to_owned(),
             )
         };
-        self.worst_outside_history().or_else(of_history)
+        self.worst_outside_history()
+            .or_else(of_history)
+            .map(|it| plain::names(&it))
+    }
+
+    /// The violations of the history, each with the facts of its witness.
+    #[doc(hidden)]
+    pub fn stories(&self) -> Vec<Story> {
+        let start_us = self
+            .recorded
+            .history
+            .entries
+            .iter()
+            .find_map(|it| match it {
+                Entry::Call(call) => Some(call.at_us),
+                _ => None,
+            });
+        let stories = self.verdict.violations.iter().map(|violation| {
+            let (witness, is_of_data) =
+                (&violation.witness, Harm::of(violation) < Harm::WrongReport);
+            let severity = if is_of_data {
+                Severity::WrongItems
+            } else {
+                Severity::Field
+            };
+            let mut story = Story::new(
+                severity,
+                format!("FAIL  {}", plain::names(witness.headline())),
+            );
+            story.events.extend(witness.facts.iter().map(|it| Event {
+                at_s: it.shown_us.0.saturating_sub(start_us.unwrap_or(0)).max(0) as u64 / 1_000_000,
+                operation: it.lane.clone(),
+                details: plain::text(&it.what),
+            }));
+            story.events.sort_by_key(|it| it.at_s);
+            story.fact("seen", &plain::text(witness.details()));
+            let clauses = String::from_iter(violation.clauses.iter().map(|it| format!("{it}, ")));
+            story.fact(
+                "promise",
+                &format!(
+                    "{} ({clauses}contract {})",
+                    violation.about(),
+                    self.contract.name
+                ),
+            );
+            story.command("repeat", &self.command);
+            story
+        });
+        stories.collect()
     }
 
     /// An outage or a lost table, or else the most frequent failure of a backup, restore, export or read, unless the history shows wrong

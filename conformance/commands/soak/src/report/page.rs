@@ -43,58 +43,59 @@ pub(super) fn render(
         }
     );
     let body = html! {
-        main {
-            @if let Some(comparison) = comparison { (comparison.section()) }
-            header {
-                @if comparison.is_some() {
-                    h2 { "The first run of the change, with the defects that the baseline has too" }
-                } @else {
-                    h1 { (headline(report)) }
-                }
-                p { (conclusion.sentence()) (report.not_counted()) }
-                @if verdict.decided.artefacts > 0 { p { "Decided: " (verdict.decided) "." } }
-                p.quiet { (report.about) ", by the contract " (report.contract.name) }
-                dl.figures {
-                    (figure("Violations", violation_count, "in the history", violation_count > 0))
-                    @if failure_count > 0 { (figure("Failed", failure_count.into(), "backups, restores, exports or reads", true)) }
-                    @if lost_count > 0 { (figure("Lost", lost_count, "tables that were never deleted", true)) }
-                    (figure("Calls", stats.calls, &format!("{:.0} each second", stats.calls as f64 / report.took_s.max(0.001)), false))
-                    (figure("Backups, restores, exports", recovered_datasets, &format!("with {}", counted(stats.artefact_items, "item")), false))
-                    (figure("Faults", faults, "injected", false))
-                }
-            }
-            @if let Some(outage) = &report.outage { p { "The run ended early: " (outage.kind) "." } pre { (outage.output.join("\n")) } }
-            @if !wrong_items.is_empty() {
-                h2 { "Wrong items" }
-                ul {
-                    @for wrong in wrong_items.iter().take(LISTED_MAX) { li { (wrong) } }
-                    @if wrong_items.len() > LISTED_MAX { li { "and " (wrong_items.len() - LISTED_MAX) " more: --json has all" } }
-                }
-            }
-            (note_list("Failed", &report.recorded.notes.contradictions))
-            section aria-labelledby="timeline" {
-                h2 id="timeline" { "The run" }
-                div.wide tabindex="0" role="region" aria-label="Timeline" {
-                    (timeline::from_history(&report.recorded.history).render(&timeline_label))
-                }
-            }
-            @for violation in violations.iter().take(VIOLATIONS_MAX) { (violation_section(violation)) }
-            @if violations.len() > VIOLATIONS_MAX { p { "And " (counted(violations.len() - VIOLATIONS_MAX, "more violation")) ": --json has all." } }
-            @if !report.expected().is_empty() {
-                h2 { "Expected" }
-                ul { @for (cause, example) in report.expected() { li { code { (cause) } br; (example) } } }
-            }
-            (inconclusive_list(report))
-            (note_list("Skipped", &report.recorded.notes.skipped))
-            (operations(report))
-            h2 { "Repeat the run" }
-            pre tabindex="0" { code { (report.command) } }
-            @if let Some(file) = history_file {
-                p { "Clients run concurrently, so another run may interleave differently. To check this run's history again:" }
-                pre tabindex="0" { code { "lookback history check " (lookback_command::quote(file)) } }
-            }
-        }
-    };
+           main {
+               @if let Some(comparison) = comparison { (comparison.section()) }
+               header {
+                   @if comparison.is_some() {
+                       h2 { "The first run of the change, with the defects that the baseline has too" }
+                   } @else {
+                       h1 { (headline(report)) }
+                   }
+                   p { (conclusion.sentence()) (report.not_counted()) }
+                   @if verdict.decided.artefacts > 0 { p { "Decided: " (verdict.decided) "." } }
+                   p.quiet { (report.about) ", by the contract " (report.contract.name) }
+                   dl.figures {
+                       (figure("Violations", violation_count, "in the history", violation_count > 0))
+                       @if failure_count > 0 { (figure("Failed", failure_count.into(), "backups, restores, exports or reads", true)) }
+                       @if lost_count > 0 { (figure("Lost", lost_count, "tables that were never deleted", true)) }
+                       (figure("Calls", stats.calls, &format!("{:.0} each second", stats.calls as f64 / report.took_s.max(0.001)), false))
+                       (figure("Backups, restores, exports", recovered_datasets, &format!("with {}", counted(stats.artefact_items, "item")), false))
+                       (figure("Faults", faults, "injected", false))
+                   }
+               }
+               @if comparison.is_none() { (lookback_gate::story::section(&report.stories())) }
+    @if let Some(outage) = &report.outage { p { "The run ended early: " (outage.kind) "." } pre { (outage.output.join("\n")) } }
+               @if !wrong_items.is_empty() {
+                   h2 { "Wrong items" }
+                   ul {
+                       @for wrong in wrong_items.iter().take(LISTED_MAX) { li { (wrong) } }
+                       @if wrong_items.len() > LISTED_MAX { li { "and " (wrong_items.len() - LISTED_MAX) " more: --json has all" } }
+                   }
+               }
+               (note_list("Failed", &report.recorded.notes.contradictions))
+               section aria-labelledby="timeline" {
+                   h2 id="timeline" { "The run" }
+                   div.wide tabindex="0" role="region" aria-label="Timeline" {
+                       (timeline::from_history(&report.recorded.history).render(&timeline_label))
+                   }
+               }
+               @for violation in violations.iter().take(VIOLATIONS_MAX) { (violation_section(violation)) }
+               @if violations.len() > VIOLATIONS_MAX { p { "And " (counted(violations.len() - VIOLATIONS_MAX, "more violation")) ": --json has all." } }
+               @if !report.expected().is_empty() {
+                   h2 { "Expected" }
+                   ul { @for (cause, example) in report.expected() { li { code { (cause) } br; (example) } } }
+               }
+               (inconclusive_list(report))
+               (note_list("Skipped", &report.recorded.notes.skipped))
+               (operations(report))
+               h2 { "Repeat the run" }
+               pre tabindex="0" { code { (report.command) } }
+               @if let Some(file) = history_file {
+                   p { "Clients run concurrently, so another run may interleave differently. To check this run's history again:" }
+                   pre tabindex="0" { code { "lookback history check " (lookback_command::quote(file)) } }
+               }
+           }
+       };
     let subject = comparison.map_or_else(|| report.about.clone(), Comparison::conclusion);
     let title = format!("Lookback soak: {subject}");
     document(&title, include_str!("page.css"), &body)

@@ -101,3 +101,16 @@ impl Strength {
         }
     }
 }
+
+impl Clause {
+    /// Its statement with its id and the strength of its evidence.
+    #[doc(hidden)]
+    pub fn citation(&self) -> String {
+        format!(
+            "{} ({}, {})",
+            self.statement,
+            self.id,
+            self.strength.words()
+        )
+    }
+}

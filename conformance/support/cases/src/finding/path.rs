@@ -63,24 +63,6 @@ impl RecoveryPath {
         }
     }
 
-    /// The operations that a service has to offer for it.
-    #[doc(hidden)]
-    pub fn operations(self) -> &'static [&'static str] {
-        match self {
-            Self::Backup => &["CreateBackup", "RestoreTableFromBackup"],
-            Self::SystemBackup => &[
-                "UpdateContinuousBackups",
-                "ListBackups",
-                "RestoreTableFromBackup",
-            ],
-            Self::PointInTime => &["UpdateContinuousBackups", "RestoreTableToPointInTime"],
-            Self::Export | Self::Incremental => {
-                &["UpdateContinuousBackups", "ExportTableToPointInTime"]
-            }
-            Self::Import => &["ImportTable"],
-        }
-    }
-
     /// The id of the clause which guarantees that this path returns the right items.
     pub fn guarantee_clause(self) -> &'static str {
         match self {

@@ -28,7 +28,11 @@ impl Journal {
                 ..Trail::default()
             };
         }
-        let (verdict, reason, failure) = verdict(program, outcome, self.late_s());
+        let (verdict, reason, mut failure) = verdict(program, outcome, self.late_s());
+        failure
+            .iter_mut()
+            .for_each(|it| self.tell(program, &mut it.0));
+        self.tell(program, &mut trail.further_findings);
         CaseResult {
             failure,
             trail,

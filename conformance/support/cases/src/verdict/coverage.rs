@@ -37,6 +37,6 @@ pub fn of_ending(path: RecoveryPath, verdict: Verdict, reason: &str) -> Coverage
         (_, ReasonKind::Missing(Prerequisite::MovableClock)) => Coverage::left_out("--max-wait"),
         (_, ReasonKind::Missing(_)) => Coverage::left_out("the test setup"),
         (_, ReasonKind::TransientStatusMissed) => Coverage::left_out("timing"),
-        _ => path.missing(plain_names(reason), "fix that"),
+        _ => Coverage::missing(plain_names(reason), "fix that"),
     }
 }

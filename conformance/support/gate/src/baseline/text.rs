@@ -1,7 +1,8 @@
 //! A comparison for the terminal.
 
 use super::{Comparison, Entry, Standing};
-use crate::lines::{Lines, wrapped};
+use crate::lines::Lines;
+use crate::story::{self, Severity, Story};
 
 /// How many entries are printed of a standing that passes.
 const ENTRIES_MAX: usize = 10;
@@ -20,7 +21,44 @@ impl Entry {
         }
     }
 
-    /// Everything but the title.
+    /// A line has room only for how to see it and how to accept it.
+    fn story(&self) -> Story {
+        let mut story = Story::new(
+            Severity::default(),
+            format!("{}: {}", self.standing.label(), self.title),
+        );
+        story.events.clone_from(&self.events);
+        if let Some(it) = &self.sides {
+            story.sides([
+                ("expected", &it.expected),
+                ("baseline", &it.baseline),
+                ("change", &it.change),
+            ]);
+        }
+        let mut notes = Vec::from_iter(self.cases.first().map(|it| format!("--case {it}")));
+        for (label, text) in &self.facts {
+            match label.as_str() {
+                "step" | "request" if !self.events.is_empty() => {}
+                "clause" => story.fact("promise", text),
+                "accept" => {
+                    story.command(label, text);
+                    notes.push(text.clone());
+                }
+                _ => story.fact(label, text),
+            }
+        }
+        self.repeat
+            .iter()
+            .for_each(|it| story.command("repeat", it));
+        story.note = if notes.is_empty() {
+            String::new()
+        } else {
+            format!(" ({})", notes.join("; "))
+        };
+        story
+    }
+
+    /// Everything but the title, for JUnit and annotations.
     pub(super) fn details(&self, columns: Option<usize>) -> String {
         let mut lines = Lines::new(2, 9, columns);
         if let Some(sides) = &self.sides {
@@ -43,7 +81,7 @@ impl Entry {
 }
 
 impl Comparison {
-    /// The balance, the rows that have changed, every failing entry in full, and a line for each other entry.
+    /// The balance, the rows that have changed, the stories of the failing entries, and a line for each other entry.
     pub fn text(&self, columns: Option<usize>) -> String {
         let mut text = format!("{}\n\n", self.conclusion());
         if !self.changed_rows.is_empty() {
@@ -54,10 +92,8 @@ impl Comparison {
             }
             text += &format!("what comes back\n{}\n", rows.text());
         }
-        for entry in self.in_full() {
-            let title = format!("{}: {}", entry.standing.label(), entry.title);
-            text += &(wrapped(&title, 2, columns) + &entry.details(columns) + "\n");
-        }
+        let stories = Vec::from_iter(self.in_full().into_iter().map(Entry::story));
+        text += &story::listing(&stories, "--html shows all", columns, |it| it.text(columns));
         let mut lines = Lines::new(0, 14, columns);
         let more = |count: usize| format!("and {count} more, which --html shows");
         for (standing, entries) in self.passing() {

@@ -8,7 +8,7 @@ pub struct Path {
     /// What `--lacks` calls it.
     pub feature: &'static str,
     /// A service that refuses one of these does not offer the path. If it refuses another, Lookback only cannot judge it.
-    operations: &'static [&'static str],
+    pub operations: &'static [&'static str],
 }
 
 pub const BACKUP: Path = Path {

@@ -5,6 +5,7 @@ use lookback_cases::case::fault::Fault;
 use lookback_cases::finding::Harm;
 use serde_json::Value;
 
+use super::request::Trigger;
 use crate::edit::{self, sent_items};
 use crate::json::{Json, only_field};
 use crate::margins;
@@ -114,10 +115,15 @@ impl Reproduction {
         }
         let (sequence, setup) = (&self.sequence, self.sequence.setup());
         let write = || {
-            let write = setup.iter().rfind(|it| it.writes_items())?.operation()?;
+            let step = setup.iter().rfind(|it| it.writes_items())?;
+            let (write, needs) = (
+                step.operation()?,
+                Trigger::phrase(&Trigger::all_of(step.input())),
+            );
             match write {
                 _ if !self.has_wrong_live_items() => None,
                 _ if sequence.is_concurrent() => Some("after concurrent writes".to_owned()),
+                _ if !needs.is_empty() => Some(format!("after {write}{needs}")),
                 "PutItem" | "BatchWriteItem" => None,
                 _ if sequence.mentions("ClientRequestToken") => {
                     Some(format!("after a repeated {write}"))
@@ -169,7 +175,24 @@ impl Reproduction {
             }
             None => "",
         };
-        (!sequence.is_scenario).then_some(format!("with {}{place}", description(value)?))
+        // The test asserts the wrong item, which may only have the bad luck to be near the unusual one.
+        let mut owners = sequence
+            .iter()
+            .filter_map(Step::item)
+            .filter(|it| it.get(name) == Some(value))
+            .peekable();
+        let is_of_other = owners.peek().is_some()
+            && self.failure.key().is_some_and(|key| {
+                sequence.key_type(name).is_none()
+                    && owners
+                        .all(|item| key.fields("").any(|(name, it)| item.get(name) != Some(it)))
+            });
+        let start = if is_of_other {
+            "if another item has"
+        } else {
+            "with"
+        };
+        (!sequence.is_scenario).then_some(format!("{start} {}{place}", description(value)?))
     }
 
     /// The operation of a write to the source that follows the instant which is recovered.

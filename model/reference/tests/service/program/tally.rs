@@ -29,31 +29,3 @@ pub struct Tally {
     /// On-demand backups restored under the name of their source table.
     pub restores_into_original: usize,
 }
-
-impl Tally {
-    /// Adds the counts field by field.
-    pub fn plus(self, other: Self) -> Self {
-        Self {
-            writes: self.writes + other.writes,
-            transactions: self.transactions + other.transactions,
-            cancelled_transactions: self.cancelled_transactions + other.cancelled_transactions,
-            expired_items: self.expired_items + other.expired_items,
-            restores: self.restores + other.restores,
-            restores_differing_from_current_table: self.restores_differing_from_current_table
-                + other.restores_differing_from_current_table,
-            rejected_restore_times: self.rejected_restore_times + other.rejected_restore_times,
-            restores_without_recovery: self.restores_without_recovery
-                + other.restores_without_recovery,
-            system_backups_listed: self.system_backups_listed + other.system_backups_listed,
-            system_backups_restored: self.system_backups_restored + other.system_backups_restored,
-            full_length_windows: self.full_length_windows + other.full_length_windows,
-            shortened_windows: self.shortened_windows + other.shortened_windows,
-            backups_restored: self.backups_restored + other.backups_restored,
-            backups_differing_from_request_time: self.backups_differing_from_request_time
-                + other.backups_differing_from_request_time,
-            backups_in_use: self.backups_in_use + other.backups_in_use,
-            deleted_backups: self.deleted_backups + other.deleted_backups,
-            restores_into_original: self.restores_into_original + other.restores_into_original,
-        }
-    }
-}

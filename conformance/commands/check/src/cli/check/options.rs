@@ -74,8 +74,8 @@ impl CheckArgs {
         }
         let baseline = baseline.map(|path| ReportFile::read_judged_baseline(path, selection.tier));
         let output = Output {
-            // A case that is requested by id shows its differences even if they are known.
-            verbose: self.verbose || (!selection.ids.is_empty() && self.failed.is_none()),
+            verbose: self.verbose,
+            names_cases: !selection.ids.is_empty() && self.failed.is_none(),
             baseline: baseline.transpose()?,
             failed: self
                 .failed

@@ -22,6 +22,8 @@ use crate::run::CaseResult;
 /// The reports that the user has asked for.
 pub struct Output {
     pub verbose: bool,
+    /// Whether the user has named the cases, which then show their differences even if those are known.
+    pub names_cases: bool,
     /// An earlier report to compare with.
     pub baseline: Option<Judged>,
     /// The report of `--failed`.
@@ -107,7 +109,7 @@ impl Output {
             print(&super::failed::text(earlier, report));
         }
         if self.has_promises {
-            let is_all = self.answers_promises && !self.verbose;
+            let is_all = self.answers_promises && !self.verbose && !self.names_cases;
             let outcome = is_all.then_some(outcome);
             print_verbatim(&promises::text(&self.located(report), outcome, columns()));
             if is_all {
@@ -124,8 +126,24 @@ impl Output {
             layout,
             outcome,
             self.has_expectations && !self.gates_on_level,
+            self.names_cases,
             corpus,
         ));
+        let is_asked = |name: &str| {
+            self.level
+                .is_some_and(|it| it.name == name || it.builds_on(name))
+        };
+        for level in report
+            .levels
+            .iter()
+            .filter(|it| is_asked(&it.name) && !self.verbose)
+        {
+            print(&format!(
+                "level       {:<9} {}\n",
+                level.name,
+                level.distance()
+            ));
+        }
         if let Some(level) = self.level.filter(|_| !self.gates_on_level)
             && (Outcome::of_level(report, level, Evidence::default()).status == 0)
                 != (report.exit_status() == 0)

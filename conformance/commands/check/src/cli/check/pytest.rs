@@ -91,9 +91,14 @@ pub fn hint(args: &CheckArgs, report: &Judged) -> Option<String> {
     let first = cases.find(|it| {
         it.failure.is_some() && it.standing != crate::expectations::Standing::Expected
     })?;
+    let is_alone = report.cases.len() == 1;
+    let selector = if is_alone {
+        String::new()
+    } else {
+        format!(" --case {}", first.id)
+    };
     Some(format!(
-        "hint: for a short standalone test, run {} --pytest tests/\n",
-        first.repeat
+        "hint: add{selector} --pytest tests/ for a short standalone test, or --verbose for the requests and the sources\n"
     ))
 }
 
@@ -345,19 +350,20 @@ impl Check<'_> {
             scope,
             path,
         });
-        Ok(format!(
-            "{id}: shrunk to {} in {:.1} s{}: {}\n{}{}  {command}\n",
-            counted(shrunk.call_count(), "call"),
+        let mut story = shrunk.story(self.corpus.clauses.get(clause));
+        let rest = if shrunk.is_minimal {
+            ""
+        } else {
+            ", when its tries were used up"
+        };
+        let calls = counted(shrunk.call_count(), "call");
+        story.title = format!(
+            "{id}: shrunk to {calls} in {:.1} s{rest}: {}",
             took.as_secs_f64(),
-            if shrunk.is_minimal {
-                ""
-            } else {
-                ", when its tries were used up"
-            },
-            shrunk.title(),
-            shrunk.outline(),
-            shrunk.note_on_chance(),
-        ))
+            story.title
+        );
+        story.command("test", &command);
+        Ok(story.text(lookback_command::columns()))
     }
 }
 

@@ -256,6 +256,7 @@ impl Sources<'_> {
             baseline,
             change,
         });
+        entry.events = lookback_cases::story::events(finding);
         let of_case = examples
             .iter()
             .take_while(|it| it.case.id == example.case.id);

@@ -87,7 +87,7 @@ impl Sources<'_> {
                 .map(|it| &it[0].run.trail.calls),
         );
         let is_tried = |path: RecoveryPath| {
-            let mut operations = path.operations().iter();
+            let mut operations = path.subject().operations.iter();
             operations.any(|it| baseline.iter().any(|calls| calls.has_sent(it)))
         };
         let mut untried = BTreeMap::<_, BTreeSet<_>>::new();

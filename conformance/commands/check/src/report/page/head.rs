@@ -6,12 +6,11 @@ use maud::{Markup, html};
 
 use super::{Gate, percent};
 use crate::expectations::Standing;
-use crate::report::causes::{Cause, failure_counts_by_tier, group_by, most_important};
+use crate::report::causes::{Cause, failure_counts_by_tier};
 use crate::report::changes::{self, CaseChange};
 use crate::report::levels::{Level, LevelReport};
 use crate::report::paths::Row;
-use crate::report::{Figures, Judged, JudgedCase, Outcome, TargetReport};
-use crate::words;
+use crate::report::{Figures, Judged, Outcome, TargetReport};
 
 /// How many causes or changed cases are visible; the rest are collapsed.
 const LISTED_MAX: usize = 8;
@@ -38,6 +37,12 @@ pub fn header(
     let unexpected = unexpected.filter(|case| case.standing == Standing::Unexpected);
     let unexpected = unexpected.count();
     let (label, style) = outcome.label(report);
+    let failing = report
+        .cases
+        .iter()
+        .filter(|it| it.needs_attention() && !matches!(gate, Gate::Baseline(_)));
+    let stories =
+        crate::report::terminal::stories::of(&Vec::from_iter(failing), &paths.blocked_ids(report));
     let common = before.map(|before| changes::common_figures(before, report));
     let baseline_comparison = |share: fn(&Figures) -> f64| {
         html! { @if let Some((before, now)) = &common {
@@ -45,77 +50,56 @@ pub fn header(
         } }
     };
     html! {
-        header {
-            h1 { (name(target)) }
-            p.quiet {
-                (report.profile) " profile, " (counted(figures.cases, "case")) " in " (format!("{:.0}", report.took_s.max(1.0))) " s"
-                @if let Some(url) = &target.url { ", " (url) }
-                ", " (report.tool)
-            }
-            @if report.promises.is_empty() { (what_comes_back(report, paths)) } @else { (crate::report::promises::section(report)) }
-            dl.figures {
-                div {
-                    dt { "Result" }
-                    dd class=(style) { (label) }
-                    dd.about {
-                        (outcome.text)
-                        @if unexpected > 0 { p { button type="button" data-unexpected { "Show the unexpected cases" } } }
-                    }
-                }
-                div {
-                    dt { "Divergence" }
-                    dd { (percent(figures.divergence)) }
-                    dd.about {
-                        (figures.fail) " of " (counted(figures.specified, "specified case"))
-                        (if figures.fail == 1 { " fails" } else { " fail" })
-                        @if figures.fail > 0 { ": " (failure_counts_by_tier(report)) }
-                        @if figures.fail_weak > 0 { "; " (figures.fail_weak) " more on weak evidence" }
-                        (baseline_comparison(|it| it.divergence))
-                    }
-                }
-                div {
-                    dt { "Coverage" }
-                    dd { (percent(figures.coverage)) }
-                    dd.about { (figures.attempted) " of " (figures.specified) " attempted" (baseline_comparison(|it| it.coverage)) }
-                }
-                div hidden[matches!(gate, Gate::Baseline(_))] {
-                    dt { "Since the baseline" }
-                    @match changes {
-                        Some(changes) => { (change_counts(changes, report)) }
-                        None => { dd.quiet { "–" } dd.about { code { "--baseline earlier.json" } " shows it" } }
-                    }
-                }
-            }
-        }
-    }
+           header {
+               h1 { (name(target)) }
+               p.quiet {
+                   (report.profile) " profile, " (counted(figures.cases, "case")) " in " (format!("{:.0}", report.took_s.max(1.0))) " s"
+                   @if let Some(url) = &target.url { ", " (url) }
+                   ", " (report.tool)
+               }
+               @if report.promises.is_empty() { (what_comes_back(report, paths)) } @else { (crate::report::promises::section(report)) }
+               (lookback_gate::story::section(&stories.concat()))
+    dl.figures {
+                   div {
+                       dt { "Result" }
+                       dd class=(style) { (label) }
+                       dd.about {
+                           (outcome.text)
+                           @if unexpected > 0 { p { button type="button" data-unexpected { "Show the unexpected cases" } } }
+                       }
+                   }
+                   div {
+                       dt { "Divergence" }
+                       dd { (percent(figures.divergence)) }
+                       dd.about {
+                           (figures.fail) " of " (counted(figures.specified, "specified case"))
+                           (if figures.fail == 1 { " fails" } else { " fail" })
+                           @if figures.fail > 0 { ": " (failure_counts_by_tier(report)) }
+                           @if figures.fail_weak > 0 { "; " (figures.fail_weak) " more on weak evidence" }
+                           (baseline_comparison(|it| it.divergence))
+                       }
+                   }
+                   div {
+                       dt { "Coverage of this run" }
+                       dd { (percent(figures.coverage)) }
+                       dd.about { (figures.attempted) " of the " (figures.specified) " selected cases attempted" (baseline_comparison(|it| it.coverage)) }
+                   }
+                   div hidden[matches!(gate, Gate::Baseline(_))] {
+                       dt { "Since the baseline" }
+                       @match changes {
+                           Some(changes) => { (change_counts(changes, report)) }
+                           None => { dd.quiet { "–" } dd.about { code { "--baseline earlier.json" } " shows it" } }
+                       }
+                   }
+               }
+           }
+       }
 }
 
-/// The verdict of a run against expectations, and the causes of what got worse.
-pub fn against_expectations(report: &Judged, outcome: &Outcome) -> Markup {
-    let worse = || {
-        report
-            .cases
-            .iter()
-            .filter(|it| it.standing == Standing::Unexpected && !it.is_repair())
-    };
-    let causes = group_by(worse(), JudgedCase::new_findings);
-    let example = |cause: &Cause| worse().find(|it| cause.cases.first() == Some(&it.id));
-    let without_findings = worse().filter(|it| !causes.iter().any(|of| of.cases.contains(&it.id)));
-    html! {
-        section.against {
-            h1 class=(if outcome.status == 0 { "good" } else { "bad" }) { (outcome.text) }
-            @for (cause, case) in causes.iter().filter_map(|it| Some((it, example(it)?))) {
-                article {
-                    h3 { "got worse: " (cause.title) }
-                    @if let Some(finding) = most_important(&case.new_findings()) { p { code { (words::difference(finding)) } } }
-                    p { a href={ "#" (case.id) } { (case.title) } " (" (cause.count_summary()) ")" }
-                }
-            }
-            @for case in without_findings.take(LISTED_MAX) {
-                article { h3 { "got worse: " a href={ "#" (case.id) } { (case.title) } } p { (case.why().unwrap_or_default()) } }
-            }
-        }
-    }
+/// The verdict of a run against expectations. The stories of what got worse follow.
+pub fn against_expectations(outcome: &Outcome) -> Markup {
+    let style = if outcome.status == 0 { "good" } else { "bad" };
+    html! { section.against { h1 class=(style) { (outcome.text) } } }
 }
 
 fn what_comes_back(report: &Judged, paths: &Row) -> Markup {

@@ -45,7 +45,7 @@ fn of_case(corpus: &Corpus, case: &Case, run: &JudgedCase, path: RecoveryPath) -
         (Verdict::Fail, _) if run.standing == Standing::Weak => {
             Coverage::left_out("weak evidence (--strict)")
         }
-        (Verdict::Fail, _) => path.subject().missing(
+        (Verdict::Fail, _) => Coverage::missing(
             format!(
                 "another defect keeps its items from being compared, as in {}",
                 run.id

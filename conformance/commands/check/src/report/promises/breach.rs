@@ -4,11 +4,9 @@
 //! of finding do: items that are blamed on the promise's path, a throttle below a documented rate, and a backup that is there or
 //! missing against the rule after its table's deletion.
 
-use lookback_command::counted;
-
 use crate::case::{Case, Quantity, Step};
 use crate::check::Promise;
-use crate::finding::{Counts, Finding, Got, Insight, Kind, Mismatch, Place, RecoveryPath, Tier};
+use crate::finding::{Finding, Got, Insight, Kind, Place, RecoveryPath, Tier};
 use crate::words;
 
 /// The operations that show whether a backup exists.
@@ -78,8 +76,6 @@ fn wrong_items(finding: &Finding, path: RecoveryPath, all: &[&Finding]) -> Optio
         RecoveryPath::Export => "the export",
         _ => "the restored table",
     };
-    let lacks = |count| format!("{copy} lacks {}", counted(count, "item"));
-    let has = |count, noun| format!("{copy} has {}", counted(count, noun));
     Some(match &finding.kind {
         _ if finding.insight == Some(Insight::NoDataFile) => format!("{copy} has no data file"),
         Kind::NotReturned => {
@@ -89,39 +85,7 @@ fn wrong_items(finding: &Finding, path: RecoveryPath, all: &[&Finding]) -> Optio
                 .or_else(|| all.iter().find_map(|it| rejection(it)))
                 .unwrap_or_else(|| words::got_alone(finding))
         }
-        Kind::Listed {
-            counts: Some(counts),
-            ..
-        } => match *counts {
-            Counts {
-                missing: count @ 1..,
-                extra: 0,
-                changed: 0,
-                ..
-            } => lacks(count),
-            Counts {
-                missing: 0,
-                extra: count @ 1..,
-                changed: 0,
-                ..
-            } => has(count, "extra item"),
-            Counts {
-                missing,
-                extra,
-                changed,
-                ..
-            } => has(missing + extra + changed, "wrong item"),
-        },
-        Kind::Generated {
-            mismatch, count, ..
-        } if !finding.got.is_error() => {
-            let count = usize::try_from(*count).unwrap_or(usize::MAX);
-            match mismatch {
-                Mismatch::Missing => lacks(count),
-                Mismatch::Extra => has(count, "extra item"),
-                _ => has(count, "wrong item"),
-            }
-        }
+        _ if let Some(how) = lookback_cases::story::wrong_items(finding) => format!("{copy} {how}"),
         _ => words::cause(finding),
     })
 }

@@ -3,26 +3,24 @@
 use crate::expectations::Standing;
 use crate::finding::{Finding, Insight, Kind, RecoveryPath};
 use crate::pattern::difference::shortened;
-use crate::report::{JudgedCase, causes, links};
+use crate::report::{JudgedCase, links};
 use crate::run::Verdict;
-use crate::tier::Tier;
 use crate::words;
-use lookback_gate::lines::{Lines, wrapped};
+use lookback_gate::lines::Lines;
 
 /// How many differences of a case the terminal shows; the HTML and JSON reports list all.
 const DIFFERENCES_MAX: usize = 12;
 /// How many of them may be at the same place of one step, such as the elements of one array.
 const ALIKE_MAX: usize = 3;
 const DIFFERENCE_CHARS_MAX: usize = 600;
-/// The length limit of each text of an example, in characters.
-const EXAMPLE_CHARS_MAX: usize = 420;
-const EXAMPLE_RECORDS_MAX: usize = 2;
-/// A traceback ends with its place, its code and its message.
-const EXAMPLE_PRINTED_LINES_MAX: usize = 3;
 
 /// The verdict, id and title on one line.
 pub fn headline(case: &crate::report::CaseReport) -> String {
-    let label = match (case.standing, case.verdict) {
+    format!("{}  {}: {}", label(case), case.id, case.title)
+}
+
+pub(super) fn label(case: &crate::report::CaseReport) -> &'static str {
+    match (case.standing, case.verdict) {
         (Standing::Weak, _) => "WEAK FAIL",
         (Standing::Unexpected, Verdict::Pass) => "UNEXPECTED PASS",
         (Standing::Unexpected, Verdict::Fail) => "FAIL",
@@ -31,8 +29,7 @@ pub fn headline(case: &crate::report::CaseReport) -> String {
         (Standing::Expected, Verdict::Fail) if case.is_new() => "new case fails",
         (Standing::Expected, Verdict::Fail) => "expected fail",
         (_, verdict) => verdict.word(),
-    };
-    format!("{label}  {}: {}", case.id, case.title)
+    }
 }
 
 /// The violated clause, what was expected and why, what came back, and how to repeat it.
@@ -116,88 +113,10 @@ fn source_hint(lines: &mut Lines, case: &JudgedCase) {
     }
 }
 
-/// The last lines that the service has printed during the step of a finding, without those that its log marks as routine.
-fn last_complaints<'c>(case: &'c JudgedCase, finding: &Finding) -> Vec<&'c String> {
-    let is_routine = |line: &str| {
-        line.split(|it: char| !it.is_ascii_uppercase())
-            .any(|it| ["INFO", "DEBUG", "TRACE"].contains(&it))
-    };
-    let mut all = Vec::from_iter(case.printed_at(finding).iter().filter(|it| !is_routine(it)));
-    all.split_off(all.len().saturating_sub(EXAMPLE_PRINTED_LINES_MAX))
-}
-
 fn printed(lines: &mut Lines, printed: &[&String]) {
     for (index, line) in printed.iter().enumerate() {
         lines.command(if index == 0 { "printed" } else { "" }, line);
     }
-}
-
-/// The headline of a case, its most important new difference, and how to repeat it.
-pub fn example(case: &JudgedCase, columns: Option<usize>) -> String {
-    let mut lines = Lines::new(2, 9, columns);
-    let mut line = |name, text: &str| {
-        lines.line(
-            name,
-            &shortened(&text.replace('\n', " "), EXAMPLE_CHARS_MAX),
-        );
-    };
-    let findings = case.new_findings();
-    if let Some(mut finding) = causes::most_important(&findings) {
-        // Where no items came back, the response that prevented them says more.
-        let main_step = case.failure.as_ref().and_then(|it| Some(&it.first()?.step));
-        let is_blocking =
-            |it: &&Finding| Some(&it.step) == main_step && it.tier() > Some(Tier::Data);
-        if finding.kind == Kind::NotReturned {
-            finding = findings
-                .iter()
-                .copied()
-                .find(is_blocking)
-                .unwrap_or(finding);
-        }
-        // The clause of a known failure is that of its old defect.
-        match case.changes.is_empty() {
-            false => line("new at", &words::step(finding)),
-            true => {
-                line("clause", &clause(case));
-                let records = case.records.iter().take(EXAMPLE_RECORDS_MAX);
-                records.for_each(|it| line("record", it));
-                if let Some(more @ 1..) = case.records.len().checked_sub(EXAMPLE_RECORDS_MAX) {
-                    line("", &format!("and {more} more, which a repetition lists"));
-                }
-            }
-        }
-        line(
-            label_of_insight(finding),
-            &words::insight(finding).unwrap_or_default(),
-        );
-        // The request of a comparison of items is only the Scan that has read them, unless another read differs.
-        let of_step = case.findings().into_iter();
-        let mut calls =
-            of_step.filter(|it| it.step == finding.step && (it.is_of_call() || !it.is_of_scan()));
-        let request = calls.find_map(|it| it.request.as_deref());
-        line("request", request.unwrap_or_default());
-        line("expected", &words::wanted_at_place(finding));
-        line("got", &words::got(finding));
-        line("count", &case.counts_of(finding).unwrap_or_default());
-        line("because", &case.why().unwrap_or_default());
-        printed(&mut lines, &last_complaints(case, finding));
-        source_hint(&mut lines, case);
-    } else {
-        line("because", &case.why().unwrap_or_default());
-    }
-    lines.command("repeat", &case.repeat);
-    wrapped(&headline(case), 6, columns) + &lines.text()
-}
-
-/// Only what has changed in a known failure, and how to repeat it.
-pub fn render_changes(case: &JudgedCase, columns: Option<usize>) -> String {
-    let mut lines = Lines::new(2, 9, columns);
-    changes(&mut lines, case);
-    if let Some(finding) = case.new_findings().first() {
-        printed(&mut lines, &last_complaints(case, finding));
-    }
-    lines.command("repeat", &case.repeat);
-    lines.text()
 }
 
 fn changes(lines: &mut Lines, case: &JudgedCase) {

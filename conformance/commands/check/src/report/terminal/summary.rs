@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use lookback_command::counted;
 
-use super::{Form, IDS_MAX, Layout};
+use super::Layout;
 use crate::expectations::Standing;
 use crate::pattern::difference::shortened;
 use crate::report::paths::Row;
-use crate::report::{Judged, JudgedCase, Outcome, causes};
+use crate::report::{Figures, Judged, JudgedCase, Outcome, causes};
 use crate::run::Verdict;
 use crate::run::verdict::NOT_SHOWN;
 use lookback_gate::lines::Lines;
@@ -40,27 +40,12 @@ pub(in crate::report) fn repairs(cases: &[&JudgedCase]) -> String {
     )
 }
 
-/// Writes each measured level, and in a full report the cases that keep it from being reached.
-fn write_levels(lines: &mut Lines, report: &Judged, form: Form, is_verbose: bool) {
-    let levels = Vec::from_iter(report.levels.iter().filter(|level| level.is_measured()));
-    if form == Form::Gate && !levels.is_empty() {
-        let reached = levels.iter().filter(|level| level.is_reached());
-        let text = match Vec::from_iter(reached.map(|level| level.name.as_str())) {
-            names if names.is_empty() => "none".to_owned(),
-            names => names.join(", "),
-        };
-        return lines.line("levels", &format!("{text} reached"));
-    }
-    let count_max = match is_verbose {
-        true => usize::MAX,
-        false => IDS_MAX / levels.len().max(1),
-    };
-    for (index, level) in levels.into_iter().enumerate() {
+/// Writes each measured level, and the cases that keep it from being reached.
+fn write_levels(lines: &mut Lines, report: &Judged) {
+    let levels = report.levels.iter().filter(|level| level.is_measured());
+    for (index, level) in levels.enumerate() {
         let name = if index == 0 { "levels" } else { "" };
         lines.line(name, &format!("{:<9} {}", level.name, level.distance()));
-        if form != Form::Full {
-            continue;
-        }
         let failed = level.failed_cases.iter().map(|id| ("fail", id));
         let blocking = failed.chain(level.unattempted_cases.iter().map(|id| {
             let run = report.cases.iter().find(|case| case.id == *id);
@@ -70,16 +55,65 @@ fn write_levels(lines: &mut Lines, report: &Judged, form: Form, is_verbose: bool
             });
             (word, id)
         }));
-        for (word, id) in blocking.clone().take(count_max) {
+        for (word, id) in blocking {
             lines.command("", &format!("  {word:<13} {id}"));
         }
-        if let Some(more @ 1..) = blocking.count().checked_sub(count_max) {
-            lines.line(
-                "",
-                &format!("  and {more} more; --json and --verbose list all"),
-            );
-        }
     }
+}
+
+/// Writes the shares of the cases that fail and that were judged.
+fn write_figures(lines: &mut Lines, report: &Judged) {
+    // A few cases say nothing about a conformance level.
+    if !["selection", "smoke"]
+        .iter()
+        .any(|it| report.profile.starts_with(it))
+    {
+        write_levels(lines, report);
+    }
+    let Figures {
+        divergence,
+        coverage,
+        fail,
+        attempted,
+        specified,
+        ..
+    } = report.figures;
+    lines.line(
+        "divergence",
+        &format!(
+            "{:.1} %  {fail} fail of {specified} specified",
+            divergence * 100.0
+        ),
+    );
+    lines.line("by tier", &causes::failure_counts_by_tier(report));
+    lines.line(
+        "coverage",
+        &format!(
+            "{:.1} %  {attempted} attempted of {specified} specified",
+            coverage * 100.0
+        ),
+    );
+}
+
+/// The result of the run. Without expectations, whatever is unexpected is simply a failure.
+fn result(report: &Judged, outcome: &Outcome, is_gate: bool) -> String {
+    let unexpected = Vec::from_iter(
+        report
+            .cases
+            .iter()
+            .filter(|it| it.standing == Standing::Unexpected),
+    );
+    if is_gate || unexpected.iter().any(|it| it.verdict != Verdict::Fail) {
+        return outcome.text.clone();
+    }
+    let failed = format!(
+        "{} of {} failed",
+        unexpected.len(),
+        counted(report.cases.len(), "case")
+    );
+    outcome
+        .text
+        .replacen(&counted(unexpected.len(), "unexpected verdict"), &failed, 1)
 }
 
 /// The first few of a list, and the number of the others.
@@ -110,8 +144,8 @@ fn why_unsupported(report: &Judged) -> String {
     };
     let reason = shortened(&crate::words::plain_names(reason), REASON_CHARS_MAX);
     match counts.values().sum::<usize>() {
-        all if all == *count => format!("{all} unsupported: {reason}"),
-        all => format!("{all} unsupported; {count} of them: {reason}"),
+        all if all == *count => format!("{}: {reason}", counted(all, "unsupported case")),
+        all => format!("{all} unsupported cases; {count} of them: {reason}"),
     }
 }
 
@@ -122,17 +156,6 @@ fn write_second_runs(lines: &mut Lines, report: &Judged) {
     if !ids.is_empty() {
         let advice = "passed only in a second run; --json has the first result as the reason";
         lines.line("unsteady", &format!("{}: {advice}", ids.join(", ")));
-    }
-}
-
-/// Points to the specification of a path that is wrong.
-fn write_specification(lines: &mut Lines, report: &Judged) {
-    let cases = causes::cases_in_fix_order(report).into_iter();
-    let mut findings = cases.flat_map(JudgedCase::findings);
-    if let Some(path) = findings.find_map(|it| it.recovery_path()) {
-        let command = format!("lookback cases --path {}", path.name());
-        let advice = "prints what that path has to do; --explain takes a clause or a case, and --failed REPORT runs the failures of --json REPORT";
-        lines.line("to fix", &format!("{command} {advice}"));
     }
 }
 
@@ -158,7 +181,7 @@ pub(super) fn render(
     report: &Judged,
     outcome: &Outcome,
     layout: Layout,
-    form: Form,
+    is_gate: bool,
     paths: Option<&Row>,
 ) -> String {
     let figures = &report.figures;
@@ -167,56 +190,18 @@ pub(super) fn render(
         None => report.target.name.clone(),
     };
     let mut lines = Lines::new(0, 11, layout.columns);
-    let cases = counted(figures.cases, "case");
-    lines.line(
-        "target",
-        &format!(
-            "{target}, {cases} in {:.1} s ({})",
-            report.took_s, report.profile
-        ),
-    );
-    if form == Form::Gate {
+    if layout.verbose {
+        write_figures(&mut lines, report);
+    }
+    if is_gate {
         write_tolerated(&mut lines, report, paths);
-    }
-    // A few cases say nothing about a conformance level.
-    if !["selection", "smoke"]
-        .iter()
-        .any(|it| report.profile.starts_with(it))
-    {
-        write_levels(&mut lines, report, form, layout.verbose);
-    }
-    lines.line(
-        "divergence",
-        &format!(
-            "{:.1} %  {} fail of {} specified",
-            figures.divergence * 100.0,
-            figures.fail,
-            figures.specified
-        ),
-    );
-    if form != Form::Gate {
-        lines.line("by tier", &causes::failure_counts_by_tier(report));
-    }
-    lines.line(
-        "coverage",
-        &format!(
-            "{:.1} %  {} attempted of {} specified",
-            figures.coverage * 100.0,
-            figures.attempted,
-            figures.specified
-        ),
-    );
-    if form == Form::Short {
-        lines.line("not tried", &why_unsupported(report));
-    }
-    if figures.fail_weak > 0 && form != Form::Gate {
-        let why = "on inferred, ambiguous or single-source evidence (they count under --strict)";
-        let verb = if figures.fail_weak == 1 {
-            "fails"
-        } else {
-            "fail"
-        };
-        lines.line("weak", &format!("{} more {verb} {why}", figures.fail_weak));
+    } else {
+        lines.line("not judged", &why_unsupported(report));
+        if let count @ 1.. = figures.fail_weak {
+            let why =
+                "on inferred, ambiguous or single-source evidence, which only --strict counts";
+            lines.line("weak", &format!("{} {why}", counted(count, "failure")));
+        }
     }
     if figures.pending > 0 {
         let state = match figures.pending {
@@ -232,9 +217,9 @@ pub(super) fn render(
             count => format!("{count} tables or backups"),
         };
         lines.line("left over", &format!("{resources} could not be deleted:"));
-        match form {
-            Form::Full => leftovers.iter().for_each(|it| lines.line("", it)),
-            _ => lines.line("", &some_of(leftovers.iter().map(|it| it.as_str()))),
+        match layout.verbose {
+            true => leftovers.iter().for_each(|it| lines.line("", it)),
+            false => lines.line("", &some_of(leftovers.iter().map(|it| it.as_str()))),
         }
     }
     write_second_runs(&mut lines, report);
@@ -248,11 +233,17 @@ pub(super) fn render(
     if !repaired.is_empty() {
         lines.line("repaired", &repairs(&repaired));
     }
-    if form == Form::Short && report.figures.fail > 0 {
-        write_specification(&mut lines, report);
-        let advice = "with --baseline-cmd and the command that starts your main branch, only what a change makes worse fails";
-        lines.line("for CI", advice);
+    // The `repeat` line of a single case names its service.
+    if report.cases.len() > 1 || figures.fail == 0 || layout.verbose || is_gate {
+        let cases = counted(figures.cases, "case");
+        lines.line(
+            "target",
+            &format!(
+                "{target}, {cases} in {:.1} s ({})",
+                report.took_s, report.profile
+            ),
+        );
     }
-    lines.line("result", &outcome.text);
+    lines.line("result", &result(report, outcome, is_gate));
     lines.text()
 }

@@ -100,6 +100,7 @@ fn text(runs: Vec<CaseRun>, expectations: Option<Expectations>, layout: Layout) 
         layout,
         &Outcome::of(&report),
         is_gate,
+        false,
         &corpus,
     )
 }
@@ -149,9 +150,9 @@ fn the_length_is_bounded_at_every_width_unless_everything_is_asked_for() {
             ..Layout::default()
         };
         let length = |runs, known| text(runs, known, layout).lines().count();
-        assert!(length(runs(), None) <= super::LINES_MAX, "{columns:?}");
+        assert!(length(runs(), None) <= 70, "{columns:?}");
         assert!(
-            length(runs(), Some(Expectations::default())) <= super::LINES_MAX,
+            length(runs(), Some(Expectations::default())) <= 70,
             "{columns:?}"
         );
     }

@@ -8,6 +8,7 @@
 use std::collections::BTreeSet;
 
 use lookback_cases::tier::Tier;
+use lookback_gate::story::Severity;
 use lookback_traffic::program::{Program, ProgramStep, Reading};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -53,18 +54,56 @@ pub struct Cause {
 }
 
 impl Cause {
+    /// What is wrong, in words that follow the operation.
+    pub(crate) fn symptom(&self) -> String {
+        let is_condition = |it: &str| it.starts_with("ConditionalCheckFailedException");
+        let mut path = self.at.split('/').skip(1).filter(|it| *it != "*");
+        let symptom = match (self.kind, path.next()) {
+            (Kind::Accepted, _) if is_condition(&self.expected) => {
+                "succeeds although its condition is false"
+            }
+            (Kind::Accepted, _) => "accepts an invalid request",
+            (Kind::Refused, _) if is_condition(&self.found) => {
+                "fails although its condition is true"
+            }
+            (Kind::Refused, _) => "rejects a valid request",
+            (Kind::Error, _) => "returns a wrong error",
+            (Kind::Message, _) => "returns another error message",
+            (Kind::Unanswered, _) => "gets no response",
+            _ if self.at.starts_with(super::execute::READ_BACK_PREFIX) => "stores a wrong item",
+            (_, Some("Item" | "Items" | "Responses" | "Count")) => "returns wrong items",
+            (_, Some("(order of the index)")) => "returns items in a wrong order",
+            (_, None) => "writes a number in another form",
+            (_, Some(first)) => {
+                let field = path.take_while(|it| *it != "..").last().unwrap_or(first);
+                return match (&*self.expected, &*self.found) {
+                    _ if self.at.contains("/../") => format!("returns wrong {field}"),
+                    (_, "nothing") => format!("returns no {field}"),
+                    ("nothing", _) => format!("returns an extra {field}"),
+                    _ => format!("returns a wrong {field}"),
+                };
+            }
+        };
+        symptom.to_owned()
+    }
+
     /// What reports call it.
     pub(crate) fn heading(&self) -> String {
-        let (kind, at) = (
-            serde_json::to_string(&self.kind).unwrap_or_default(),
-            if self.at.is_empty() { "" } else { " at " },
-        );
-        format!(
-            "{}, {}{at}{}",
-            self.operation,
-            kind.trim_matches('"'),
-            self.at
-        )
+        format!("{} {}", self.operation, self.symptom())
+    }
+
+    pub(crate) fn severity(&self) -> Severity {
+        let is_of_condition = [&self.expected, &self.found]
+            .iter()
+            .any(|it| it.starts_with("ConditionalCheckFailed"));
+        match self.kind {
+            Kind::Accepted | Kind::Refused if is_of_condition => Severity::WrongItems,
+            _ if self.tier() == Tier::Data => Severity::WrongItems,
+            Kind::Unanswered => Severity::Crash,
+            Kind::Refused => Severity::Rejection,
+            Kind::Accepted => Severity::Acceptance,
+            _ => Severity::Field,
+        }
     }
 
     /// The severity of the difference: wrong data, other behaviour, or only wording.
@@ -272,10 +311,10 @@ fn differing_paths(expected: &Value, found: &Value) -> BTreeSet<BodyDifference> 
 }
 
 /// Receives a path and the value on each side.
-type Visitor<'t> = dyn FnMut(&[String], Option<&Value>, Option<&Value>) + 't;
+pub(crate) type Visitor<'t> = dyn FnMut(&[String], Option<&Value>, Option<&Value>) + 't;
 
 /// Visits every path at which two values differ.
-fn visit_differences(
+pub(crate) fn visit_differences(
     expected: &Value,
     found: &Value,
     path: &mut Vec<String>,

@@ -149,6 +149,7 @@ impl Execution {
                 );
             }
             if self.rulings.get(&finding.cause) == Some(&Ruling::FlakyFailure) {
+                finding.is_flaky = true;
                 finding
                     .detail
                     .insert_str(0, "flaky, since it did not happen again: ");
@@ -173,7 +174,7 @@ impl Execution {
     }
 
     /// The name for `--lacks` of the feature whose probe this is, if it has failed. Features with an operation of their own are
-    /// left out: a service that accepts the operation offers it, and the hint would only hide a defect.
+    /// left out: a service that accepts the operation offers it.
     pub(crate) fn broken_feature(&self) -> Option<&'static str> {
         let feature = self.probed.filter(|it| {
             self.inconclusive_verdict().is_none() && self.support(*it) == Support::Broken

@@ -8,6 +8,7 @@ use lookback_cases::finding::RecoveryPath;
 use lookback_cases::tier::Tier;
 use lookback_cases::verdict::trail::NotCompared;
 use lookback_gate::evidence::Coverage;
+use lookback_gate::story::Severity;
 use lookback_reproduce::replay::{Outcome, Replayed};
 use lookback_traffic::recovery::Program;
 use serde::{Deserialize, Serialize};
@@ -49,7 +50,12 @@ pub struct Finding {
     /// The defect behind the wrong items, if it is known. `cause` keeps the words that expectations have recorded.
     #[serde(skip)]
     pub(crate) title: Option<String>,
-    /// What the report shows in place of `cause`, for the saved case of an item program.
+    #[serde(skip)]
+    pub(crate) is_flaky: bool,
+    /// For a saved case: its file, and what it has found now.
+    #[serde(skip)]
+    pub(crate) replayed: Option<(String, Arc<lookback_cases::finding::Finding>)>,
+    /// What the report shows in place of `cause`, for a saved case.
     #[serde(skip)]
     pub(crate) heading: Option<String>,
     /// The path that has returned wrong items, or none.
@@ -76,6 +82,21 @@ impl Finding {
             .split(|it: char| !it.is_ascii_alphanumeric())
             .filter(|word| (1..=word_bytes_max).contains(&word.len()));
         Vec::from_iter(words.take(10)).join("-").to_lowercase()
+    }
+
+    pub(crate) fn example(&self) -> Option<&lookback_cases::finding::Finding> {
+        (self.failure.as_ref().map(|it| &it.0)).or(self.replayed.as_ref().map(|it| &*it.1))
+    }
+
+    pub(crate) fn severity(&self) -> Severity {
+        match (
+            self.example().map(lookback_cases::story::severity),
+            self.tier,
+        ) {
+            (Some(Severity::Crash), _) => Severity::Crash,
+            (_, Tier::Data) => Severity::WrongItems,
+            (severity, _) => severity.unwrap_or_default(),
+        }
     }
 
     /// The shortest program that showed it, up to the failing step. `None` for the finding of a saved case.
@@ -109,6 +130,8 @@ impl Finding {
             failure: None,
             title: None,
             heading: None,
+            replayed: None,
+            is_flaky: false,
             path: None,
             has_wrong_items: false,
             former_cause: None,
@@ -164,7 +187,7 @@ pub struct Summary {
     pub(crate) faults: BTreeMap<Fault, u64>,
     /// The features that were not tested because the service does not offer them, each with the reason.
     pub left_out: BTreeMap<String, String>,
-    /// The names for `--lacks` of the features that fail even with plain items.
+    /// The features that fail even with plain items, by their names in `--lacks`.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) broken_features: BTreeSet<String>,
     /// The findings, with those about wrong data first.

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use lookback_cases::finding::RecoveryPath;
+use lookback_gate::story::Severity;
 
 use crate::judge::exploration::Exploration;
 use crate::judge::items::results::CauseReport;
@@ -25,27 +26,26 @@ impl Open<'_> {
         }
     }
 
-    /// What the report has called it.
-    pub fn heading(self) -> String {
+    /// Whoever asks for faults gets their findings before all, and otherwise the worst come first.
+    pub fn rank(self) -> (bool, bool, Severity) {
         match self {
-            Self::Recovery(it) => it.heading.clone().unwrap_or_else(|| self.cause()),
-            Self::Items(it) => it.cause.heading(),
+            Self::Recovery(it) => (false, it.fault.is_none(), it.severity()),
+            Self::Items(it) => (!it.has_evidence(), true, it.cause.severity()),
         }
     }
 
-    /// The cheapest come first. A short case must not wait for a long one that uses up the time, and of two twins the first gets the
-    /// test, which should not be one that waits for the period of an export. Whoever asks for faults gets their findings before all.
-    pub fn cost(self) -> (bool, bool, usize) {
+    /// Within a rank, the cheapest come first. A short case must not wait for a long one that uses up the time, and of two twins the first gets the
+    /// test, which should not be one that waits for the period of an export.
+    pub fn cost(self) -> (bool, usize) {
         match self {
             Self::Recovery(it) => {
                 let step = it.failure.as_ref().and_then(|it| it.0.step.index);
                 (
-                    it.fault.is_none(),
                     it.path == Some(RecoveryPath::Incremental),
                     step.unwrap_or(usize::MAX),
                 )
             }
-            Self::Items(_) => (true, true, usize::MAX),
+            Self::Items(_) => (true, usize::MAX),
         }
     }
 
@@ -84,31 +84,36 @@ pub(super) fn select<'a>(
             .map_or((None, &it.cause), |it| (Some(it.0), &it.1));
         kinds.insert((fault, it.path.ok_or(cause.split(':').next())))
     });
-    let count = options.findings_max.min(
-        first.len()
-            + if options.repeats_kinds {
-                later.len()
-            } else {
-                0
-            },
-    );
-    let mut selected = Vec::from_iter(first.into_iter().chain(later).map(Open::Recovery));
-    let mut others = selected.split_off(count);
-
+    let items = run.items.unjudged().chain(run.items.without_evidence());
     let mut items = Vec::from_iter(
-        run.items
-            .unjudged()
-            .chain(run.items.without_evidence())
+        items
             .map(Open::Items)
             .filter(|it| is_open(it.cause(), true)),
     );
-    items.sort_by_key(|it| !it.is_documented());
-    let items_max = if options.keeps_going || options.repeats_kinds {
-        options.findings_max - count
-    } else {
-        1
+    items.sort_by_key(|it| it.rank());
+    // A run that has stopped at a difference of an item program saves that in any event.
+    let has_stopped = !(options.keeps_going || options.repeats_kinds);
+    let (stopping, mut others) = match has_stopped {
+        true => (
+            items.first().copied(),
+            Vec::from_iter(items.drain(..).skip(1)),
+        ),
+        false => (None, Vec::new()),
     };
-    others.extend(items.split_off(items_max.min(items.len())));
-    selected.extend(items);
+    let mut headings = BTreeSet::new();
+    let (new, repeated): (Vec<_>, Vec<_>) = items
+        .into_iter()
+        .partition(|it| matches!(it, Open::Items(it) if headings.insert(it.story().title)));
+    let mut selected = Vec::from_iter(first.into_iter().map(Open::Recovery).chain(new));
+    selected.sort_by_key(|it| it.rank());
+    let later = later.into_iter().map(Open::Recovery);
+    match options.repeats_kinds {
+        true => selected.extend(later),
+        false => others.extend(later),
+    }
+    selected.extend(repeated);
+    selected.sort_by_key(|it| !it.is_documented());
+    others.extend(selected.split_off(options.findings_max.min(selected.len())));
+    selected.extend(stopping);
     [selected, others]
 }

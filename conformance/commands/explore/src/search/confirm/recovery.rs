@@ -101,7 +101,7 @@ impl Explorer {
         let Some(run) = runs.await?.pop() else {
             return Ok((difference, String::new()));
         };
-        difference.repetition = repetition(&run, &entry.failure);
+        difference.repetition = repetition(&run, entry);
         let why = match run.trail.clock_doubt {
             Some(_) if run.failure.is_none() => explanation(&run),
             _ => "it did not happen again when its case ran alone".to_owned(),
@@ -110,10 +110,16 @@ impl Explorer {
     }
 }
 
-fn repetition(run: &CaseResult, failure: &Failure) -> Repetition {
-    let step = &failure.0.step;
+fn repetition(run: &CaseResult, entry: &Entry) -> Repetition {
+    // A wrong field has no step of its own, so its case ends with one that checks it.
+    let (failure, last) = (&entry.failure, entry.case.steps.len().checked_sub(1));
+    let step = if failure.0.assertion.is_some() {
+        last
+    } else {
+        failure.0.step.index
+    };
     let mut failures = run.failure.iter().flat_map(Failure::all_of);
-    if failures.any(|it| it.0.step.index == step.index || it.is_like(failure)) {
+    if failures.any(|it| it.0.step.index == step || it.is_like(failure)) {
         return Repetition::Fails;
     }
     match run.trail.clock_doubt {

@@ -162,17 +162,22 @@ pub(super) async fn before_request(
 }
 
 impl Before {
-    pub(super) fn note(self, session: &mut Session<'_>, request: &Request, answer: &Answer) {
+    pub(super) fn note(
+        self,
+        session: &mut Session<'_>,
+        request: std::sync::Arc<Request>,
+        answer: &Answer,
+    ) {
         if !writes_items(&request.operation) {
             let [of_success, of_rejection] = self.bystanders;
             session.note(Evidence::Passed(match answer.raw.status {
                 400 => of_rejection,
                 _ => of_success,
             }));
-            let call = Box::new((request.clone(), answer.clone()));
+            let call = Box::new((Request::clone(&request), answer.clone()));
             session.note(Evidence::Answered(call, self.now_s));
         } else if !answer.is_throttle() {
-            session.note(Evidence::Wrote(request.clone().into(), answer.is_ok()));
+            session.note(Evidence::Wrote(request, answer.is_ok()));
         }
     }
 }

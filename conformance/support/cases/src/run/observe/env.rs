@@ -6,7 +6,7 @@ use lookback_client::wait::Wait;
 use lookback_launch::started::Instance;
 
 use super::service_clock::clock_ahead_s;
-use crate::journal::Stop;
+use crate::journal::{Fact, Stop};
 use crate::program::Program;
 use crate::recording::JournalWriter;
 use crate::run::schedule::slots::Slot;
@@ -54,7 +54,9 @@ impl<'a> Env<'a> {
 
     /// The current time in seconds, as the target's timestamps would state it.
     pub async fn service_clock_s(&self) -> Result<f64, Stop> {
-        Ok(self.clock_s().await? + self.clock_ahead_s().await?)
+        let now_s = self.clock_s().await? + self.clock_ahead_s().await?;
+        self.journal.note(Fact::ClockShowed(now_s));
+        Ok(now_s)
     }
 
     /// How far the target's clock is ahead of [`Self::clock_s`], measured once per run.
@@ -148,6 +150,7 @@ impl<'a> Env<'a> {
     }
 
     pub async fn sleep(&self, seconds: f64) -> Result<(), Stop> {
+        self.journal.note(Fact::Waited(seconds));
         Ok(self.target.wait(Duration::from_secs_f64(seconds)).await?)
     }
 

@@ -1,5 +1,7 @@
 //! Sends one request, retries transient errors, and tracks the resources that it creates.
 
+use std::sync::Arc;
+
 use lookback_account::shared_bucket::needs_own_bucket;
 use lookback_client::ledger::Resource;
 use lookback_client::retry::after_lost_connection;
@@ -7,6 +9,7 @@ use serde_json::Value;
 
 use super::control::before_request;
 use super::detour::waits_for_busy_table;
+use super::faults::job_arn;
 use super::propagation;
 use super::session::Session;
 use crate::finding::{Finding, Got, Place, StepId, Wanted, reads_items};
@@ -84,7 +87,11 @@ impl Session<'_> {
             written.is_some() && self.fault.is_some_and(|it| it.shutdown().is_some());
         let before = before_request(self, request).await?;
         save_before_sending(self, request)?;
-        let step = self.at.index().filter(|_| self.controls.aside.is_none());
+        let (is_of_step, shared) = (self.controls.aside.is_none(), Arc::new(request.clone()));
+        if is_of_step {
+            self.note(Fact::Requested(shared.clone()));
+        }
+        let step = self.at.index().filter(|_| is_of_step);
         match (&mut self.shadow, step) {
             (Some(shadow), Some(_)) => Box::pin(shadow.note_request(self.env, request)).await,
             (Some(shadow), None) => shadow.is_disturbed = true,
@@ -161,8 +168,13 @@ impl Session<'_> {
             self.note_fields(&request.operation, found);
         }
         self.note_job(request, &answer);
+        if is_of_step {
+            let job = job_arn(&answer).and_then(Value::as_str).map(str::to_owned);
+            let error = answer.error().map(str::to_owned);
+            self.note(Fact::Responded { error, job });
+        }
         if let Some(before) = before {
-            before.note(self, request, &answer);
+            before.note(self, shared, &answer);
         }
         if is_interrupted {
             Box::pin(super::faults::end_states_at_restart(self)).await?;

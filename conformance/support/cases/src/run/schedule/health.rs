@@ -110,7 +110,7 @@ impl Health {
             .filter(|_| run.failure.is_some());
         if let Some(operation) = &restart {
             let why = format!(
-                "the service was killed and started again, first before {operation}; try without --persistent"
+                "the service was restarted, first before {operation}; try without --persistent"
             );
             run.reason.get_or_insert(why);
         }

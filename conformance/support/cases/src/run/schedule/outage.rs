@@ -89,7 +89,8 @@ impl<'a> Watch<'a> {
         };
         let mut finding = harm.finding(wanted, Got::Words(got));
         finding.printed = outage.output;
-        let failure = Findings(vec![finding]).in_step(step);
+        let mut failure = Findings(vec![finding]).in_step(step);
+        (self.env.journal.current()).tell(self.env.program, &mut failure.0);
         let failure = failure_up_to_step(self.env.program, step.index, failure, run);
         run.trail.outage = Some(failure);
     }

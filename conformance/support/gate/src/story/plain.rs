@@ -1,0 +1,205 @@
+//! Items, requests and times as people write them.
+
+use std::sync::LazyLock;
+
+use regex::{Captures, Regex};
+use serde_json::Value;
+
+/// A longer string in an item is cut, and gets its size.
+const STRING_CHARS_MAX: usize = 60;
+/// The fields of a request that say what it is about. They need no name, and neither do `Key` and `Item`.
+pub const SUBJECTS: [&str; 8] = [
+    "TableName",
+    "TableArn",
+    "SourceTableName",
+    "SourceTableArn",
+    "ResourceArn",
+    "BackupArn",
+    "ExportArn",
+    "ImportArn",
+];
+/// What every table has. They come last, where a long line loses them first.
+const DEFINITION: [&str; 4] = [
+    "KeySchema",
+    "AttributeDefinitions",
+    "BillingMode",
+    "ProvisionedThroughput",
+];
+
+/// An ARN of a table or of its part, and the start of a name that a run has made up.
+static NAMES: LazyLock<Option<Regex>> = LazyLock::new(|| {
+    let prefix = r"lb-[0-9a-z]{6,}(?:-c?-?\d+)+-";
+    let arn = format!(
+        r#"arn:aws:dynamodb:[\w-]*:\d*:table/(?:{prefix})?([\w.-]+)(?:/(backup|export|import)/[\w-]+)?"#
+    );
+    Regex::new(&format!(r"{arn}|{prefix}|\$\{{(\w+)(\.arn)?\}}")).ok()
+});
+
+pub fn cut(text: &str, chars_max: usize) -> String {
+    match text.char_indices().nth(chars_max) {
+        Some((end, _)) => format!("{}…", text.get(..end).unwrap_or_default()),
+        None => text.to_owned(),
+    }
+}
+
+/// Such as `00:05:10` or `35d 00:05:10`.
+pub fn time(at_s: u64) -> String {
+    let clock = format!(
+        "{:02}:{:02}:{:02}",
+        at_s / 3600 % 24,
+        at_s / 60 % 60,
+        at_s % 60
+    );
+    match at_s / 86_400 {
+        0 => clock,
+        days => format!("{days}d {clock}"),
+    }
+}
+
+/// A text with short names for tables and their ARNs.
+pub fn names(text: &str) -> String {
+    let short =
+        |found: &Captures<'_>| match [1, 2, 3, 4].map(|it| found.get(it).map(|it| it.as_str())) {
+            [Some(table), Some(part), ..] => format!("<{part} of {table}>"),
+            [Some(table), ..] | [.., Some(table), Some(_)] => format!("<ARN of {table}>"),
+            [.., name, _] => name.unwrap_or_default().to_owned(),
+        };
+    NAMES.as_ref().map_or_else(
+        || text.to_owned(),
+        |it| it.replace_all(text, short).into_owned(),
+    )
+}
+
+/// Characters beyond ASCII are escaped, because different strings may look alike.
+fn string(text: &str) -> String {
+    let start = String::from_iter(text.chars().take(STRING_CHARS_MAX));
+    let shown = start.escape_default().to_string().replace("\\'", "'");
+    match text.len() {
+        bytes if bytes == start.len() => format!("\"{shown}\""),
+        bytes => format!(
+            "\"{}…\" ({bytes} bytes)",
+            shown.get(..STRING_CHARS_MAX / 3).unwrap_or_default()
+        ),
+    }
+}
+
+fn joined(parts: impl Iterator<Item = String>) -> String {
+    Vec::from_iter(parts).join(", ")
+}
+
+/// A well-formed attribute value without its type, or the content of a pattern. A malformed one has to be seen as it is.
+fn untyped(kind: &str, content: &Value) -> Option<String> {
+    Some(match (kind, content) {
+        ("S", Value::String(text)) => string(text),
+        ("B", Value::String(text)) => format!("base64({})", string(text)),
+        ("N", Value::String(text)) if text.parse::<f64>().is_ok_and(f64::is_finite) => text.clone(),
+        ("BOOL", Value::Bool(it)) => it.to_string(),
+        ("NULL", Value::Bool(true)) => "null".to_owned(),
+        ("SS" | "NS" | "BS", Value::Array(all)) if !all.is_empty() => {
+            let members = all.iter().map(|it| untyped(kind.get(..1)?, it));
+            format!("set({})", members.collect::<Option<Vec<_>>>()?.join(", "))
+        }
+        ("L", Value::Array(_)) | ("M", Value::Object(_)) | ("$item" | "$unordered", _) => {
+            value(content)
+        }
+        (
+            "PutRequest" | "DeleteRequest" | "Get" | "Put" | "Update" | "Delete" | "ConditionCheck",
+            Value::Object(_),
+        ) => {
+            format!("{kind}({})", request(content, true, &|_| None))
+        }
+        _ => return None,
+    })
+}
+
+pub fn value(json: &Value) -> String {
+    let name = |it: &str| match !it.is_empty()
+        && it
+            .chars()
+            .all(|it| it.is_ascii_alphanumeric() || "_-#:$".contains(it))
+    {
+        true => it.to_owned(),
+        false => string(&names(it)),
+    };
+    match json {
+        Value::Array(all) => format!("[{}]", joined(all.iter().map(value))),
+        Value::Object(fields) => {
+            let only = fields.iter().next().filter(|_| fields.len() == 1);
+            only.and_then(|(kind, it)| untyped(kind, it))
+                .unwrap_or_else(|| {
+                    format!(
+                        "{{{}}}",
+                        joined(fields.iter().map(|(key, it)| format!(
+                            "{}: {}",
+                            name(key),
+                            value(it)
+                        )))
+                    )
+                })
+        }
+        other => other.to_string(),
+    }
+}
+
+/// A text with short [`names`], and each piece of JSON in it as a [`value`].
+pub fn text(mut rest: &str) -> String {
+    let mut plain = String::new();
+    while let Some((before, json)) = rest
+        .find(['{', '['])
+        .and_then(|it| rest.split_at_checked(it))
+    {
+        let mut values = serde_json::Deserializer::from_str(json).into_iter::<Value>();
+        let (shown, length) = match values.next() {
+            Some(Ok(it)) => (value(&it), values.byte_offset()),
+            _ => (json.chars().take(1).collect(), 1),
+        };
+        plain.extend([before, &shown]);
+        rest = json.get(length..).unwrap_or_default();
+    }
+    names(&(plain + rest))
+}
+
+/// The input of a request. A table's definition is shown only `in_full`. `at_s` tells a timestamp as the seconds since the start.
+pub fn request(input: &Value, in_full: bool, at_s: &dyn Fn(f64) -> Option<u64>) -> String {
+    let Some(fields) = input.as_object() else {
+        return value(input);
+    };
+    let mut fields = Vec::from_iter(
+        fields
+            .iter()
+            .filter(|it| in_full || !DEFINITION.contains(&it.0.as_str())),
+    );
+    let subject = |name: &str| {
+        SUBJECTS
+            .iter()
+            .chain(&["Key", "Item"])
+            .position(|it| *it == name)
+    };
+    fields.sort_by_key(|(name, _)| {
+        (
+            subject(name).unwrap_or(usize::MAX),
+            DEFINITION.contains(&name.as_str()),
+            name.starts_with("ExpressionAttribute"),
+        )
+    });
+    let parts = fields.into_iter().map(|(name, content)| match content {
+        Value::String(text) if subject(name).is_some() && !text.is_empty() => text.clone(),
+        Value::Object(_) | Value::Array(_)
+            if subject(name).is_some() || name.ends_with("Items") =>
+        {
+            value(content)
+        }
+        Value::Object(inner) if name.ends_with("Specification") && !inner.is_empty() => {
+            request(content, true, at_s)
+        }
+        _ if let Some(seconds) = content
+            .as_f64()
+            .filter(|_| name.contains("Time"))
+            .and_then(at_s) =>
+        {
+            format!("{name}={}", time(seconds))
+        }
+        _ => format!("{name}={}", value(content)),
+    });
+    names(&Vec::from_iter(parts).join(" "))
+}
