@@ -106,7 +106,8 @@ async fn one_more_lost_item_leads_every_report_and_is_all_that_runs_again() {
     assert_eq!(status, Some(1), "{out}{err}");
     assert!(out.starts_with("WORSE: 1 worse, 0 better"), "{out}");
     assert!(
-        out.contains(r#"{"S":"kept"}"#) && !out.contains(r#"{"S":"changed"}"#),
+        out.contains(r#"expected  the item {pk: "kept"}"#)
+            && !out.contains(r#"the item {pk: "changed"}"#),
         "{out}"
     );
     let read = |name| std::fs::read_to_string(folder.path().join(name)).unwrap();
@@ -126,8 +127,10 @@ async fn one_more_lost_item_leads_every_report_and_is_all_that_runs_again() {
 #[tokio::test(flavor = "multi_thread")]
 async fn wrong_items_on_a_path_that_the_baseline_was_never_asked_for_do_not_pass() {
     let folder = tempfile::tempdir().unwrap();
-    let stops_early: Defect =
-        |operation, _, _, _| (operation == "CreateTable").then_some("ValidationException");
+    let stops_early: Defect = |operation, request, _, _| {
+        let is_of_case = request["TableName"].to_string().ends_with("-music\"");
+        (operation == "CreateTable" && is_of_case).then_some("ValidationException")
+    };
     let ran = against(stops_early, LOSES_ONE, folder.path(), RESTORE).await;
     let is_named = ran.out.contains("no case got that far on the baseline");
     assert!(ran.status == Some(3) && is_named, "{}", ran.out);
@@ -150,7 +153,7 @@ async fn an_operation_that_goes_is_worse_and_one_that_comes_shows_its_defects() 
     assert_eq!(new.status, Some(0), "{}", new.out);
     assert!(
         new.out.contains("newly visible: backup: wrong items")
-            && new.out.contains("request   RestoreTableFromBackup"),
+            && new.out.contains("  RestoreTableFromBackup  <backup of"),
         "{}",
         new.out
     );
@@ -235,7 +238,7 @@ async fn a_file_tells_a_loss_that_varies_from_one_that_has_grown() {
     let grown = check(folder.path(), gate(&url) + " --html r.html").await;
     assert_eq!(grown.status, Some(1), "{}", grown.out);
     let page = std::fs::read_to_string(folder.path().join("r.html")).unwrap();
-    assert!(page.contains("got worse: backup: wrong items"));
+    assert!(page.contains("the restore of a backup lacks 2 items"));
 }
 
 #[tokio::test(flavor = "multi_thread")]

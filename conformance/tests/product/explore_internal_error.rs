@@ -81,6 +81,6 @@ fn while_a_program_is_judged() {
 
 #[test]
 fn while_a_finding_is_shrunk() {
-    let report = report_of("recovery", "CreateBackup", 1);
+    let report = report_of("recovery", "CreateBackup", 2);
     assert_eq!(report.matches("<failure").count(), 1, "{report}");
 }

@@ -303,7 +303,7 @@ async fn a_program_with_a_finding_and_an_unsupported_call_is_reported_for_both()
 }
 
 #[tokio::test]
-async fn a_missing_compression_gets_a_hint_that_works_and_a_wrong_restore_none() {
+async fn a_missing_compression_can_be_declared_and_no_defect_gets_that_advice() {
     let run = async |defect, lacks: &[String]| {
         let mut probes = settings(0);
         probes.is_guided = true;
@@ -320,7 +320,7 @@ async fn a_missing_compression_gets_a_hint_that_works_and_a_wrong_restore_none()
     };
     let (status, report) = run(lacks_zstd, &[]).await;
     assert!(
-        status == 1 && report.contains("\n  --lacks zstd\n"),
+        status == 1 && report.contains("ZSTD") && !report.contains("--lacks"),
         "{report}"
     );
     assert_eq!(run(lacks_zstd, &["zstd".to_owned()]).await.0, 0);

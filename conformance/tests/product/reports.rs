@@ -88,7 +88,7 @@ fn a_level_can_decide_the_exit_status_and_lists_what_blocks_it() {
         "restore/rejected",
         json!({ "call": "DescribeTable", "in": { "TableName": "absent" } }),
     );
-    let output = folder.check("--level restores --gate-on-level --json r.json");
+    let output = folder.check("--level restores --gate-on-level --json r.json --verbose");
     assert_eq!(output.status, Some(1));
     assert!(
         output

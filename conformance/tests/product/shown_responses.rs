@@ -28,7 +28,7 @@ async fn report(operation: &'static str, edit: Edit, options: &'static str) -> S
         ..Config::default()
     };
     let (_server, url) = proxy::start(config, Arc::new((operation, edit)), hook).await;
-    let words = format!("check --endpoint {url} {options}");
+    let words = format!("check --endpoint {url} {options} --verbose");
     let run = move || lookback(&Vec::from_iter(words.split(' ')));
     let output = tokio::task::spawn_blocking(run).await.unwrap();
     assert!(
@@ -102,5 +102,5 @@ async fn a_case_is_shown_with_what_demands_it() {
     assert!(text.contains("if no line feed separates them"), "{text}");
     let drops_table: Edit = |body| body["BackupDescription"]["SourceTableDetails"] = json!({});
     let text = report("DescribeBackup", drops_table, "--filter backup-describe/*").await;
-    assert!(text.contains("\n  record   "), "{text}");
+    assert!(text.contains("DynamoDB's behaviour, "), "{text}");
 }

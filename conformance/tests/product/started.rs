@@ -19,6 +19,11 @@ pub fn run(command: &str, start_cmd: &str, options: &str) -> CommandOutput {
     lookback(&Vec::from_iter(words.chain(options.split_whitespace())))
 }
 
+/// Runs `check` with its totals and its raw requests.
+pub fn verbose(start_cmd: &str, options: &str) -> CommandOutput {
+    run("check", start_cmd, &format!("{options} --verbose"))
+}
+
 pub fn assert_pass(traits: &str, cases: &[&str]) {
     assert_pass_on(&service::command(traits), cases);
 }
@@ -26,7 +31,7 @@ pub fn assert_pass(traits: &str, cases: &[&str]) {
 /// Checks that exactly these cases run, and pass.
 fn assert_pass_on(command: &str, cases: &[&str]) -> CommandOutput {
     let options: String = cases.iter().map(|id| format!(" --case {id}")).collect();
-    let ran = run("check", command, &options);
+    let ran = verbose(command, &options);
     let coverage = format!("{0} attempted of {0} specified", cases.len());
     assert!(
         ran.out.contains(&coverage) && ran.out.contains(" 0 fail of "),
@@ -121,11 +126,7 @@ fn a_request_that_breaks_a_fresh_instance_too_fails_its_case() {
         let options = format!(
             "{clock} --case ttl/enabling-is-echoed-and-described --case wire/checksum-is-right"
         );
-        let ran = run(
-            "check",
-            &service::command("panics-on=UpdateTimeToLive;"),
-            &options,
-        );
+        let ran = verbose(&service::command("panics-on=UpdateTimeToLive;"), &options);
         assert_eq!(ran.status, Some(1), "{}{}", ran.out, ran.err);
         let words = Vec::from_iter(ran.out.split_whitespace()).join(" ");
         for shown in [
@@ -186,8 +187,7 @@ fn a_request_that_breaks_one_instance_only_fails_nothing() {
 #[cfg(target_os = "linux")]
 fn a_service_that_follows_no_clock_runs_on_the_real_one_and_the_output_says_why() {
     let command = service::command("no-clock");
-    let ran = run(
-        "check",
+    let ran = verbose(
         &command,
         &format!("--case {LONG_WAIT} --case wire/checksum-is-right"),
     );
@@ -226,11 +226,7 @@ fn an_instance_that_dies_is_replaced_and_its_case_fails() {
     let options = format!(
         "--jobs 1 --case backup-delete/refuses-a-missing-arn --case {LONG_WAIT} --case ttl/only-past-numbers-expire"
     );
-    let ran = run(
-        "check",
-        &service::command("dies-of=UpdateTimeToLive"),
-        &options,
-    );
+    let ran = verbose(&service::command("dies-of=UpdateTimeToLive"), &options);
     assert!(
         ran.out.contains("FAIL  ttl/only-past-numbers-expire"),
         "{}",
@@ -257,7 +253,7 @@ fn a_soak_ends_when_its_service_does() {
         "--seed 1 --clients 2 --seconds 1000000",
     );
     assert_eq!(ran.status, Some(1), "{}{}", ran.out, ran.err);
-    assert!(ran.err.contains("has ended"), "{}", ran.err);
+    assert!(ran.out.contains("cannot bear PutItem"), "{}", ran.out);
     assert!(ran.out.contains("the service crashed"), "{}", ran.out);
     assert!(!ran.out.contains("interrupted"), "{}", ran.out);
 }
@@ -338,7 +334,7 @@ fn expiry_by_a_real_timer_gets_real_time() {
 #[test]
 fn a_wait_too_short_for_a_real_timer_judges_nothing() {
     let options = "--max-wait 0 --case ttl/an-item-expires-when-its-time-comes --case ttl/latest-restore-after-an-expiry";
-    let ran = run("check", &service::command("reaper asleep"), options);
+    let ran = verbose(&service::command("reaper asleep"), options);
     assert_eq!(ran.status, Some(3), "{}{}", ran.out, ran.err);
     assert!(
         ran.out.contains("0 attempted of 2 specified"),
@@ -363,7 +359,7 @@ fn any_valid_lag_gives_the_right_data() {
 #[test]
 fn a_real_clock_does_not_wait_for_a_lag_that_the_service_lacks() {
     let options = "--lacks movable-clock --profile quick --filter survival/restored-table-outlives-its-source";
-    let ran = run("check", &service::command("lag=0"), options);
+    let ran = verbose(&service::command("lag=0"), options);
     assert!(
         ran.out.contains("1 attempted of 1 specified") && ran.status == Some(0),
         "{}",
@@ -407,7 +403,7 @@ async fn what_a_persistent_service_keeps_has_to_survive_a_restart() {
             ran.err
         );
         assert_eq!(
-            ran.out.contains("--persistent --case") && ran.out.contains("was killed"),
+            ran.out.contains("--persistent --case") && ran.out.contains("has restarted"),
             status == 1,
             "{}",
             ran.out

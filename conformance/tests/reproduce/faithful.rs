@@ -269,7 +269,7 @@ async fn a_field_that_two_responses_lack_is_one_defect_and_another_field_another
         shrunk(&own(steps), defect).await.unwrap()
     };
     let created = lacking("CreateTable", "TableDescription", "ItemCount").await;
-    assert_eq!(created.name(), "create_table_lacks_item_count");
+    assert_eq!(created.name(), "create_table_returns_no_item_count");
     assert_eq!(
         created.defect(),
         lacking("DescribeTable", "Table", "ItemCount")

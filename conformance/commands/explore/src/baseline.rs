@@ -21,6 +21,7 @@ use lookback_cases::baseline::{CheckId, table_probe};
 use lookback_cases::case::Case;
 use lookback_cases::run::CaseResult;
 use lookback_cases::tier::Tier;
+use lookback_cases::verdict::reason::Prerequisite;
 use lookback_command::{CommandError, Shard};
 use lookback_gate::baseline::{Entry, Standing, Trial};
 use lookback_gate::evidence::Evidence;
@@ -161,7 +162,14 @@ impl<'a> Builds<'a> {
     pub async fn replay(&self, cases: &[Case], summary: &mut Summary) -> Result<(), CommandError> {
         let samples = Vec::from_iter(cases.iter().map(|it| Sample::saved(it.program())));
         let runs = self.change.run(&samples).await?;
-        summary.replayed += runs.len() as u64;
+        let reason = Some(Prerequisite::Restarts.reason());
+        summary
+            .lacked_restarts
+            .extend(runs.iter().filter_map(|it| match it {
+                Run::Case(it) if it.run.reason == reason => Some(it.run.id.clone()),
+                _ => None,
+            }));
+        summary.replayed += (runs.len() - summary.lacked_restarts.len()) as u64;
         let runs = samples.into_iter().zip(runs).map(|(sample, run)| {
             let saved = sample.clone();
             (sample, run, Recipe::new(None, move || Some(saved.clone())))

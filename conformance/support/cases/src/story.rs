@@ -80,6 +80,9 @@ pub fn title(finding: &Finding) -> String {
         _ if finding.insight == Some(Insight::NoDataFile) => {
             format!("{subject} is COMPLETED without a data file")
         }
+        _ if let (StepKind::Table, Some(status)) = (&finding.step.kind, finding.got.string()) => {
+            format!("a table stays {status}")
+        }
         _ if finding.got == Got::OtherFormat => "an export ignores ExportFormat".to_owned(),
         _ if let Some(Insight::FailedImport { code, .. } | Insight::Failure { code, .. }) =
             &finding.insight
@@ -136,7 +139,7 @@ pub fn events(finding: &Finding) -> Vec<Event> {
             .map(|(operation, input)| Event {
                 at_s: 0,
                 operation: operation.to_owned(),
-                details: plain::text(input),
+                details: plain::request_text(input),
             })
             .collect();
     };

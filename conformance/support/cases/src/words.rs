@@ -133,8 +133,8 @@ pub fn got_alone(finding: &Finding) -> String {
         (Got::Nothing, Kind::Generated { .. } | Kind::Listed { .. }) => "no such item".to_owned(),
 
         (Got::Value(Shown { json, length }), _) => match length {
-            Some(length) => format!("a length of {length}: {json}"),
-            None => json.clone(),
+            Some(length @ 1..) => format!("a length of {length}: {json}"),
+            _ => json.clone(),
         },
         (Got::Reply(it), _) if it.message.is_none() && finding.wanted != Wanted::NoSecondEffect => {
             outcome(it)

@@ -137,6 +137,7 @@ fn complaint(row: &Row) -> Option<String> {
         (Defect::None, _) => false,
         (_, "0") => is_excused,
         // Only a row that may not have come to the defect can be without a verdict.
+        (Defect::StoresNothing, "3") if row.has_time_limit => true,
         (_, "3") => row.may_leave_out_paths(),
         (_, status) => status == "1",
     };

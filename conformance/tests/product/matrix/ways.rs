@@ -106,7 +106,10 @@ impl Row {
                 (self.is_persistent || self.has_faults || self.has_time_limit)
                     && self.gate == Gate::Expectations
             }
-            Tool::Soak => self.is_shard || self.is_replayed,
+            // Its faults need a connection, which a service in this process does not have.
+            Tool::Soak => {
+                self.is_shard || self.is_replayed || (self.has_faults && !self.is_persistent)
+            }
         };
         let shows_the_defect = match self.defect {
             Defect::EmptyImports => self.tool != Tool::Soak,

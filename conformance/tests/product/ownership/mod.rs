@@ -292,7 +292,10 @@ async fn concurrent_programs_leave_no_table_where_creation_is_slow() {
         (behaviour.hides_clock, behaviour.creation) = (true, Duration::from_secs(3));
     }
     let (_, text) = scene.run().await;
-    assert!(text.contains(" 0 answered differently"), "{text}");
+    assert!(
+        text.contains("verdict: pass") && !text.contains("differences from the model"),
+        "{text}"
+    );
     assert_eq!(scene.account.leftovers().await, [""; 0]);
 }
 

@@ -136,7 +136,7 @@ async fn a_violation_is_saved_as_a_regression_and_rerun_by_the_next_soak() {
             .any(|line| line.starts_with("again     lookback soak --endpoint")),
         "{text}"
     );
-    assert!(folder.join("saved/1-item-order.json").exists());
+    assert!(folder.join("saved/1-item-order.json").exists(), "{text}");
     let page = std::fs::read_to_string(folder.join("run.html")).unwrap();
     assert!(
         page.contains("<title>on-demand-backup "),

@@ -208,7 +208,7 @@ fn a_step_that_allows_more_time_than_its_run_waits_for_a_backup_in_use() {
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("case.json"), case).unwrap();
     let Rehearsal { report, all, .. } = rehearse("check --case-file case.json", folder.path(), &[]);
-    assert!(report.contains("1 attempted of 1"), "{all}");
+    assert!(report.contains("result      nothing unexpected\n"), "{all}");
 }
 
 #[test]

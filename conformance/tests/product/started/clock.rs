@@ -77,7 +77,7 @@ fn what_needs_a_monotonic_clock_that_cannot_be_moved_is_not_judged() {
 fn a_service_that_changes_its_user_stays_on_the_traced_clock() {
     let command = format!("{TRACED} {}", command("system-call changes-user"));
     if let Some(ran) = check_without_ptrace_capability(&command) {
-        assert_outcome(&ran, 0, "1 attempted of 1 specified");
+        assert_outcome(&ran, 0, "result      nothing unexpected");
     }
 }
 
@@ -111,6 +111,6 @@ fn a_service_that_rejects_the_keys_is_not_tested() {
     assert_outcome(
         &run("check", &command, &options),
         0,
-        "1 attempted of 1 specified",
+        "result      nothing unexpected",
     );
 }

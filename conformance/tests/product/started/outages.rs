@@ -67,7 +67,7 @@ fn assert_found_and_repeated(command: &str, options: &str, texts: [&str; 2]) {
     let printed = ran
         .out
         .lines()
-        .find(|it| it.starts_with("  lookback check"))
+        .find_map(|it| it.strip_prefix("  repeat    "))
         .unwrap();
     let words = shlex::split(printed).unwrap();
     let ran = crate::program::lookback(&Vec::from_iter(words[1..].iter().map(String::as_str)));
@@ -77,7 +77,8 @@ fn assert_found_and_repeated(command: &str, options: &str, texts: [&str; 2]) {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_service_that_does_not_start_again_fails_explore_and_its_saved_case() {
     let ((command, _disk), folder) = (durable("").await, tempfile::tempdir().unwrap());
-    let command = worn_out(&command, &folder, 1);
+    // Lookback restarts it once before anything is stored.
+    let command = worn_out(&command, &folder, 2);
     assert_found_and_repeated(
         &command,
         "--persistent --steps 60",
@@ -103,5 +104,5 @@ fn a_restore_that_never_ends_fails_where_a_plainer_one_does_end() {
         &service::command("protocol stuck-restores"),
         options,
     );
-    assert_fails_with(&ran, ["CREATING", "1 fail"]);
+    assert_fails_with(&ran, ["a table stays CREATING", "1 of 1 case failed"]);
 }

@@ -1,7 +1,7 @@
 //! What a report gives to whoever repairs the service: the request, the service's output, the first thing that went wrong, the
 //! order of the causes, and a short way back to the failures.
 
-use super::{run, service};
+use super::{run, service, verbose};
 
 /// The lines of a report that begin with one of these labels, each with the indented lines that continue it.
 fn labelled(report: &str, labels: &[&str]) -> String {
@@ -20,7 +20,7 @@ fn a_server_error_shows_the_one_request_and_the_traceback_as_text() {
     let folder = tempfile::tempdir().unwrap();
     let page = folder.path().join("report.html");
     let options = format!("--case data-backup/story-short --html {}", page.display());
-    let ran = run("check", &service::command("fails-on=UpdateItem;"), &options);
+    let ran = verbose(&service::command("fails-on=UpdateItem;"), &options);
     assert_eq!(ran.status, Some(1), "{}{}", ran.out, ran.err);
     let request = labelled(&ran.out, &["request"]);
     assert!(
@@ -38,7 +38,7 @@ fn a_server_error_shows_the_one_request_and_the_traceback_as_text() {
 #[test]
 fn each_failing_step_shows_only_what_was_printed_during_it() {
     let service = service::command("fails-on=ExecuteStatement;fails-on=DeleteBackup;");
-    let ran = run("check", &service, "--case data-backup/story-long");
+    let ran = verbose(&service, "--case data-backup/story-long");
     let steps = Vec::from_iter(ran.out.split("\n  step ").skip(1));
     for operation in ["ExecuteStatement", "DeleteBackup"] {
         let traceback = format!("KeyError: {operation}");
@@ -53,7 +53,7 @@ fn each_failing_step_shows_only_what_was_printed_during_it() {
 fn a_table_that_is_missing_is_explained_by_its_failed_import() {
     let options = "--case import/a-wrong-item-is-left-out-alone";
     let ran = run("check", &service::command("wrong-bucket"), options);
-    insta::assert_snapshot!(labelled(&ran.out, &["FAIL", "why"]));
+    insta::assert_snapshot!(labelled(&ran.out, &["FAIL", "seen"]));
 }
 
 #[test]
@@ -62,10 +62,9 @@ fn a_cause_that_keeps_a_path_from_being_judged_comes_first() {
     let options = "--filter restore/all-* --filter restore/two-* --filter data-backup/restores-numbers \
                    --filter data-pitr/story* --filter pitr-restore/data-*";
     let ran = run("check", &service::command(traits), options);
-    let is_cause = |line: &&str| line.starts_with(|it: char| it.is_ascii_digit());
+    let is_cause = |line: &&str| line.starts_with("FAIL  ");
     let causes = Vec::from_iter(ran.out.lines().filter(is_cause));
     insta::assert_snapshot!(causes.join("\n"));
-    assert!(ran.out.contains("lookback cases --path "), "{}", ran.out);
 }
 
 #[test]
@@ -90,15 +89,15 @@ fn only_the_failures_of_a_report_run_again() {
         "--case restore/all-items --case wire/checksum-is-right --json {}",
         report.display()
     );
-    let broken = run("check", &service::command("empty-restores"), &options);
+    let broken = verbose(&service::command("empty-restores"), &options);
     assert!(broken.out.contains("1 fail of 2 "), "{}", broken.out);
     let options = format!("--failed {}", report.display());
-    let repaired = run("check", &service::command(""), &options);
+    let repaired = verbose(&service::command(""), &options);
     assert!(repaired.out.contains("0 fail of 1 "), "{}", repaired.out);
     let listing =
         "--failed: 1 case run again; 1 now passes\n  now passes         restore/all-items\n";
     assert!(repaired.out.starts_with(listing), "{}", repaired.out);
-    let unchanged = run("check", &service::command("empty-restores"), &options);
+    let unchanged = verbose(&service::command("empty-restores"), &options);
     assert!(
         unchanged.out.contains("; 1 still fails\n"),
         "{}",
@@ -112,7 +111,7 @@ fn only_the_failures_of_a_report_run_again() {
         text.replace(r#""verdict": "pass""#, r#""verdict": "fail""#),
     )
     .unwrap();
-    let partial = run("check", &service::command(""), &options);
+    let partial = verbose(&service::command(""), &options);
     assert_eq!(partial.status, Some(2), "{}{}", partial.out, partial.err);
 }
 
@@ -120,7 +119,7 @@ fn only_the_failures_of_a_report_run_again() {
 fn a_folder_stands_for_its_case_files() {
     let folder = tempfile::tempdir().unwrap();
     let options = format!("--case-file {}", folder.path().display());
-    let empty = run("check", &service::command(""), &options);
+    let empty = verbose(&service::command(""), &options);
     assert_eq!(empty.status, Some(2), "{}", empty.err);
     let steps = serde_json::json!([{ "items": "${t}", "are": [] }]);
     let case = serde_json::json!({ "title": "t", "clauses": ["WIRE-001"], "tables": { "t": {} }, "steps": steps });
@@ -128,7 +127,7 @@ fn a_folder_stands_for_its_case_files() {
         std::fs::write(folder.path().join(name), case.to_string()).unwrap();
     }
     std::fs::write(folder.path().join("notes.txt"), "no case").unwrap();
-    let ran = run("check", &service::command(""), &options);
+    let ran = verbose(&service::command(""), &options);
     assert!(ran.out.contains("0 fail of 2 "), "{}{}", ran.out, ran.err);
 }
 

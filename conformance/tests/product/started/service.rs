@@ -394,16 +394,14 @@ impl Front {
                     .get(&name)
                     .is_some_and(|it| it.elapsed().as_secs() < 600)
                 {
-                    let action = input["TransactItems"][0]
-                        .as_object()
-                        .unwrap()
-                        .values()
-                        .next();
-                    let action = action.unwrap();
+                    let mut actions = input["TransactItems"][0].as_object().unwrap().values();
+                    let action = actions.next().unwrap();
+                    let mut key = action.get("Key").unwrap_or(&action["Item"]).clone();
+                    key.as_object_mut().unwrap().retain(|name, _| {
+                        action.get("Key").is_some() || ["pk", "sk"].contains(&&**name)
+                    });
                     let check = json!({
-                        "TableName": action["TableName"],
-                        "Key": action["Key"],
-                        "ConditionExpression": "attribute_not_exists(absent)",
+                        "TableName": action["TableName"], "Key": key, "ConditionExpression": "attribute_not_exists(absent)",
                     });
                     *input = json!({ "TransactItems": [{ "ConditionCheck": check }] });
                 } else {

@@ -42,7 +42,7 @@ pub fn render_annotations(report: &Judged) -> String {
     let mut text = String::new();
     for case in unexpected_cases(report).take(ANNOTATIONS_MAX) {
         let title = format!("{} {}", verdict_label(case), case.id);
-        let message = explanation(case);
+        let message = explanation(case).trim_end().to_owned();
         text.push_str(&annotation(&title, &message));
     }
     text
@@ -187,7 +187,7 @@ mod tests {
         let lines: Vec<&str> = text.lines().collect();
         assert_eq!(lines.len(), 2, "{text}");
         assert!(
-            lines[0].starts_with("::error title=fail backup/creating::Title of backup/creating%0A")
+            lines[0].starts_with("::error title=fail backup/creating::FAIL  backup/creating: ")
         );
         assert!(lines[0].ends_with("--case backup/creating"));
     }

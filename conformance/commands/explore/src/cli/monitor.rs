@@ -106,7 +106,9 @@ pub fn recovery_progress(explorer: &Explorer, total: u64) -> String {
         _ => counts("recovery steps", &explorer.progress, total),
     };
     let requests = counted(explorer.instances.request_count(), "request");
-    format!("{steps}, {requests}, {judged} of {all} paths judged")
+    // A service may offer none.
+    let paths = (judged > 0).then(|| format!(", {judged} of {all} paths judged"));
+    format!("{steps}, {requests}{}", paths.unwrap_or_default())
 }
 
 /// A total that no run can reach stands for no limit.

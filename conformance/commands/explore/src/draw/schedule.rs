@@ -199,7 +199,15 @@ impl<'a> Schedule<'a> {
                     return ready;
                 }
             }
-            (self.steps < *steps).then_some(())?;
+            // However few its steps, a run has one program of each kind of fault. A restart comes at rest and during jobs.
+            let kinds = faults
+                .iter()
+                .map(|it| 1 + usize::from(it.shutdown().is_some()));
+            let first_round_end = (Feature::all().count() + kinds.sum::<usize>()) as u64;
+            let is_owed = !faults.is_empty()
+                && self.number < first_round_end
+                && (1..u64::MAX).contains(&self.steps);
+            (self.steps < *steps || is_owed).then_some(())?;
             let number = self.number;
             self.number += 1;
             match &mut self.source {

@@ -14,7 +14,7 @@ use std::path::Path;
 
 use lookback_command::{CommandError, EXIT_ERROR};
 use lookback_gate::baseline::Comparison;
-use lookback_gate::evidence::{Coverage, Evidence, RESTARTS};
+use lookback_gate::evidence::{Coverage, Evidence};
 use lookback_gate::outcome::FAILED;
 use serde::{Deserialize, Serialize};
 
@@ -149,19 +149,21 @@ pub(crate) fn coverage(recovery: &Summary, item_program_count: u64) -> Evidence 
         let subject = "random recovery programs, so only plain items were recovered";
         evidence.add(subject, Coverage::left_out(option));
     }
-    for (subject, are_restarts) in [("faults of the network", false), (RESTARTS, true)] {
-        let counts = recovery
-            .faults
-            .iter()
-            .filter(|it| it.0.shutdown().is_some() == are_restarts);
-        match counts.map(|it| *it.1).max() {
-            Some(0) => evidence.add(
-                subject,
-                Coverage::missing("no program got as far as one", "raise --steps or --minutes"),
+    for (fault, count) in &recovery.faults {
+        let coverage = match count {
+            0 => Coverage::missing(
+                "no program got as far as this fault",
+                "raise --steps or --minutes",
             ),
-            Some(_) => evidence.add(subject, Coverage::Judged),
-            None => {}
-        }
+            _ => Coverage::Judged,
+        };
+        evidence.add(&format!("{}s", fault.noun()), coverage);
+    }
+    for id in &recovery.lacked_restarts {
+        evidence.add(
+            id,
+            Coverage::missing("it needs a restart", "add --persistent"),
+        );
     }
     let of_items = match item_program_count {
         0 => Coverage::left_out("--focus"),

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use lookback_command::counted;
-use lookback_reproduce::replay::{Listing, Outcome};
+use lookback_reproduce::replay::Listing;
 
 use super::truncate;
 use crate::judge::recovery::Summary;
@@ -17,12 +17,7 @@ impl fmt::Display for Summary {
         if self.replayed > 0 {
             let (heading, cases) = (
                 &format!("saved cases: {} replayed", self.replayed),
-                &Vec::from_iter(
-                    self.saved_cases
-                        .iter()
-                        .filter(|it| !out.alternate() || it.outcome != Outcome::New)
-                        .cloned(),
-                ),
+                &self.saved_cases,
             );
             write!(out, "{}", Listing { heading, cases })?;
         }

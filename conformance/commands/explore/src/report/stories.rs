@@ -116,10 +116,7 @@ impl CauseReport {
             cause.severity(),
             format!("{}{needs} {}", cause.operation, cause.symptom()),
         );
-        let details = request.parse().map_or_else(
-            |_| plain::text(request),
-            |it| plain::request(&it, true, &|_| None),
-        );
+        let details = plain::request_text(request);
         story.events.push(Event {
             at_s: 0,
             operation: cause.operation.clone(),

@@ -272,7 +272,8 @@ impl LoadSettings {
             && let (Some(folder), None) = (&args.regressions, regression_file)
         {
             let violation = report.verdict.violations.first();
-            let violation = violation.filter(|it| it.witness.headline() == worst);
+            let violation = violation
+                .filter(|it| lookback_gate::story::plain::names(it.witness.headline()) == worst);
             let found = violation.map_or(&worst, |it| &it.witness.summary);
             let saved = self.to_saved_run(soak_target, &self.profile, contract, found);
             let path = saved::save(folder, &saved, violation)?;

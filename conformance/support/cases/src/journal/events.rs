@@ -164,7 +164,7 @@ impl Log<'_> {
             .filter(|it| it.is_object());
 
         let mut changes = Vec::from_iter(earlier.iter().filter(|it| {
-            it.step.kind != StepKind::Preparation
+            (it.step.kind != StepKind::Preparation || it.is_write())
                 && it.request.is_none_or(|it| !is_read(&it.operation))
         }));
         let mut names = BTreeSet::from_iter(sources(&input));
@@ -201,10 +201,7 @@ impl Log<'_> {
                             .map(|it| (self.event(program, it, Some(key), false), true)),
                     );
                 }
-                ([only], _) => events.push((
-                    self.event(program, only, key, false),
-                    only.is_write() && key.is_some(),
-                )),
+                ([only], _) => events.push((self.event(program, only, None, false), false)),
                 _ => events.extend(run.first().map(|it| {
                     let operation = format!("({} writes of items)", run.len());
                     (

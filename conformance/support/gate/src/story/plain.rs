@@ -164,6 +164,7 @@ pub fn request(input: &Value, in_full: bool, at_s: &dyn Fn(f64) -> Option<u64>) 
     let Some(fields) = input.as_object() else {
         return value(input);
     };
+    let in_full = in_full || !fields.contains_key("KeySchema");
     let mut fields = Vec::from_iter(
         fields
             .iter()
@@ -202,4 +203,10 @@ pub fn request(input: &Value, in_full: bool, at_s: &dyn Fn(f64) -> Option<u64>) 
         _ => format!("{name}={}", value(content)),
     });
     names(&Vec::from_iter(parts).join(" "))
+}
+
+/// The same for the text of a request, which may be truncated.
+pub fn request_text(input: &str) -> String {
+    let parsed = input.parse().map(|it| request(&it, true, &|_| None));
+    parsed.unwrap_or_else(|_| text(input))
 }

@@ -9,7 +9,7 @@ use crate::report::Judged;
 use crate::report::paths::coverage::add_paths;
 use crate::run::{CaseResult, PartialRefusal, Verdict};
 
-const SELECTION: &str = "the selection of cases";
+const SELECTION: &str = "your choice of cases";
 
 impl CheckArgs {
     fn selects_cases(&self) -> bool {

@@ -1,6 +1,6 @@
 //! The cases that need attention as stories: the plainest case of each cause, and the worst cause first.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use lookback_cases::story;
 use lookback_command::counted;
@@ -8,7 +8,7 @@ use lookback_gate::story::{Severity, Story, plain};
 
 use super::case::label;
 use crate::case::paths::is_data_case_id;
-use crate::finding::{Finding, Kind, StepKind, Tier};
+use crate::finding::{Finding, Kind, Tier};
 use crate::report::{JudgedCase, causes};
 
 /// The most important new finding of a case. Where no items came back, the response that has prevented them says more.
@@ -31,16 +31,19 @@ fn lead(case: &JudgedCase) -> Option<Finding> {
 
 /// Whether the clause of a case is about this finding, and not about one that the case would have made later.
 fn breaks_clause(case: &JudgedCase, finding: &Finding) -> bool {
-    let only_prepares = finding.blamed.is_live_table()
-        || matches!(
-            finding.step.kind,
-            StepKind::Preparation | StepKind::GeneratedWrites
-        )
-        || (is_data_case_id(&case.id) && finding.recovery_path().is_none());
-    !case.statement.is_empty()
-        && case.changes.is_empty()
-        && !only_prepares
-        && finding.clause.as_ref().is_none_or(|it| *it == case.clause)
+    let statement = case.statement.to_lowercase();
+    let mentions = |word: &str| !word.is_empty() && statement.contains(&word.to_lowercase());
+    let is_about_it = match finding.pointer().and_then(|it| it.rsplit('/').next()) {
+        _ if finding.blamed.is_live_table() || !case.changes.is_empty() => false,
+        _ if let Some(own) = &finding.clause => *own == case.clause,
+        _ if finding.shows_wrong_items() => {
+            finding.recovery_path().is_some() || !is_data_case_id(&case.id)
+        }
+        _ if finding.is_wrong_rejection() => mentions(finding.operation()),
+        Some(field) => mentions(field) || mentions(finding.operation()),
+        None => finding.step.is_listed() && !is_data_case_id(&case.id),
+    };
+    is_about_it && !statement.is_empty()
 }
 
 /// `count` cases have its cause.
@@ -64,10 +67,24 @@ pub(in crate::report) fn of_case(case: &JudgedCase, count: usize) -> Story {
                 ),
             );
         }
+        let others = case.new_findings().into_iter().filter(|it| {
+            it.tier().is_some() && it.kind != Kind::NotReturned && it.step != finding.step
+        });
+        let others = BTreeSet::from_iter(others.map(story::title).filter(|it| *it != story.title));
+        story.fact(
+            "also",
+            &Vec::from_iter(others.into_iter().take(2)).join("; "),
+        );
         story.fact("case", &case.title);
     }
     story.fact("because", &plain::names(&case.why().unwrap_or_default()));
-    story.fact("known as", case.expected.as_deref().unwrap_or_default());
+    story.fact(
+        "known as",
+        case.expected
+            .as_deref()
+            .filter(|_| case.changes.is_empty())
+            .unwrap_or_default(),
+    );
     // Where the right response is not known, the actual one is all that a case shows.
     if let (None, Some(last)) = (&finding, case.observed.last()) {
         story.fact("observed", &plain::text(&last.answer));

@@ -153,6 +153,9 @@ pub struct Summary {
     /// The causes of those that fail.
     #[serde(skip)]
     pub(crate) saved_causes: BTreeSet<String>,
+    /// Beside a baseline, those that have not run because nothing restarts the service.
+    #[serde(skip)]
+    pub(crate) lacked_restarts: Vec<String>,
     /// The saved cases that only record responses, and so cannot fail.
     #[serde(default)]
     pub only_observed: u64,

@@ -109,9 +109,7 @@ impl Health {
             .take_first_restart()
             .filter(|_| run.failure.is_some());
         if let Some(operation) = &restart {
-            let why = format!(
-                "the service was restarted, first before {operation}; try without --persistent"
-            );
+            let why = format!("--persistent has restarted the service, first before {operation}");
             run.reason.get_or_insert(why);
         }
         // On a real clock, cases share the process, and so most of its output is about others.
