@@ -82,7 +82,7 @@ impl Report {
             );
             story.events.extend(witness.facts.iter().map(|it| Event {
                 at_s: it.shown_us.0.saturating_sub(start_us.unwrap_or(0)).max(0) as u64 / 1_000_000,
-                operation: it.lane.clone(),
+                operation: plain::names(&it.lane),
                 details: plain::text(&it.what),
             }));
             story.events.sort_by_key(|it| it.at_s);
@@ -99,7 +99,11 @@ impl Report {
             story.command("repeat", &self.command);
             story
         });
-        stories.collect()
+        // One defect breaks the rule for many items.
+        let mut titles = std::collections::BTreeSet::new();
+        stories
+            .filter(|it| titles.insert(it.title.clone()))
+            .collect()
     }
 
     /// An outage or a lost table, or else the most frequent failure of a backup, restore, export or read, unless the history shows wrong

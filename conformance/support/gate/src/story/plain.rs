@@ -30,7 +30,7 @@ const DEFINITION: [&str; 4] = [
 static NAMES: LazyLock<Option<Regex>> = LazyLock::new(|| {
     let prefix = r"lb-[0-9a-z]{6,}(?:-c?-?\d+)+-";
     let arn = format!(
-        r#"arn:aws:dynamodb:[\w-]*:\d*:table/(?:{prefix})?([\w.-]+)(?:/(backup|export|import)/[\w-]+)?"#
+        r#"(?:backup |export )?arn:aws:dynamodb:[\w-]*:\d*:table/(?:{prefix})?([\w.-]+)(?:/(backup|export|import)/[\w-]+)?"#
     );
     Regex::new(&format!(r"{arn}|{prefix}|\$\{{(\w+)(\.arn)?\}}")).ok()
 });
