@@ -57,7 +57,7 @@ fn a_table_that_is_missing_is_explained_by_its_failed_import() {
 }
 
 #[test]
-fn a_cause_that_keeps_a_path_from_being_judged_comes_first() {
+fn a_cause_that_keeps_a_path_from_being_judged_ranks_with_wrong_items() {
     let traits = "empty-restores fails-on=UpdateContinuousBackups;";
     let options = "--filter restore/all-* --filter restore/two-* --filter data-backup/restores-numbers \
                    --filter data-pitr/story* --filter pitr-restore/data-*";

@@ -199,14 +199,13 @@ impl<'a> Schedule<'a> {
                     return ready;
                 }
             }
-            // However few its steps, a run has one program of each kind of fault. A restart comes at rest and during jobs.
+            // However few its steps, a run and each of its shards has one program of each kind of fault. A restart comes at rest and during jobs.
             let kinds = faults
                 .iter()
                 .map(|it| 1 + usize::from(it.shutdown().is_some()));
             let first_round_end = (Feature::all().count() + kinds.sum::<usize>()) as u64;
-            let is_owed = !faults.is_empty()
-                && self.number < first_round_end
-                && (1..u64::MAX).contains(&self.steps);
+            let is_first_round = !faults.is_empty() && self.number < first_round_end;
+            let is_owed = is_first_round && (1..u64::MAX).contains(&self.steps);
             (self.steps < *steps || is_owed).then_some(())?;
             let number = self.number;
             self.number += 1;
@@ -220,9 +219,9 @@ impl<'a> Schedule<'a> {
                     let plan = plan.with_one_of(faults);
                     let plan = queue.wait_s_max.into_iter().fold(plan, Plan::on_real_clock);
                     self.steps += plan.length as u64;
-                    queue
-                        .plans
-                        .extend(shard.contains(number).then_some((number, plan)));
+                    queue.plans.extend(
+                        (is_first_round || shard.contains(number)).then_some((number, plan)),
+                    );
                 }
                 Source::Released {
                     has_movable_clock,
