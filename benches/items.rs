@@ -10,7 +10,6 @@
 
 use std::cell::RefCell;
 use std::hint::black_box;
-use std::time::Duration;
 
 use criterion::{BatchSize, BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
 use lookback_benches::request::{RandomItemNumbers, get_item, put_item};
@@ -91,11 +90,7 @@ fn bench_json(
 
 criterion_group! {
     name = benches;
-    config = Criterion::default()
-        .with_measurement(CpuTime)
-        .sample_size(20)
-        .warm_up_time(Duration::from_secs(1))
-        .measurement_time(Duration::from_secs(2));
+    config = lookback_benches::criterion();
     targets = items
 }
 criterion_main!(benches);

@@ -6,7 +6,6 @@
 #![allow(clippy::expect_used, clippy::panic)] // A bench may panic.
 
 use std::cell::RefCell;
-use std::time::Duration;
 
 use criterion::{BatchSize, BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
 use lookback_benches::reading::{
@@ -78,11 +77,7 @@ fn bench_first_page(
 
 criterion_group! {
     name = benches;
-    config = Criterion::default()
-        .with_measurement(CpuTime)
-        .sample_size(20)
-        .warm_up_time(Duration::from_secs(1))
-        .measurement_time(Duration::from_secs(2));
+    config = lookback_benches::criterion();
     targets = reads
 }
 criterion_main!(benches);

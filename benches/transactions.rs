@@ -5,7 +5,6 @@
 #![allow(clippy::expect_used)] // A bench may panic.
 
 use std::cell::RefCell;
-use std::time::Duration;
 
 use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_main};
 use lookback_benches::reading::transact_write;
@@ -38,11 +37,7 @@ fn transactions(criterion: &mut Criterion<CpuTime>) {
 
 criterion_group! {
     name = benches;
-    config = Criterion::default()
-        .with_measurement(CpuTime)
-        .sample_size(20)
-        .warm_up_time(Duration::from_secs(1))
-        .measurement_time(Duration::from_secs(2));
+    config = lookback_benches::criterion();
     targets = transactions
 }
 criterion_main!(benches);

@@ -22,3 +22,11 @@ pub use memory::{peak_resident_bytes, reset_peak, resident_bytes};
 pub use model::{Model, backup_arn};
 pub use registers::{RegisterCall, calls_of_key, make_stale};
 pub use request::TABLE;
+
+/// The settings of most benches.
+pub fn criterion() -> criterion::Criterion<CpuTime> {
+    let second = std::time::Duration::from_secs(1);
+    let criterion = criterion::Criterion::default().with_measurement(CpuTime);
+    let criterion = criterion.sample_size(20).warm_up_time(second);
+    criterion.measurement_time(2 * second)
+}

@@ -390,11 +390,8 @@ impl Session<'_> {
         notes: &str,
     ) -> Result<(), CommandError> {
         let corpus = crate::save::clauses(&self.corpus_source)?;
-        print(
-            &(failures.text(self.args, &corpus, saver, &run.items.command)
-                + &run.closing()
-                + notes),
-        );
+        let stories = failures.text(self.args, &corpus, saver, &run.items.command);
+        print(&(stories + &run.closing() + notes));
         Ok(())
     }
 
@@ -415,10 +412,8 @@ impl Session<'_> {
         }
         self.gate.set_unseen(self.expectations.unseen(run));
         run.add_to(&mut self.gate);
-        if run.against_baseline.is_none()
-            && run.exit_status() != EXIT_ERROR
-            && !run.items.interrupted
-        {
+        let has_ended_early = run.exit_status() == EXIT_ERROR || run.items.interrupted;
+        if run.against_baseline.is_none() && !has_ended_early {
             (self.gate).set_last_lines(run.evidence().last_lines(lookback_command::columns()));
         }
         let mut notes = Vec::new();
@@ -449,10 +444,8 @@ impl Session<'_> {
             notes.push(format!("{MODEL_IS_SUSPECT}\nThe check command of a saved case writes a recording; please send us that with the case.\n"));
         }
         notes.extend(location.map(|it| format!("ran in {it}\n")));
-        print(
-            &((self.table_of_paths)(&run.recovery)
-                + &run.opening(args.verbose.then_some(&self.known))),
-        );
+        let opening = run.opening(args.verbose.then_some(&self.known));
+        print(&((self.table_of_paths)(&run.recovery) + &opening));
         if let Some(path) = &args.json {
             lookback_command::write(path, &Location::add_to_json(location, run.json()))?;
         }

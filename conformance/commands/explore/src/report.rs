@@ -29,10 +29,8 @@ impl Report {
     pub(crate) fn outline(&self) -> String {
         let mut text = String::new();
         let open_count = self.without_evidence().count();
-        self.write_heading(
-            &mut text,
-            self.causes.len() - self.unjudged().count() - open_count,
-        );
+        let known_count = self.causes.len() - self.unjudged().count() - open_count;
+        self.write_heading(&mut text, known_count);
         if open_count > 0 {
             let _ = writeln!(
                 text,
@@ -50,22 +48,11 @@ impl Report {
     pub(crate) fn details(&self, known: &KnownCauses) -> String {
         let (mut text, counts) = (self.outline(), self.seen());
         for it in self.unjudged() {
-            let (tier, request) = (
-                it.cause.tier().word().to_uppercase(),
-                truncate(it.first().1),
-            );
-            let _ = writeln!(
-                text,
-                "\n{tier}: {} (seen {})\n  request   {request}",
-                it.cause.heading(),
-                it.count()
-            );
-            let _ = writeln!(
-                text,
-                "  expected  {}\n  found     {}",
-                truncate(&it.expected),
-                truncate(&it.found)
-            );
+            let (tier, heading) = (it.cause.tier().word().to_uppercase(), it.cause.heading());
+            let _ = writeln!(text, "\n{tier}: {heading} (seen {})", it.count());
+            let _ = writeln!(text, "  request   {}", truncate(it.first().1));
+            let _ = writeln!(text, "  expected  {}", truncate(&it.expected));
+            let _ = writeln!(text, "  found     {}", truncate(&it.found));
         }
         if !counts.is_empty() {
             let _ = writeln!(text, "\nclassified: how often the causes were seen");
@@ -95,11 +82,8 @@ impl Report {
             self.took_s
         );
         if known_count > 0 {
-            let _ = writeln!(
-                text,
-                "  known, expected or below --tier: {}",
-                counted(known_count, "cause")
-            );
+            let causes = counted(known_count, "cause");
+            let _ = writeln!(text, "  known, expected or below --tier: {causes}");
         }
         if self.indeterminate > 0 {
             let _ = writeln!(

@@ -3,26 +3,20 @@
 use lookback_command::counted;
 use lookback_gate::story::{Event, Severity, Story, plain};
 
-use crate::finding::{
-    Blamed, Finding, Got, Harm, Insight, Kind, Mismatch, Place, RecoveryPath, StepKind, Tier,
-    Wanted,
-};
+use crate::finding::{Blamed, Finding, Got, Harm, Insight, Kind, Mismatch};
+use crate::finding::{RecoveryPath, StepKind, Tier, Wanted};
 use crate::words;
 
 /// A traceback ends with its place and its message.
 const PRINTED_LINES_MAX: usize = 2;
 
 pub fn severity(finding: &Finding) -> Severity {
-    match finding.tier() {
-        _ if finding.harm().is_some_and(Harm::is_outage)
-            || matches!(finding.got, Got::NoResponse { .. }) =>
-        {
-            Severity::Crash
-        }
-        Some(Tier::Data) if finding.kind == Kind::NotReturned || !finding.got.is_error() => {
-            Severity::WrongItems
-        }
-        tier if finding.is_wrong_rejection() || tier == Some(Tier::Data) => Severity::Rejection,
+    let is_unanswered = matches!(finding.got, Got::NoResponse { .. });
+    let is_data = finding.tier() == Some(Tier::Data);
+    match finding.harm() {
+        harm if is_unanswered || harm.is_some_and(Harm::is_outage) => Severity::Crash,
+        _ if is_data && !finding.got.is_error() => Severity::WrongItems,
+        _ if is_data || finding.is_wrong_rejection() => Severity::Rejection,
         _ if finding.is_wrong_acceptance() => Severity::Acceptance,
         _ => Severity::Field,
     }
@@ -64,69 +58,50 @@ pub fn title(finding: &Finding) -> String {
         Blamed::Unjudged => "a table or its copy",
         _ => "a table",
     };
+    let is_plain = finding.kind == Kind::Differs && finding.assertion.is_none();
     let pointer = finding
         .wildcard_pointer()
-        .filter(|_| finding.kind == Kind::Differs && finding.assertion.is_none());
-    let field = pointer
-        .as_deref()
-        .and_then(|it| it.rsplit('/').find(|it| !["", "*"].contains(it)));
-    match (field, wrong_items(finding)) {
-        (_, Some(how)) if words::has_no_known_cause(finding) => match words::place(finding) {
-            read if matches!(finding.place, Place::Read(_)) && !read.is_empty() => {
-                format!("{subject} {how} in a {read}")
+        .filter(|_| is_plain)
+        .unwrap_or_default();
+    let field = pointer.rsplit('/').find(|it| !["", "*"].contains(it));
+    let (is_data, is_export) = (
+        finding.tier() == Some(Tier::Data),
+        finding.step.kind == StepKind::Export,
+    );
+    let is_empty = matches!(&finding.got, Got::Value(it) if it.json == "[]");
+    let start = match is_export {
+        true => "an export's files have".to_owned(),
+        false => format!("{operation} returns"),
+    };
+    match (field, &finding.insight) {
+        _ if let Some(how) =
+            wrong_items(finding).filter(|_| words::has_no_known_cause(finding)) =>
+        {
+            match finding.is_of_scan() {
+                true => format!("{subject} {how}"),
+                false => format!("{subject} {how} in a {}", words::place(finding)),
             }
-            _ => format!("{subject} {how}"),
-        },
-        _ if finding.insight == Some(Insight::NoDataFile) => {
-            format!("{subject} is COMPLETED without a data file")
         }
+        (_, Some(Insight::NoDataFile)) => format!("{subject} is COMPLETED without a data file"),
         _ if let (StepKind::Table, Some(status)) = (&finding.step.kind, finding.got.string()) => {
             format!("a table stays {status}")
         }
         _ if finding.got == Got::OtherFormat => "an export ignores ExportFormat".to_owned(),
-        _ if let Some(Insight::FailedImport { code, .. } | Insight::Failure { code, .. }) =
-            &finding.insight
-            && !finding.blamed.is_live_table() =>
+        (_, Some(Insight::FailedImport { code, .. } | Insight::Failure { code, .. }))
+            if !finding.blamed.is_live_table() =>
         {
-            let job = if operation == "DescribeExport" || finding.step.kind == StepKind::Export {
-                "export"
-            } else {
-                "import"
-            };
-            format!(
-                "an {job} ends as FAILED{}{code}",
-                if code.is_empty() { "" } else { " with " }
-            )
+            let is_export = is_export || operation == "DescribeExport";
+            let job = if is_export { "export" } else { "import" };
+            format!("an {job} ends as FAILED ({code})").replace(" ()", "")
         }
-        (Some(field), _)
-            if finding.is_of_call()
-                && matches!(&finding.got, Got::Value(it) if it.json == "[]") =>
-        {
-            format!("{operation} returns no {field}")
-        }
-        (Some(_), _)
-            if finding.tier() == Some(Tier::Data)
-                && finding.is_of_call()
-                && finding.blamed == Blamed::Step =>
-        {
-            format!("{operation} returns wrong items")
-        }
-        (Some(field), _) if finding.tier() > Some(Tier::Data) && finding.insight.is_none() => {
-            let start = match finding.step.kind {
-                StepKind::Export => "an export's files have".to_owned(),
-                _ => format!("{operation} returns"),
-            };
-            match (&finding.wanted, &finding.got) {
-                (_, Got::Nothing) => format!("{start} no {field}"),
-                (Wanted::Absent | Wanted::NoSuchMember, _) => format!("{start} an extra {field}"),
-                _ => format!("{start} a wrong {field}"),
-            }
-        }
-        _ if finding.is_wrong_acceptance()
-            && !matches!(finding.wanted, Wanted::FailedCondition(_)) =>
-        {
-            format!("{operation} accepts a request that it has to reject")
-        }
+        (Some(field), _) if is_empty && finding.is_of_call() => format!("{start} no {field}"),
+        (Some(_), _) if is_data && finding.blamed == Blamed::Step => format!("{start} wrong items"),
+        (Some(field), None) if !is_data => match (&finding.wanted, &finding.got) {
+            (_, Got::Nothing) => format!("{start} no {field}"),
+            (Wanted::Absent | Wanted::NoSuchMember, _) => format!("{start} an extra {field}"),
+            _ => format!("{start} a wrong {field}"),
+        },
+        _ if finding.is_wrong_acceptance() => format!("{operation} succeeds, but has to fail"),
         _ => plain::names(&words::cause(finding)).replace("HTTP 400 ", ""),
     }
 }
@@ -135,50 +110,34 @@ pub fn title(finding: &Finding) -> String {
 pub fn events(finding: &Finding) -> Vec<Event> {
     let Some(told) = &finding.told else {
         let request = finding.request.iter().filter_map(|it| it.split_once(' '));
-        return request
-            .map(|(operation, input)| Event {
-                at_s: 0,
-                operation: operation.to_owned(),
-                details: plain::request_text(input),
-            })
-            .collect();
+        return Vec::from_iter(request.map(|it| Event::new(0.0, it.0, &plain::request_text(it.1))));
     };
     let is_same = (&told.sides.0, &told.sides.1) == (&finding.wanted, &finding.got);
-    let events = told
-        .events
-        .iter()
-        .filter(|(_, is_of_item)| is_same || !is_of_item);
+    let events = told.events.iter().filter(|it| is_same || !it.1);
     events.map(|it| it.0.clone()).collect()
+}
+
+/// Whether a log marks this line as no complaint.
+fn is_routine(line: &str) -> bool {
+    let mut words = line.split(|it: char| !it.is_ascii_uppercase());
+    words.any(|it| ["INFO", "DEBUG", "TRACE"].contains(&it))
 }
 
 /// Everything but the promise and the command, which depend on its case.
 pub fn of(finding: &Finding) -> Story {
     let mut story = Story::new(severity(finding), title(finding));
     story.events = events(finding);
-    story.sides([
-        ("expected", &words::wanted_at_place(finding)),
-        ("got", &words::got_alone(finding)),
-    ]);
-    let why =
-        words::insight(finding).filter(|_| words::names_cause(finding) && finding.harm().is_none());
+    let got = words::got_alone(finding);
+    story.sides(&words::wanted_at_place(finding), &[("got", &got)]);
+    let is_new = words::names_cause(finding) && finding.harm().is_none();
+    let why = words::insight(finding).filter(|_| is_new);
     story.fact("seen", &plain::text(&why.unwrap_or_default()));
-    let is_routine = |line: &&String| {
-        line.split(|it: char| !it.is_ascii_uppercase())
-            .any(|it| ["INFO", "DEBUG", "TRACE"].contains(&it))
-    };
-    let has_broken =
-        story.severity == Severity::Crash || finding.got.reply().is_some_and(|it| it.status >= 500);
-    let printed = Vec::from_iter(
-        finding
-            .printed
-            .iter()
-            .filter(|it| !is_routine(it) && (has_broken || finding.insight.is_some())),
-    );
-    for line in printed
-        .iter()
-        .skip(printed.len().saturating_sub(PRINTED_LINES_MAX))
-    {
-        story.fact("printed", line.trim());
+    // Beside an ordinary response, a service prints only its log of requests.
+    let has_failed = finding.got.reply().is_some_and(|it| it.status >= 500);
+    if has_failed || story.severity == Severity::Crash || finding.insight.is_some() {
+        let mut lines = Vec::from_iter(finding.printed.iter().filter(|it| !is_routine(it)));
+        let last = lines.split_off(lines.len().saturating_sub(PRINTED_LINES_MAX));
+        last.iter().for_each(|it| story.fact("printed", it.trim()));
     }
     story
 }

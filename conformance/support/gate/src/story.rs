@@ -10,7 +10,7 @@ use crate::lines::{Lines, wrapped};
 /// The most lines of a story, before they are wrapped.
 const LINES_MAX: usize = 15;
 /// How many failures of a report get a story, and how many more a line.
-pub const STORIES_MAX: usize = 3;
+const STORIES_MAX: usize = 3;
 const NAMED_MAX: usize = 10;
 /// The most characters of the failing call or of a fact, and of an earlier call.
 const TEXT_CHARS_MAX: usize = 320;
@@ -27,18 +27,6 @@ pub enum Severity {
     Field,
 }
 
-impl Severity {
-    /// What a count of failures must not hide.
-    fn words(self) -> Option<&'static str> {
-        match self {
-            Self::WrongItems => Some("lost or wrong items"),
-            Self::Crash => Some("crashes"),
-            Self::Rejection => Some("rejected valid requests"),
-            Self::Acceptance | Self::Field => None,
-        }
-    }
-}
-
 /// A call, a restart, or whatever else has happened.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Event {
@@ -46,6 +34,16 @@ pub struct Event {
     pub at_s: u64,
     pub operation: String,
     pub details: String,
+}
+
+impl Event {
+    pub fn new(at_s: f64, operation: &str, details: &str) -> Self {
+        Self {
+            at_s: at_s as u64,
+            operation: operation.to_owned(),
+            details: details.replace('\n', " "),
+        }
+    }
 }
 
 #[derive(Clone, Debug, Default)]
@@ -76,19 +74,16 @@ impl Story {
     /// Adds a line, unless its text is empty.
     pub fn fact(&mut self, label: &str, text: &str) {
         let text = plain::cut(&text.replace('\n', " "), TEXT_CHARS_MAX);
-        self.facts
-            .extend((!text.is_empty()).then(|| (label.to_owned(), text)));
+        (self.facts).extend((!text.is_empty()).then(|| (label.to_owned(), text)));
     }
 
-    /// Adds what was expected and what came, as they are if only their [plain] forms would be equal.
-    pub fn sides<const N: usize>(&mut self, sides: [(&str, &str); N]) {
-        let plain = sides.map(|it| plain::text(it.1));
-        let is_blurred = plain
-            .first()
-            .zip(plain.last())
-            .is_some_and(|(expected, got)| expected.ends_with(got));
-        for ((label, raw), plain) in sides.iter().zip(&plain) {
-            self.fact(label, if is_blurred { raw } else { plain });
+    /// Adds what was `expected` and what came. If their [plain] forms would be equal, they stay as they are.
+    pub fn sides(&mut self, expected: &str, others: &[(&str, &str)]) {
+        let is_like = |it: &(&str, &str)| plain::text(expected).ends_with(&plain::text(it.1));
+        let is_raw = others.last().is_some_and(is_like);
+        for (label, raw) in [("expected", expected)].iter().chain(others) {
+            let plain = plain::text(raw);
+            self.fact(label, if is_raw { raw } else { &plain });
         }
     }
 
@@ -98,60 +93,39 @@ impl Story {
 
     /// The latest events that fit, each as a line. Times are left out if none has passed.
     fn event_lines(&self) -> Vec<String> {
-        let room = LINES_MAX
-            .saturating_sub(1 + self.facts.len() + self.commands.len())
-            .max(2);
-        let omitted = if self.events.len() > room {
-            self.events.len() + 1 - room
-        } else {
-            0
+        let room = LINES_MAX.saturating_sub(1 + self.facts.len() + self.commands.len());
+        let omitted = match self.events.len().saturating_sub(room.max(2)) {
+            0 => 0,
+            count => count + 1,
         };
-        let shown = self.events.get(omitted..).unwrap_or_default();
-        let times = Vec::from_iter(shown.iter().map(|it| plain::time(it.at_s) + "  "));
+        let shown = || self.events.iter().skip(omitted);
+        let times = shown().filter(|it| it.at_s > 0);
         let time_width = times
-            .last()
-            .filter(|_| shown.iter().any(|it| it.at_s > 0))
-            .map_or(0, String::len);
-        let width = shown
-            .iter()
-            .filter(|it| !it.details.is_empty())
-            .map(|it| it.operation.len())
+            .map(|it| plain::time(it.at_s).len() + 2)
             .max()
             .unwrap_or(0);
-        let lines = shown
-            .iter()
-            .zip(&times)
-            .enumerate()
-            .map(|(index, (it, time))| {
-                let chars_max = if index + 1 == shown.len() {
-                    TEXT_CHARS_MAX
-                } else {
-                    EARLIER_CHARS_MAX
-                };
-                let line = format!(
-                    "{time:>time_width$.time_width$}{:width$}  {}",
-                    it.operation,
-                    plain::cut(&it.details, chars_max)
-                );
-                line.trim_end().replace('\n', " ")
-            });
-        (omitted > 0)
-            .then(|| format!("({omitted} earlier calls)"))
-            .into_iter()
-            .chain(lines)
-            .collect()
+        let calls = shown().filter(|it| !it.details.is_empty());
+        let width = calls.map(|it| it.operation.len()).max().unwrap_or(0);
+        let mut lines = Vec::from_iter((omitted > 0).then(|| format!("({omitted} earlier calls)")));
+        for (event, later) in shown().zip((0..shown().len()).rev()) {
+            let (time, operation) = (plain::time(event.at_s) + "  ", &event.operation);
+            let chars_max = match later {
+                0 => TEXT_CHARS_MAX,
+                _ => EARLIER_CHARS_MAX,
+            };
+            let details = plain::cut(&event.details, chars_max);
+            let line = format!("{time:>time_width$.time_width$}{operation:width$}  {details}");
+            lines.push(line.trim_end().to_owned());
+        }
+        lines
     }
 
     /// Everything below the title.
     pub fn body(&self, columns: Option<usize>) -> String {
         let events = self.event_lines().into_iter();
         let mut lines = Lines::new(2, 9, columns);
-        self.facts
-            .iter()
-            .for_each(|(label, it)| lines.line(label, it));
-        self.commands
-            .iter()
-            .for_each(|(label, it)| lines.command(label, it));
+        (self.facts.iter()).for_each(|it| lines.line(&it.0, &it.1));
+        (self.commands.iter()).for_each(|it| lines.command(&it.0, &it.1));
         String::from_iter(events.map(|it| wrapped(&format!("  {it}"), 6, columns))) + &lines.text()
     }
 
@@ -161,41 +135,26 @@ impl Story {
 }
 
 /// The first stories, a line for each of the next, and a count of the rest with the `advice` on seeing it. `tell` renders one.
-pub fn listing(
-    stories: &[Story],
-    advice: &str,
-    columns: Option<usize>,
-    tell: impl Fn(&Story) -> String,
-) -> String {
-    let count = stories
-        .iter()
-        .take(STORIES_MAX)
-        .take_while(|it| !it.is_repetition)
-        .count();
-    let (told, others) = stories.split_at(count);
+pub fn listing(stories: &[Story], advice: &str, tell: impl Fn(&Story) -> String) -> String {
+    let first = stories.iter().take(STORIES_MAX);
+    let (told, others) = stories.split_at(first.take_while(|it| !it.is_repetition).count());
     let (named, rest) = others.split_at(others.len().min(NAMED_MAX));
-    let mut kinds = Vec::from_iter(
-        rest.iter()
-            .filter(|it| !it.is_repetition)
-            .filter_map(|it| it.severity.words()),
-    );
-    kinds.dedup();
-    let kinds = if kinds.is_empty() {
-        String::new()
-    } else {
-        format!(", among them {}", kinds.join(", "))
+    let worst = rest
+        .iter()
+        .filter(|it| !it.is_repetition)
+        .map(|it| it.severity)
+        .min();
+    let kind = match worst {
+        Some(Severity::WrongItems) => ", some with lost or wrong items",
+        Some(Severity::Crash) => ", some with a crash",
+        Some(Severity::Rejection) => ", some with a rejected valid request",
+        _ => "",
     };
-    let rest = (!rest.is_empty()).then(|| format!("and {} more{kinds}; {advice}", rest.len()));
-    let lines = named
-        .iter()
-        .map(|it| it.title.clone() + &it.note)
-        .chain(rest);
-    let lines = String::from_iter(lines.map(|it| wrapped(&it, 6, columns)));
-    let blocks = told
-        .iter()
-        .map(tell)
-        .chain((!lines.is_empty()).then_some(lines));
-    blocks.map(|it| it + "\n").collect()
+    let rest = (!rest.is_empty()).then(|| format!("and {} more{kind}; {advice}", rest.len()));
+    let lines = named.iter().map(|it| it.title.clone() + &it.note);
+    let lines = String::from_iter(lines.chain(rest).map(|it| wrapped(&it, 6, None)));
+    let blocks = told.iter().map(tell).chain([lines]);
+    (blocks.filter(|it| !it.is_empty()).map(|it| it + "\n")).collect()
 }
 
 /// The first stories, for the top of a page.

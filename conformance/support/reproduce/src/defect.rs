@@ -80,16 +80,11 @@ impl Defect {
             .as_deref()
             .filter(|_| finding.got == Got::Nothing && !check.reads_items())
             .and_then(|it| Some(it.get(1..)?.split_once('/')?.1.to_owned()));
-        let of_requests = BTreeSet::from_iter(
-            sequence
-                .iter()
-                .filter(|it| it.writes_items() || it.reads_items())
-                .flat_map(|it| Trigger::all_of(it.input())),
-        );
+        let calls = sequence.select(|it| it.writes_items() || it.reads_items());
+        let of_requests = BTreeSet::from_iter(calls.flat_map(|it| Trigger::all_of(it.1.input())));
+        let key = Trigger::key(&of_requests).filter(|_| finding.recovery_path().is_none());
         let (symptom, triggers) = match (failure.job_failure(), failure.symptom()) {
-            _ if let (Some(key), None) = (Trigger::key(&of_requests), finding.recovery_path()) => {
-                (format!("{key:?}"), none())
-            }
+            _ if let Some(key) = key => (format!("{key:?}"), none()),
             _ if let Some(harm) = finding.harm() => (harm.words(), none()),
             (Some((_, words)), _) if has_failed => (
                 format!("{is_export} {words:?}"),

@@ -107,19 +107,12 @@ impl Reproduction {
     pub fn story(&self, clause: Option<&Clause>) -> Story {
         let mut story = lookback_cases::story::of(&self.failure.0);
         story.title = self.title();
-        if let Some(message) = self
-            .rejection
-            .as_ref()
-            .filter(|_| self.failure.0.is_wrong_acceptance())
-        {
+        if let (Some(message), true) = (&self.rejection, self.failure.0.is_wrong_acceptance()) {
             story.fact("because", &plain::names(message));
         }
         story.fact("promise", &clause.map(Clause::citation).unwrap_or_default());
         if self.runs > 1 {
-            story.fact(
-                "flaky",
-                &format!("it depends on chance, so the test runs {} times", self.runs),
-            );
+            story.fact("flaky", &format!("the test runs {} times", self.runs));
         }
         if self.sequence.restart_count() > 0 {
             let name = pytest::RESTART_VARIABLE;

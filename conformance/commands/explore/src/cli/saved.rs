@@ -1,7 +1,6 @@
 //! Tells the failures of a run, with what shrinking has made of them and the commands that run their files.
 
-use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use lookback_cases::corpus::{Clause, Corpus};
 use lookback_command::{columns, counted};
@@ -15,7 +14,6 @@ use crate::save::{Event, Saver};
 /// A cause that fails the run.
 #[derive(Default)]
 struct Failure {
-    cause: String,
     has_fault: bool,
     story: Story,
     clause: String,
@@ -23,36 +21,32 @@ struct Failure {
     test: Option<(Reproduction, PathBuf)>,
 }
 
+#[derive(Default)]
 pub struct Failures {
-    all: Vec<Failure>,
+    /// Each with its cause.
+    all: Vec<(String, Failure)>,
     /// The cases of differences that no clause decides.
     apart: Vec<PathBuf>,
 }
 
 impl Failures {
     pub fn of(run: &Exploration) -> Self {
-        let recovery = run
-            .recovery
-            .findings
-            .iter()
-            .filter(|it| it.is_new)
-            .map(|it| Failure {
-                cause: it.cause.clone(),
-                has_fault: it.fault.is_some(),
-                story: it.story(),
-                clause: it.clause.clone(),
-                case: it.replayed.as_ref().map(|it| PathBuf::from(&it.0)),
-                test: None,
-            });
-        let items = run.items.unjudged().map(|it| Failure {
-            cause: it.cause.to_string(),
-            story: it.story(),
-            ..Failure::default()
-        });
-        Self {
-            all: recovery.chain(items).collect(),
-            apart: Vec::new(),
+        let mut failures = Self::default();
+        for finding in run.recovery.findings.iter().filter(|it| it.is_new) {
+            let failure = failures.add(&finding.cause, finding.story());
+            (failure.has_fault, failure.clause) = (finding.fault.is_some(), finding.clause.clone());
+            failure.case = finding.replayed.as_ref().map(|it| PathBuf::from(&it.0));
         }
+        for report in run.items.unjudged() {
+            failures.add(&report.cause.to_string(), report.story());
+        }
+        failures
+    }
+
+    fn add(&mut self, cause: &str, story: Story) -> &mut Failure {
+        let failure = &mut self.all.push_mut((cause.to_owned(), Failure::default())).1;
+        failure.story = story;
+        failure
     }
 
     pub fn note(&mut self, event: Event<'_>) {
@@ -65,84 +59,62 @@ impl Failures {
             | Event::NotShrunk { cause, path, .. } => (cause.to_owned(), Some(path.to_owned())),
         };
         if let Event::Other { .. } = event {
-            let mut story = Story::new(story::Severity::default(), &cause);
-            story.fact("seen", "while another failure was shrunk");
-            self.all.push(Failure {
-                cause: cause.clone(),
-                story,
-                ..Failure::default()
-            });
+            self.add(&cause, Story::new(Default::default(), &cause));
         }
-        let Some(failure) = self.all.iter_mut().find(|it| it.cause == cause) else {
+        let Some((_, failure)) = self.all.iter_mut().find(|it| it.0 == cause) else {
             return self.apart.extend(path);
         };
         failure.case = path;
+        let story = &mut failure.story;
         match event {
-            Event::Saved { test, .. } => {
-                failure.test = test.map(|(shrunk, path)| (shrunk.clone(), path.to_owned()))
-            }
+            Event::Saved { test, .. } => failure.test = test.map(|it| (it.0.clone(), it.1.into())),
             Event::Merged { path: twin, .. } | Event::Twin { twin, .. } => {
-                failure.story.note = format!(" (probably the defect of {})", twin.display());
-                failure.story.is_repetition = true;
+                story.note = format!(" (probably the defect of {})", twin.display());
+                story.is_repetition = true;
             }
-            Event::NotShrunk { why, .. } => failure.story.fact("no test", why),
-            Event::NotReproduced { .. } => failure
-                .story
-                .fact("flaky", "its program did not show it again"),
-            Event::Other { .. } => {}
+            Event::NotShrunk { why, .. } => story.fact("no test", why),
+            Event::NotReproduced { .. } => story.fact("flaky", "its program did not show it again"),
+            Event::Other { .. } => story.fact("seen", "while another failure was shrunk"),
         }
     }
 
     /// The stories, the worst first, and what is left for a later run. `command` repeats this one.
     pub fn text(
-        self,
+        mut self,
         args: &ExploreArgs,
         corpus: &Corpus,
         saver: Option<&Saver<'_>>,
         command: &str,
     ) -> String {
-        let mut stories = Vec::from_iter(self.all.into_iter().map(|mut it| {
-            if let Some((case, clause)) = saver.and_then(|saver| saver.case_of(&it.cause)) {
-                it.case.get_or_insert(case);
+        let rank = |it: &Failure| (!it.has_fault, it.story.severity, it.test.is_none());
+        (self.all).sort_by_key(|(_, it)| (it.story.is_repetition, rank(it)));
+        let mut stories = Vec::<Story>::new();
+        for (cause, mut failure) in self.all {
+            if let Some((case, clause)) = saver.and_then(|it| it.case_of(&cause)) {
+                failure.case.get_or_insert(case);
                 // Only shrinking finds the clause that the failing assertion is about.
-                it.clause = if it.test.is_some() { clause } else { it.clause };
+                failure.clause = failure.test.as_ref().map_or(failure.clause, |_| clause);
             }
-            (
-                (!it.has_fault, it.story.severity, it.test.is_none()),
-                it.told(args, corpus, command),
-            )
-        }));
-        stories.sort_by_key(|it| it.0);
-        let (mut stories, mut titles) = (
-            Vec::from_iter(stories.into_iter().map(|it| it.1)),
-            BTreeSet::new(),
-        );
-        stories.retain(|it| titles.insert(it.title.clone()) || args.verbose);
-        stories.sort_by_key(|it| it.is_repetition);
-        let told = match args.verbose {
+            let story = failure.told(args, corpus, command);
+            if args.verbose || stories.iter().all(|it| it.title != story.title) {
+                stories.push(story);
+            }
+        }
+        let mut text = match args.verbose {
             true => stories.iter().map(|it| it.text(columns()) + "\n").collect(),
-            false => story::listing(&stories, "--verbose shows all", columns(), |it| {
-                it.text(columns())
-            }),
+            false => story::listing(&stories, "--verbose shows all", |it| it.text(columns())),
         };
-        let apart = self.apart.first().and_then(|it| it.parent()).map(|folder| {
-            format!(
-                "saved apart, since no clause says what is right: {} in {}\n",
-                counted(self.apart.len(), "case"),
-                folder.display()
-            )
-        });
-        told + &apart.unwrap_or_default() + &saver.map(|it| rest(args, it)).unwrap_or_default()
+        if let Some(folder) = self.apart.first().and_then(|it| it.parent()) {
+            let (cases, folder) = (counted(self.apart.len(), "case"), folder.display());
+            text += &format!("saved apart, since no clause decides: {cases} in {folder}\n");
+        }
+        text + &saver.map(|it| rest(args, it)).unwrap_or_default()
     }
 }
 
 impl Failure {
     fn told(self, args: &ExploreArgs, corpus: &Corpus, command: &str) -> Story {
         let (mut story, clause) = (self.story, corpus.clauses.get(&self.clause));
-        let file = self.test.as_ref().map(|it| &it.1).or(self.case.as_ref());
-        let note = file
-            .map(|it| format!(" ({})", it.display()))
-            .unwrap_or_default();
         match &self.test {
             Some((shrunk, test)) => {
                 story = shrunk.story(clause);
@@ -150,14 +122,12 @@ impl Failure {
             }
             None => story.fact("promise", &clause.map(Clause::citation).unwrap_or_default()),
         }
-        let repeat = self.case.as_deref().map(|it: &Path| args.check_command(it));
+        let repeat = self.case.as_deref().map(|it| args.check_command(it));
         story.command("repeat", repeat.as_deref().unwrap_or(command));
         story.title = format!("FAIL  {}", story.title);
-        story.note = if story.is_repetition {
-            story.note
-        } else {
-            note
-        };
+        if let (Some(file), false) = (self.test.map(|it| it.1).or(self.case), story.is_repetition) {
+            story.note = format!(" ({})", file.display());
+        }
         story
     }
 }

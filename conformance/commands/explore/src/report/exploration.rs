@@ -30,10 +30,8 @@ impl Exploration {
             }
         }
         for report in &items.causes {
-            let (cause, example) = (
-                report.cause.to_string(),
-                report.story().text(None) + &items.command,
-            );
+            let cause = report.cause.to_string();
+            let example = report.story().text(None) + &items.command;
             gate.add("items", &cause, status(report.judged.is_none()), &example);
         }
         let essential = self.not_compared();
@@ -73,10 +71,8 @@ impl Exploration {
             None => (format!("{:#}", self.recovery), items.outline()),
         };
         let of_items = if items.programs > 0 { &of_items } else { "" };
-        format!(
-            "{} against {}, seed {}\n{of_recovery}{of_items}\n",
-            items.target, items.against, items.seed
-        )
+        let (target, against, seed) = (&items.target, &items.against, items.seed);
+        format!("{target} against {against}, seed {seed}\n{of_recovery}{of_items}\n")
     }
 
     pub(crate) fn closing(&self) -> String {

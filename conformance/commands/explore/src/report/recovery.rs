@@ -58,11 +58,8 @@ impl fmt::Display for Summary {
                 writeln!(out, "  left out: {features} (--verbose says why)")?;
             }
             if expected > 0 {
-                writeln!(
-                    out,
-                    "  expected, or below --tier: {}",
-                    counted(expected, "cause")
-                )?;
+                let causes = counted(expected, "cause");
+                writeln!(out, "  expected, or below --tier: {causes}")?;
             }
         } else {
             unreached = self.write_details(out)?;

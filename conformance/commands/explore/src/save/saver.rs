@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use futures::StreamExt as _;
 use lookback_cases::corpus::{Corpus, Source};
 use lookback_command::{CommandError, print_diagnostic};
-use lookback_gate::confirmation::Repetition;
+use lookback_gate::confirmation::{Difference, Repetition};
 use lookback_reproduce::files::write_new;
 use lookback_reproduce::{NotReproduced, Reproduction, reproduce};
 
@@ -339,13 +339,12 @@ impl<'a> Saver<'a> {
         };
         let mut entry = entry.clone();
         entry.replace_case(shrunk, &corpus, "");
-        let examined =
-            Box::pin(explorer.examine(&entry, Vec::new(), explorer.instances.has_forced_clock()))
-                .await;
+        let may_run = explorer.instances.has_forced_clock();
+        let examined = Box::pin(explorer.examine(&entry, Vec::new(), may_run)).await;
         // The shrinker has measured how often it fails.
-        examined.is_ok_and(|(it, _)| {
-            it.repetition != Repetition::Passes && !it.rule(false).is_failure()
-        })
+        let is_failure =
+            |it: Difference| it.repetition == Repetition::Passes || it.rule(false).is_failure();
+        examined.is_ok_and(|it| !is_failure(it.0))
     }
 
     fn write(

@@ -117,17 +117,11 @@ pub fn text(report: &Report, is_verbose: bool) -> String {
     if is_verbose {
         text.push_str(&latency_table(stats));
     } else {
-        let stories = story::listing(&report.stories(), "--json has all", columns(), |it| {
-            it.text(columns())
-        });
+        let stories = story::listing(&report.stories(), "--json has all", |it| it.text(columns()));
         text += &format!("{}{stories}", if stories.is_empty() { "" } else { "\n" });
         checked.verdict.rules.clear();
     }
-    let diagrams_max = if is_verbose {
-        DETAILED_VIOLATIONS_MAX
-    } else {
-        0
-    };
+    let diagrams_max = DETAILED_VIOLATIONS_MAX * usize::from(is_verbose);
     // Diagrams are not limited to ASCII.
     let verdict_text = shown::text(&checked, &report.conclusion(), diagrams_max, false);
     let _ = writeln!(text, "{}{}", verdict_text.trim_end(), report.not_counted());

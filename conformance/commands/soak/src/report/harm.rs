@@ -68,42 +68,29 @@ impl Report {
                 Entry::Call(call) => Some(call.at_us),
                 _ => None,
             });
-        let stories = self.verdict.violations.iter().map(|violation| {
-            let (witness, is_of_data) =
-                (&violation.witness, Harm::of(violation) < Harm::WrongReport);
-            let severity = if is_of_data {
-                Severity::WrongItems
-            } else {
-                Severity::Field
-            };
-            let mut story = Story::new(
-                severity,
-                format!("FAIL  {}", plain::names(witness.headline())),
-            );
-            story.events.extend(witness.facts.iter().map(|it| Event {
-                at_s: it.shown_us.0.saturating_sub(start_us.unwrap_or(0)).max(0) as u64 / 1_000_000,
-                operation: plain::names(&it.lane),
-                details: plain::text(&it.what),
-            }));
+        let mut stories = Vec::<Story>::new();
+        for violation in &self.verdict.violations {
+            let (witness, contract) = (&violation.witness, &self.contract.name);
+            let title = format!("FAIL  {}", plain::names(witness.headline()));
+            // One defect breaks a rule for many items.
+            if stories.iter().any(|it| it.title == title) {
+                continue;
+            }
+            let mut story = Story::new(Severity::default(), title);
+            for fact in &witness.facts {
+                let at_s = fact.shown_us.0.saturating_sub(start_us.unwrap_or(0)) as f64 / 1e6;
+                let (who, what) = (plain::names(&fact.lane), plain::text(&fact.what));
+                story.events.push(Event::new(at_s, &who, &what));
+            }
             story.events.sort_by_key(|it| it.at_s);
             story.fact("seen", &plain::text(witness.details()));
             let clauses = String::from_iter(violation.clauses.iter().map(|it| format!("{it}, ")));
-            story.fact(
-                "promise",
-                &format!(
-                    "{} ({clauses}contract {})",
-                    violation.about(),
-                    self.contract.name
-                ),
-            );
+            let promise = format!("{} ({clauses}contract {contract})", violation.about());
+            story.fact("promise", &promise);
             story.command("repeat", &self.command);
-            story
-        });
-        // One defect breaks the rule for many items.
-        let mut titles = std::collections::BTreeSet::new();
+            stories.push(story);
+        }
         stories
-            .filter(|it| titles.insert(it.title.clone()))
-            .collect()
     }
 
     /// An outage or a lost table, or else the most frequent failure of a backup, restore, export or read, unless the history shows wrong

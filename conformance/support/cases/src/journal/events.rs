@@ -4,7 +4,6 @@
 //! Whatever changes one of those tables belongs to the story, but of many writes only those of the wrong item.
 
 use std::cell::LazyCell;
-use std::collections::BTreeSet;
 
 use lookback_client::Request;
 use lookback_client::ledger::created_table_pointer;
@@ -13,8 +12,9 @@ use lookback_gate::story::{Event, plain};
 use serde_json::Value;
 
 use super::{Fact, Journal};
+use crate::case::fault::Fault;
 use crate::finding::{Finding, StepId, StepKind, Told};
-use crate::json::{Json, body_of};
+use crate::json::{Json, body_of, elements};
 use crate::program::{Action, Program};
 use crate::transcript::writes::writes_items;
 
@@ -22,15 +22,17 @@ use crate::transcript::writes::writes_items;
 const FINDINGS_MAX: usize = 12;
 /// So many changes are told whatever they are about.
 const FEW: usize = 5;
+/// A finding keeps at least so much of its request.
+const QUOTED_BYTES_MIN: usize = 1000;
 
 struct Sent<'j> {
     step: &'j StepId,
     at_s: f64,
+    fault: Option<Fault>,
     /// `None` for a restart.
     request: Option<&'j Request>,
-    error: Option<&'j str>,
-    /// The ARN of the job that it has started.
-    job: Option<&'j str>,
+    /// Its error, and the ARN of the job that it has started.
+    response: [Option<&'j str>; 2],
 }
 
 /// The steps that have done something, and what the service's clock has shown at which time.
@@ -43,36 +45,29 @@ struct Log<'j> {
 impl Journal {
     /// Gives the first findings their events. Time passes only by the waits of the case, so it is the same in every run.
     pub fn tell(&self, program: &Program, findings: &mut [Finding]) {
-        let (log, mut request) = (LazyCell::new(|| self.log(program)), None);
-        let mut step = StepId::default();
-        for finding in findings
-            .iter_mut()
-            .filter(|it| it.tier().is_some())
-            .take(FINDINGS_MAX)
-        {
+        let log = LazyCell::new(|| self.log(program));
+        let (mut step, mut request) = (StepId::default(), None);
+        let judged = findings.iter_mut().filter(|it| it.tier().is_some());
+        for finding in judged.take(FINDINGS_MAX) {
             // Only the first finding of a step has its request.
             if finding.request.is_some() || finding.step != step {
                 (step, request) = (finding.step.clone(), finding.request.clone());
             }
-            finding.told = log
-                .told(program, finding, request.as_deref())
-                .map(Into::into);
+            finding.told = log.told(finding, request.as_deref()).map(Into::into);
         }
     }
 
     fn log(&self, program: &Program) -> Log<'_> {
         let (mut log, mut at_s) = (Log::default(), 0.0);
         for (step, fact) in &self.0 {
-            let is_restart = matches!(
-                step.index.and_then(|it| program.steps.get(it)),
-                Some(Action::Restart(_))
-            );
+            let action = step.index.and_then(|it| program.steps.get(it));
+            let is_restart = matches!(action, Some(Action::Restart(_)));
             let sent = |request| Sent {
                 step,
                 at_s,
+                fault: action.and_then(Action::fault),
                 request,
-                error: None,
-                job: None,
+                response: [None; 2],
             };
             match (fact, log.sent.last_mut()) {
                 (Fact::Waited(seconds), _) => at_s += seconds,
@@ -81,7 +76,7 @@ impl Journal {
                 _ if is_restart => log.sent.push(sent(None)),
                 (Fact::Requested(request), _) => log.sent.push(sent(Some(request))),
                 (Fact::Responded { error, job }, Some(last)) => {
-                    (last.error, last.job) = (error.as_deref(), job.as_deref())
+                    last.response = [error.as_deref(), job.as_deref()]
                 }
                 _ => {}
             }
@@ -90,206 +85,150 @@ impl Journal {
     }
 }
 
-/// The tables and ARNs that a request takes. An ARN stands for its table too.
-fn sources(input: &Value) -> impl Iterator<Item = String> {
-    let names = plain::SUBJECTS.iter().filter_map(|it| input.text(it));
-    names
-        .flat_map(|it| [Some(it), it.split('/').nth(1)])
-        .flatten()
-        .map(str::to_owned)
-}
-
 fn has_key(value: &Value, key: &Value) -> bool {
-    key.fields("").all(|(name, it)| value.get(name) == Some(it))
-        || value
-            .list("")
-            .iter()
-            .chain(value.fields("").map(|it| it.1))
-            .any(|it| has_key(it, key))
+    let mut parts = elements(value)
+        .iter()
+        .chain(value.fields("").map(|it| it.1));
+    key.fields("").all(|(name, it)| value.get(name) == Some(it)) || parts.any(|it| has_key(it, key))
 }
 
 impl Sent<'_> {
+    fn input(&self) -> Value {
+        self.request.map(body_of).unwrap_or_default()
+    }
+
     fn is_write(&self) -> bool {
         self.request.is_some_and(|it| writes_items(&it.operation))
     }
 
+    /// A search of the bytes spares parsing a large load.
     fn mentions(&self, text: &str) -> bool {
-        self.request
-            .is_some_and(|it| memchr::memmem::find(&it.body, text.as_bytes()).is_some())
-    }
-
-    /// The table or the job that it has made.
-    fn product(&self) -> Option<String> {
-        let request = self.request?;
-        let table = created_table_pointer(&request.operation)
-            .and_then(|at| Some(body_of(request).text(at)?.to_owned()));
-        table.or(self.job.map(str::to_owned))
+        let body = self.request.map_or(&[][..], |it| &it.body);
+        memchr::memmem::find(body, text.as_bytes()).is_some()
     }
 
     fn writes(&self, key: &Value) -> bool {
-        // The search of the bytes spares parsing a large load.
-        key.fields("").all(|it| self.mentions(&it.1.to_string()))
-            && self.request.is_some_and(|it| has_key(&body_of(it), key))
+        key.fields("").all(|it| self.mentions(&it.1.to_string())) && has_key(&self.input(), key)
+    }
+
+    /// Whether a finding quotes it by this text, which may be truncated.
+    fn is_quoted(&self, quote: Option<&str>) -> Option<bool> {
+        let ((operation, body), request) = (quote?.split_once(' ')?, self.request?);
+        let mut pairs = body.bytes().zip(&request.body).take(QUOTED_BYTES_MIN);
+        Some(operation == request.operation && pairs.all(|(one, other)| one == *other))
+    }
+
+    /// The tables and ARNs that it takes. An ARN stands for its table too.
+    fn sources(&self) -> Vec<String> {
+        let input = self.input();
+        let names = plain::SUBJECTS.split(' ').filter_map(|it| input.text(it));
+        let names = names.flat_map(|it| [Some(it), it.split('/').nth(1)]);
+        names.flatten().map(str::to_owned).collect()
+    }
+
+    /// The table and the job that it has made.
+    fn products(&self) -> Vec<String> {
+        let table = self
+            .request
+            .and_then(|it| created_table_pointer(&it.operation));
+        let table = table.and_then(|at| Some(self.input().text(at)?.to_owned()));
+        let job = self.response[1].map(str::to_owned);
+        table.into_iter().chain(job).collect()
     }
 }
 
-impl Log<'_> {
-    fn told(&self, program: &Program, finding: &Finding, request: Option<&str>) -> Option<Told> {
-        let is_quoted = |it: &Sent<'_>| {
-            it.request.zip(request).is_some_and(|(sent, quoted)| {
-                let body = quoted
-                    .strip_prefix(&*sent.operation)
-                    .unwrap_or("?")
-                    .trim_start();
-                body.bytes()
-                    .zip(&sent.body)
-                    .take(1000)
-                    .all(|(one, other)| one == *other)
-            })
-        };
-        let is_of_step = |it: &Sent<'_>| *it.step == finding.step;
-        let end = (self
-            .sent
-            .iter()
-            .rposition(|it| is_of_step(it) && is_quoted(it)))
-        .or_else(|| self.sent.iter().rposition(is_of_step))
-        .or_else(|| self.sent.iter().position(is_quoted))?;
-        let (last, earlier) = self.sent.get(..=end)?.split_last()?;
-        let input = last.request.map(body_of).unwrap_or_default();
-        let key = finding
-            .items
-            .first()
-            .map(|it| &it.key)
-            .or(input.get("Key"))
-            .filter(|it| it.is_object());
-
-        let mut changes = Vec::from_iter(earlier.iter().filter(|it| {
-            (it.step.kind != StepKind::Preparation || it.is_write())
-                && it.request.is_none_or(|it| !is_read(&it.operation))
-        }));
-        let mut names = BTreeSet::from_iter(sources(&input));
-        if changes.len() > FEW && !names.is_empty() {
-            let is_named = |it: &Sent<'_>, names: &BTreeSet<String>| {
-                it.job.is_some_and(|it| names.contains(it))
-                    || it.product().is_some_and(|it| names.contains(&it))
-            };
-            for sent in changes.iter().rev().filter(|it| !it.is_write()) {
-                if is_named(sent, &names) {
-                    names.extend(
-                        sent.product()
-                            .into_iter()
-                            .chain(sources(&body_of(sent.request?))),
-                    );
-                }
+/// The changes that matter to a failing call.
+fn leading_to<'s, 'j>(last: &Sent<'_>, earlier: &'s [Sent<'j>]) -> Vec<&'s Sent<'j>> {
+    let mut changes = Vec::from_iter(earlier);
+    changes.retain(|it| it.is_write() || it.step.kind != StepKind::Preparation);
+    changes.retain(|it| it.request.is_none_or(|it| !is_read(&it.operation)));
+    let mut names = last.sources();
+    if changes.len() > FEW && !names.is_empty() {
+        for sent in changes.iter().rev() {
+            if sent.products().iter().any(|it| names.contains(it)) {
+                names.extend([sent.products(), sent.sources()].concat());
             }
-            changes.retain(|it| match it.product() {
-                Some(_) => is_named(it, &names),
-                None => {
-                    it.request.is_none()
-                        || names.iter().any(|name| it.mentions(&format!("{name}\"")))
-                }
-            });
         }
+        changes.retain(|it| match &it.products()[..] {
+            [] => it.request.is_none() || names.iter().any(|name| it.mentions(name)),
+            products => products.iter().any(|it| names.contains(it)),
+        });
+    }
+    changes
+}
+
+/// Leaves in a batch or a transaction only the writes of the key, and says so.
+fn narrow(input: &mut Value, key: &Value) -> Option<String> {
+    let mut parts = input.as_object_mut()?.iter_mut();
+    let list = match parts.find(|it| it.0.ends_with("Items"))?.1 {
+        Value::Object(tables) => tables.values_mut().find(|it| has_key(it, key))?,
+        list => list,
+    };
+    let (count, list) = (elements(list).len(), list.as_array_mut()?);
+    list.retain(|it| has_key(it, key));
+    (list.len() < count).then(|| format!("{} of {count} writes shown", list.len()))
+}
+
+impl Log<'_> {
+    fn told(&self, finding: &Finding, quote: Option<&str>) -> Option<Told> {
+        let is_of_step = |it: &Sent<'_>| *it.step == finding.step;
+        let is_quoted = |it: &Sent<'_>| it.is_quoted(quote) == Some(true);
+        let all = || self.sent.iter();
+        let end = all().rposition(|it| is_of_step(it) && is_quoted(it));
+        let end = end.or_else(|| all().rposition(is_of_step));
+        let end = end.or_else(|| all().position(is_quoted))?;
+        let (last, earlier) = self.sent.get(..=end)?.split_last()?;
+        let (input, changes) = (last.input(), leading_to(last, earlier));
+        let key = finding.items.first().map(|it| &it.key);
+        let key = key.or(input.get("Key")).filter(|it| it.is_object());
+
         let are_many = changes.iter().filter(|it| it.is_write()).count() > FEW;
         let mut events = Vec::new();
         for run in changes.chunk_by(|one, next| are_many && one.is_write() && next.is_write()) {
             match (run, key) {
                 ([first, ..], Some(key)) if are_many && first.is_write() => {
-                    events.extend(
-                        run.iter()
-                            .filter(|it| it.writes(key))
-                            .map(|it| (self.event(program, it, Some(key), false), true)),
-                    );
+                    let own = run.iter().filter(|it| it.writes(key));
+                    events.extend(own.map(|it| (self.event(it, Some(key), false), true)));
                 }
-                ([only], _) => events.push((self.event(program, only, None, false), false)),
-                _ => events.extend(run.first().map(|it| {
-                    let operation = format!("({} writes of items)", run.len());
-                    (
-                        Event {
-                            at_s: it.at_s as u64,
-                            operation,
-                            details: String::new(),
-                        },
-                        false,
-                    )
-                })),
+                ([only], _) => events.push((self.event(only, None, false), false)),
+                _ => {
+                    let writes = format!("({} writes of items)", run.len());
+                    events.push((Event::new(run.first()?.at_s, &writes, ""), false));
+                }
             }
         }
-        let mut failing = self.event(program, last, None, true);
-        if finding.step.kind == StepKind::Export && !finding.got.is_error() {
-            (failing.operation, failing.details) =
-                ("(the export's files are read)".to_owned(), String::new());
-        }
+        let failing = match finding.step.kind == StepKind::Export && !finding.got.is_error() {
+            true => Event::new(last.at_s, "(the export's files are read)", ""),
+            false => self.event(last, None, true),
+        };
         events.push((failing, false));
-        Some(Told {
-            sides: (finding.wanted.clone(), finding.got.clone()),
-            events,
-        })
+        let sides = (finding.wanted.clone(), finding.got.clone());
+        Some(Told { sides, events })
     }
 
-    /// Of a batch or a transaction, it shows only the part with the `key`.
-    fn event(
-        &self,
-        program: &Program,
-        sent: &Sent<'_>,
-        key: Option<&Value>,
-        is_failing: bool,
-    ) -> Event {
-        let action = sent.step.index.and_then(|it| program.steps.get(it));
-        let (at_s, fault) = (
-            sent.at_s as u64,
-            action.and_then(Action::fault).map(|it| it.noun()),
-        );
+    fn event(&self, sent: &Sent<'_>, key: Option<&Value>, is_failing: bool) -> Event {
+        let fault = sent.fault.map(Fault::noun);
         let Some(request) = sent.request else {
-            return Event {
-                at_s,
-                operation: format!("({} and restart)", fault.unwrap_or("stop")),
-                details: String::new(),
-            };
+            let restart = format!("({} and restart)", fault.unwrap_or("stop"));
+            return Event::new(sent.at_s, &restart, "");
         };
-        let mut input = serde_json::from_slice(&request.body)
-            .unwrap_or_else(|_| Value::from(String::from_utf8_lossy(&request.body)));
-        let mut notes = Vec::from_iter(fault.map(|it| format!("{it}, then a retry")));
-        for (_, part) in input
-            .as_object_mut()
-            .into_iter()
-            .flatten()
-            .filter(|it| it.0.ends_with("Items"))
-        {
-            let lists = match part {
-                Value::Object(tables) => tables.values_mut().collect(),
-                list => vec![list],
-            };
-            for (list, key) in lists
-                .into_iter()
-                .filter_map(|it| it.as_array_mut().zip(key))
-            {
-                let count = list.len();
-                if count > 1 && list.iter().any(|it| has_key(it, key)) {
-                    list.retain(|it| has_key(it, key));
-                    notes.push(format!("{} of {count} writes shown", list.len()));
-                }
-            }
-        }
-        notes.extend(
-            sent.error
-                .filter(|_| !is_failing)
-                .map(|it| format!("fails with {it}")),
-        );
-        let time_of = |timestamp: f64| {
-            let nearest = self
-                .clock_s
-                .iter()
-                .min_by_key(|it| ((it.0 - timestamp).abs() * 1e3) as u64)?;
-            Some(nearest.1 + timestamp - nearest.0)
-                .filter(|it| *it > -0.5)
-                .map(|it| it.round() as u64)
-        };
-        let notes = String::from_iter(notes.iter().map(|it| format!("({it}) ")));
-        Event {
-            at_s,
-            operation: request.operation.clone(),
-            details: notes + &plain::request(&input, is_failing, &time_of),
-        }
+        let text = String::from_utf8_lossy(&request.body);
+        let mut input = text.parse().unwrap_or_else(|_| Value::from(text));
+        let error = sent.response[0].filter(|_| !is_failing);
+        let notes = [
+            fault.map(|it| format!("{it}, then a retry")),
+            key.and_then(|it| narrow(&mut input, it)),
+            error.map(|it| format!("fails with {it}")),
+        ];
+        let notes = String::from_iter(notes.iter().flatten().map(|it| format!("({it}) ")));
+        let details = notes + &plain::request(&input, is_failing, &|it| self.time_of(it));
+        Event::new(sent.at_s, &request.operation, &details)
+    }
+
+    /// A timestamp of the service as the seconds since the start, by the nearest reading of its clock.
+    fn time_of(&self, timestamp: f64) -> Option<u64> {
+        let distance_ms = |it: &&(f64, f64)| ((it.0 - timestamp).abs() * 1e3) as u64;
+        let (shown_s, at_s) = self.clock_s.iter().min_by_key(distance_ms)?;
+        u64::try_from((at_s + timestamp - shown_s).round() as i64).ok()
     }
 }

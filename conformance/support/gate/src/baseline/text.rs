@@ -23,17 +23,12 @@ impl Entry {
 
     /// A line has room only for how to see it and how to accept it.
     fn story(&self) -> Story {
-        let mut story = Story::new(
-            Severity::default(),
-            format!("{}: {}", self.standing.label(), self.title),
-        );
+        let title = format!("{}: {}", self.standing.label(), self.title);
+        let mut story = Story::new(Severity::default(), title);
         story.events.clone_from(&self.events);
         if let Some(it) = &self.sides {
-            story.sides([
-                ("expected", &it.expected),
-                ("baseline", &it.baseline),
-                ("change", &it.change),
-            ]);
+            let builds = [("baseline", &*it.baseline), ("change", &it.change)];
+            story.sides(&it.expected, &builds);
         }
         let mut notes = Vec::from_iter(self.cases.first().map(|it| format!("--case {it}")));
         for (label, text) in &self.facts {
@@ -47,14 +42,8 @@ impl Entry {
                 _ => story.fact(label, text),
             }
         }
-        self.repeat
-            .iter()
-            .for_each(|it| story.command("repeat", it));
-        story.note = if notes.is_empty() {
-            String::new()
-        } else {
-            format!(" ({})", notes.join("; "))
-        };
+        (self.repeat.iter()).for_each(|it| story.command("repeat", it));
+        story.note = String::from_iter(notes.iter().map(|it| format!(" ({it})")));
         story
     }
 
@@ -93,7 +82,7 @@ impl Comparison {
             text += &format!("what comes back\n{}\n", rows.text());
         }
         let stories = Vec::from_iter(self.in_full().into_iter().map(Entry::story));
-        text += &story::listing(&stories, "--html shows all", columns, |it| it.text(columns));
+        text += &story::listing(&stories, "--html shows all", |it| it.text(columns));
         let mut lines = Lines::new(0, 14, columns);
         let more = |count: usize| format!("and {count} more, which --html shows");
         for (standing, entries) in self.passing() {

@@ -8,23 +8,12 @@ use serde_json::Value;
 /// A longer string in an item is cut, and gets its size.
 const STRING_CHARS_MAX: usize = 60;
 /// The fields of a request that say what it is about. They need no name, and neither do `Key` and `Item`.
-pub const SUBJECTS: [&str; 8] = [
-    "TableName",
-    "TableArn",
-    "SourceTableName",
-    "SourceTableArn",
-    "ResourceArn",
-    "BackupArn",
-    "ExportArn",
-    "ImportArn",
-];
+pub const SUBJECTS: &str =
+    "TableName TableArn SourceTableName SourceTableArn ResourceArn BackupArn ExportArn ImportArn";
 /// What every table has. They come last, where a long line loses them first.
-const DEFINITION: [&str; 4] = [
-    "KeySchema",
-    "AttributeDefinitions",
-    "BillingMode",
-    "ProvisionedThroughput",
-];
+const DEFINITION: &str = "KeySchema AttributeDefinitions BillingMode ProvisionedThroughput";
+/// The parts of batches and transactions.
+const ACTIONS: &str = "PutRequest DeleteRequest Get Put Update Delete ConditionCheck";
 
 /// An ARN of a table or of its part, and the start of a name that a run has made up.
 static NAMES: LazyLock<Option<Regex>> = LazyLock::new(|| {
@@ -44,30 +33,26 @@ pub fn cut(text: &str, chars_max: usize) -> String {
 
 /// Such as `00:05:10` or `35d 00:05:10`.
 pub fn time(at_s: u64) -> String {
-    let clock = format!(
-        "{:02}:{:02}:{:02}",
-        at_s / 3600 % 24,
-        at_s / 60 % 60,
-        at_s % 60
-    );
+    let (hours, minutes, seconds) = (at_s / 3600 % 24, at_s / 60 % 60, at_s % 60);
     match at_s / 86_400 {
-        0 => clock,
-        days => format!("{days}d {clock}"),
+        0 => format!("{hours:02}:{minutes:02}:{seconds:02}"),
+        days => format!("{days}d {hours:02}:{minutes:02}:{seconds:02}"),
     }
 }
 
 /// A text with short names for tables and their ARNs.
 pub fn names(text: &str) -> String {
-    let short =
-        |found: &Captures<'_>| match [1, 2, 3, 4].map(|it| found.get(it).map(|it| it.as_str())) {
-            [Some(table), Some(part), ..] => format!("<{part} of {table}>"),
-            [Some(table), ..] | [.., Some(table), Some(_)] => format!("<ARN of {table}>"),
-            [.., name, _] => name.unwrap_or_default().to_owned(),
-        };
-    NAMES.as_ref().map_or_else(
-        || text.to_owned(),
-        |it| it.replace_all(text, short).into_owned(),
-    )
+    let short = |found: &Captures<'_>| match [1, 2, 3, 4].map(|it| Some(found.get(it)?.as_str())) {
+        [Some(table), Some(part), ..] => format!("<{part} of {table}>"),
+        [Some(table), ..] | [.., Some(table), Some(_)] => format!("<ARN of {table}>"),
+        [.., name, _] => name.unwrap_or_default().to_owned(),
+    };
+    let replaced = NAMES.as_ref().map(|it| it.replace_all(text, short));
+    replaced.map_or_else(|| text.to_owned(), Into::into)
+}
+
+fn position(list: &str, name: &str) -> Option<usize> {
+    list.split(' ').position(|it| it == name)
 }
 
 /// Characters beyond ASCII are escaped, because different strings may look alike.
@@ -76,10 +61,7 @@ fn string(text: &str) -> String {
     let shown = start.escape_default().to_string().replace("\\'", "'");
     match text.len() {
         bytes if bytes == start.len() => format!("\"{shown}\""),
-        bytes => format!(
-            "\"{}…\" ({bytes} bytes)",
-            shown.get(..STRING_CHARS_MAX / 3).unwrap_or_default()
-        ),
+        bytes => format!("\"{}\" ({bytes} bytes)", cut(&shown, STRING_CHARS_MAX / 3)),
     }
 }
 
@@ -99,13 +81,9 @@ fn untyped(kind: &str, content: &Value) -> Option<String> {
             let members = all.iter().map(|it| untyped(kind.get(..1)?, it));
             format!("set({})", members.collect::<Option<Vec<_>>>()?.join(", "))
         }
-        ("L", Value::Array(_)) | ("M", Value::Object(_)) | ("$item" | "$unordered", _) => {
-            value(content)
-        }
-        (
-            "PutRequest" | "DeleteRequest" | "Get" | "Put" | "Update" | "Delete" | "ConditionCheck",
-            Value::Object(_),
-        ) => {
+        ("L", Value::Array(_)) | ("M", Value::Object(_)) => value(content),
+        ("$item" | "$unordered", _) => value(content),
+        _ if position(ACTIONS, kind).is_some() && content.is_object() => {
             format!("{kind}({})", request(content, true, &|_| None))
         }
         _ => return None,
@@ -113,29 +91,17 @@ fn untyped(kind: &str, content: &Value) -> Option<String> {
 }
 
 pub fn value(json: &Value) -> String {
-    let name = |it: &str| match !it.is_empty()
-        && it
-            .chars()
-            .all(|it| it.is_ascii_alphanumeric() || "_-#:$".contains(it))
-    {
-        true => it.to_owned(),
-        false => string(&names(it)),
+    let is_plain = |it: char| it.is_ascii_alphanumeric() || "_-#:$".contains(it);
+    let field = |(name, it): (&String, _)| match !name.is_empty() && name.chars().all(is_plain) {
+        true => format!("{name}: {}", value(it)),
+        false => format!("{}: {}", string(&names(name)), value(it)),
     };
     match json {
         Value::Array(all) => format!("[{}]", joined(all.iter().map(value))),
         Value::Object(fields) => {
             let only = fields.iter().next().filter(|_| fields.len() == 1);
-            only.and_then(|(kind, it)| untyped(kind, it))
-                .unwrap_or_else(|| {
-                    format!(
-                        "{{{}}}",
-                        joined(fields.iter().map(|(key, it)| format!(
-                            "{}: {}",
-                            name(key),
-                            value(it)
-                        )))
-                    )
-                })
+            let untyped = only.and_then(|(kind, it)| untyped(kind, it));
+            untyped.unwrap_or_else(|| format!("{{{}}}", joined(fields.iter().map(field))))
         }
         other => other.to_string(),
     }
@@ -164,43 +130,24 @@ pub fn request(input: &Value, in_full: bool, at_s: &dyn Fn(f64) -> Option<u64>) 
     let Some(fields) = input.as_object() else {
         return value(input);
     };
-    let in_full = in_full || !fields.contains_key("KeySchema");
-    let mut fields = Vec::from_iter(
-        fields
-            .iter()
-            .filter(|it| in_full || !DEFINITION.contains(&it.0.as_str())),
-    );
-    let subject = |name: &str| {
-        SUBJECTS
-            .iter()
-            .chain(&["Key", "Item"])
-            .position(|it| *it == name)
-    };
-    fields.sort_by_key(|(name, _)| {
-        (
-            subject(name).unwrap_or(usize::MAX),
-            DEFINITION.contains(&name.as_str()),
-            name.starts_with("ExpressionAttribute"),
-        )
-    });
-    let parts = fields.into_iter().map(|(name, content)| match content {
-        Value::String(text) if subject(name).is_some() && !text.is_empty() => text.clone(),
-        Value::Object(_) | Value::Array(_)
-            if subject(name).is_some() || name.ends_with("Items") =>
-        {
-            value(content)
+    let is_definition = |name: &str| position(DEFINITION, name).is_some();
+    let subject = |name: &str| position(SUBJECTS, name).or(position("Key Item", name).map(|_| 99));
+    let mut fields = Vec::from_iter(fields);
+    fields.retain(|it| in_full || input.get("KeySchema").is_none() || !is_definition(it.0));
+    fields.sort_by_key(|(name, _)| (is_definition(name), name.starts_with("ExpressionAttribute")));
+    fields.sort_by_key(|(name, _)| subject(name).unwrap_or(usize::MAX));
+    let parts = fields.into_iter().map(|(name, content)| {
+        let is_nameless = subject(name).is_some() || name.ends_with("Items");
+        let seconds = content.as_f64().filter(|_| name.contains("Time"));
+        match content {
+            Value::String(text) if is_nameless && !text.is_empty() => text.clone(),
+            Value::Object(_) | Value::Array(_) if is_nameless => value(content),
+            Value::Object(it) if name.ends_with("Specification") && !it.is_empty() => {
+                request(content, true, at_s)
+            }
+            _ if let Some(it) = seconds.and_then(at_s) => format!("{name}={}", time(it)),
+            _ => format!("{name}={}", value(content)),
         }
-        Value::Object(inner) if name.ends_with("Specification") && !inner.is_empty() => {
-            request(content, true, at_s)
-        }
-        _ if let Some(seconds) = content
-            .as_f64()
-            .filter(|_| name.contains("Time"))
-            .and_then(at_s) =>
-        {
-            format!("{name}={}", time(seconds))
-        }
-        _ => format!("{name}={}", value(content)),
     });
     names(&Vec::from_iter(parts).join(" "))
 }

@@ -31,32 +31,28 @@ fn a_request_names_its_table_first_and_keeps_an_arn_recognisable() {
 fn two_sides_never_look_the_same() {
     let [expected, got] = ["x", "y"].map(|it| json!({ "S": "a".repeat(70) + it }).to_string());
     let mut story = Story::default();
-    story.sides([("expected", &expected), ("got", &got)]);
+    story.sides(&expected, &[("got", &got)]);
     assert!(story.body(None).contains("ax\"}") && story.body(None).contains("ay\"}"));
 }
 
 #[test]
 fn a_story_has_at_most_15_lines_and_a_report_three_stories() {
     let mut story = Story::new(Severity::Rejection, "title");
-    let event = |at_s| Event {
-        at_s,
-        operation: "PutItem".to_owned(),
-        details: "a\nb".to_owned(),
-    };
+    let event = |at_s: u8| Event::new(at_s.into(), "PutItem", "a\nb");
     story.events = (0..40).map(event).collect();
-    story.sides([("expected", "1\n2"), ("got", "3")]);
+    story.sides("1\n2", &[("got", "3")]);
     story.command("repeat", "lookback check");
     let text = story.text(None);
     assert_eq!(text.lines().count(), 15);
     assert!(text.contains("(30 earlier calls)") && text.contains("00:00:39  PutItem"));
 
-    let all = listing(&vec![story; 20], "see more", None, |it| it.text(None));
+    let all = listing(&vec![story; 20], "see more", |it| it.text(None));
     assert_eq!(
         (all.matches("repeat").count(), all.matches("title").count()),
         (3, 13)
     );
     assert!(
-        all.contains("and 7 more, among them rejected valid requests; see more"),
+        all.contains("and 7 more, some with a rejected valid request; see more"),
         "{all}"
     );
 }

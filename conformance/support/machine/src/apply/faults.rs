@@ -89,42 +89,31 @@ impl Machine {
     fn check_settings(&mut self) {
         let mut checks = Vec::new();
         for table in self.state.tables.iter().filter(|it| it.deleted_s.is_none()) {
-            let settings = [
-                (
-                    table.is_protected,
-                    "DescribeTable",
-                    "TABLE-014",
-                    json!({ "Table": { "DeletionProtectionEnabled": true } }),
-                ),
-                (
-                    table.has_stream,
-                    "DescribeTable",
-                    "TABLE-024",
-                    json!({ "Table": { "StreamSpecification": { "StreamEnabled": true } } }),
-                ),
-                (
-                    table.expiry_attribute.is_some(),
-                    "DescribeTimeToLive",
-                    "TTL-001",
-                    json!({ "TimeToLiveDescription": { "AttributeName": table.expiry_attribute } }),
-                ),
-                (
-                    table.recovery.is_some(),
-                    "DescribeContinuousBackups",
-                    "PITR-CFG-015",
-                    json!({ "ContinuousBackupsDescription": { "PointInTimeRecoveryDescription": { "PointInTimeRecoveryStatus": "ENABLED" } } }),
-                ),
-            ];
-            checks.extend(
-                settings
-                    .into_iter()
-                    .filter(|it| it.0)
-                    .map(|it| (table.name, it)),
-            );
+            let mut check =
+                |subject, clause, setting| checks.push((table.name, subject, clause, setting));
+            if table.is_protected {
+                let setting = json!({ "Table": { "DeletionProtectionEnabled": true } });
+                check("Table", "TABLE-014", setting);
+            }
+            if table.has_stream {
+                let setting =
+                    json!({ "Table": { "StreamSpecification": { "StreamEnabled": true } } });
+                check("Table", "TABLE-024", setting);
+            }
+            if let Some(name) = &table.expiry_attribute {
+                let setting = json!({ "TimeToLiveDescription": { "AttributeName": name } });
+                check("TimeToLive", "TTL-001", setting);
+            }
+            if table.recovery.is_some() {
+                let status = json!({ "PointInTimeRecoveryStatus": "ENABLED" });
+                let setting = json!({ "ContinuousBackupsDescription": { "PointInTimeRecoveryDescription": status } });
+                check("ContinuousBackups", "PITR-CFG-015", setting);
+            }
         }
-        for (name, (_, operation, clause, setting)) in checks {
+        for (name, subject, clause, setting) in checks {
             self.about("setting of a table", clause);
-            let describe = call(operation, json!({ "TableName": full_name(name) }));
+            let input = json!({ "TableName": full_name(name) });
+            let describe = call(&format!("Describe{subject}"), input);
             self.send(describe.until(body(setting), CHANGE_S_MAX));
         }
     }

@@ -6,44 +6,14 @@ use serde_json::Value;
 
 use crate::json::Json;
 
-const FUNCTIONS: [&str; 10] = [
-    "attribute_exists",
-    "attribute_not_exists",
-    "attribute_type",
-    "begins_with",
-    "contains",
-    "size",
-    "if_not_exists",
-    "list_append",
-    "BETWEEN",
-    "IN",
-];
+const FUNCTIONS: &str = "attribute_exists attribute_not_exists attribute_type begins_with contains size if_not_exists \
+    list_append BETWEEN IN";
 /// The parameters that hold a condition. One defect of an operator shows in each.
-const CONDITIONS: [&str; 6] = [
-    "ConditionExpression",
-    "FilterExpression",
-    "Expected",
-    "KeyConditions",
-    "QueryFilter",
-    "ScanFilter",
-];
-const PARAMETERS: [&str; 15] = [
-    "AttributeUpdates",
-    "AttributesToGet",
-    "ConditionalOperator",
-    "ExclusiveStartKey",
-    "Limit",
-    "ProjectionExpression",
-    "ReturnConsumedCapacity",
-    "ReturnItemCollectionMetrics",
-    "ReturnValues",
-    "ReturnValuesOnConditionCheckFailure",
-    "ScanIndexForward",
-    "Select",
-    "TotalSegments",
-    "MaxResults",
-    "PageSize",
-];
+const CONDITIONS: &str =
+    "ConditionExpression FilterExpression Expected KeyConditions QueryFilter ScanFilter";
+const PARAMETERS: &str = "AttributeUpdates AttributesToGet ConditionalOperator ExclusiveStartKey Limit MaxResults PageSize \
+    ProjectionExpression ReturnConsumedCapacity ReturnItemCollectionMetrics ReturnValuesOnConditionCheckFailure \
+    ScanIndexForward TotalSegments";
 /// How many a title names.
 const NAMED_MAX: usize = 3;
 
@@ -58,35 +28,23 @@ pub enum Trigger {
 
 impl Trigger {
     pub fn all_of(input: &Value) -> BTreeSet<Self> {
+        let has = |list: &str, name: &str| list.split(' ').any(|it| it == name);
         let mut all = BTreeSet::from_iter(input.list("").iter().flat_map(Self::all_of));
         for (name, value) in input.fields("") {
             let text = value.as_str().unwrap_or_default();
+            let is_arn =
+                text.trim_start_matches("${").starts_with("arn") || text.ends_with(".arn}");
             all.extend(match &**name {
                 "Item" | "Key" | "Keys" | "ExpressionAttributeValues" => continue,
-                "TableName"
-                    if text.starts_with("arn:")
-                        || text.starts_with("${arn")
-                        || text.ends_with(".arn}") =>
-                {
-                    Some(Self::Arn)
-                }
+                "TableName" if is_arn => Some(Self::Arn),
                 "ComparisonOperator" if text != "EQ" => Some(Self::Operator(text.to_owned())),
-                "ReturnValues" | "Select" if !text.is_empty() => {
-                    Some(Self::Parameter(text.to_owned()))
-                }
-                name if PARAMETERS.contains(&name) => Some(Self::Parameter(name.to_owned())),
-                name => CONDITIONS
-                    .contains(&name)
-                    .then(|| Self::Condition(name.to_owned())),
+                "ReturnValues" | "Select" if !text.is_empty() => Some(Self::Parameter(text.into())),
+                name if has(PARAMETERS, name) => Some(Self::Parameter(name.to_owned())),
+                name => has(CONDITIONS, name).then(|| Self::Condition(name.to_owned())),
             });
-            let words = text
-                .split([' ', '(', ')', ',', '=', '<', '>'])
-                .filter(|_| name.ends_with("Expression"));
-            all.extend(
-                words
-                    .filter(|it| FUNCTIONS.contains(it))
-                    .map(|it| Self::Operator(it.to_owned())),
-            );
+            let words = text.split([' ', '(', ')', ',', '=', '<', '>']);
+            let functions = words.filter(|it| name.ends_with("Expression") && has(FUNCTIONS, it));
+            all.extend(functions.map(|it| Self::Operator(it.to_owned())));
             all.extend(Self::all_of(value));
         }
         all

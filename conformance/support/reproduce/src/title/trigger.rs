@@ -116,10 +116,8 @@ impl Reproduction {
         let (sequence, setup) = (&self.sequence, self.sequence.setup());
         let write = || {
             let step = setup.iter().rfind(|it| it.writes_items())?;
-            let (write, needs) = (
-                step.operation()?,
-                Trigger::phrase(&Trigger::all_of(step.input())),
-            );
+            let write = step.operation()?;
+            let needs = Trigger::phrase(&Trigger::all_of(step.input()));
             match write {
                 _ if !self.has_wrong_live_items() => None,
                 _ if sequence.is_concurrent() => Some("after concurrent writes".to_owned()),
@@ -176,21 +174,13 @@ impl Reproduction {
             None => "",
         };
         // The test asserts the wrong item, which may only have the bad luck to be near the unusual one.
-        let mut owners = sequence
-            .iter()
-            .filter_map(Step::item)
-            .filter(|it| it.get(name) == Some(value))
-            .peekable();
-        let is_of_other = owners.peek().is_some()
-            && self.failure.key().is_some_and(|key| {
-                sequence.key_type(name).is_none()
-                    && owners
-                        .all(|item| key.fields("").any(|(name, it)| item.get(name) != Some(it)))
-            });
-        let start = if is_of_other {
-            "if another item has"
-        } else {
-            "with"
+        let mut items = sequence.iter().filter_map(Step::item);
+        let owner = items.find(|it| it.get(name) == Some(value) && !place.contains("key"));
+        let start = match owner.zip(self.failure.key()) {
+            Some((item, key)) if key.fields("").any(|it| item.get(it.0) != Some(it.1)) => {
+                "if another item has"
+            }
+            _ => "with",
         };
         (!sequence.is_scenario).then_some(format!("{start} {}{place}", description(value)?))
     }

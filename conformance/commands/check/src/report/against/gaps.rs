@@ -80,12 +80,8 @@ impl Sources<'_> {
 
     /// The paths on which the change has wrong items, and which the baseline was never asked for. It may well get them right.
     fn untried_paths(&self) -> Vec<Entry> {
-        let baseline = Vec::from_iter(
-            self.suspects
-                .cases()
-                .flatten()
-                .map(|it| &it[0].run.trail.calls),
-        );
+        let pairs = self.suspects.cases().flatten();
+        let baseline = Vec::from_iter(pairs.map(|it| &it[0].run.trail.calls));
         let is_tried = |path: RecoveryPath| {
             let mut operations = path.subject().operations.iter();
             operations.any(|it| baseline.iter().any(|calls| calls.has_sent(it)))
@@ -95,9 +91,8 @@ impl Sources<'_> {
             let id = sighting.case_id();
             if sighting.standing == Standing::NewlyVisible && !self.suspects.is_accepted(id) {
                 let findings = sighting.difference.defects.iter().map(|it| &it.finding);
-                let paths = findings
-                    .filter(|it| it.shows_wrong_items())
-                    .filter_map(|it| it.recovery_path());
+                let wrong = findings.filter(|it| it.shows_wrong_items());
+                let paths = wrong.filter_map(|it| it.recovery_path());
                 for path in paths.filter(|it| !is_tried(*it)) {
                     untried.entry(path).or_default().insert(id.to_owned());
                 }
@@ -105,16 +100,11 @@ impl Sources<'_> {
         }
         let entries = untried.into_iter().map(|(path, ids)| {
             let (name, ids) = (path.display_name(), Vec::from_iter(ids));
-            let title = format!(
-                "{name}: the change has wrong items, and no case got that far on the baseline"
-            );
-            let entry = Entry::new(Standing::Undecided, title)
-                .with(
-                    "next",
-                    format!("compare more cases, with --case {}/", path.group()),
-                )
-                .with("accept", format!("--accept {}", ids.join(",")));
-            self.listed(entry, ids)
+            let title = "the change has wrong items, and no case got that far on the baseline";
+            let next = format!("compare more cases, with --case {}/", path.group());
+            let entry = Entry::new(Standing::Undecided, format!("{name}: {title}"));
+            let accept = format!("--accept {}", ids.join(","));
+            self.listed(entry.with("next", next).with("accept", accept), ids)
         });
         entries.collect()
     }

@@ -1,7 +1,7 @@
 //! The details of one case: its differences, evidence and repeat command.
 
 use crate::expectations::Standing;
-use crate::finding::{Finding, Insight, Kind, RecoveryPath};
+use crate::finding::{Finding, Kind, RecoveryPath};
 use crate::pattern::difference::shortened;
 use crate::report::{JudgedCase, links};
 use crate::run::Verdict;
@@ -90,14 +90,6 @@ fn clause(case: &JudgedCase) -> String {
     }
 }
 
-/// What wrong items have in common is an observation. Only shrinking shows which events they need.
-fn label_of_insight(finding: &Finding) -> &'static str {
-    match finding.insight {
-        None | Some(Insight::Story { .. } | Insight::Generated(_)) => "seen",
-        Some(_) => "why",
-    }
-}
-
 /// Says how to get the objects of an import whose generated items are wrong.
 fn source_hint(lines: &mut Lines, case: &JudgedCase) {
     let is_imported = |it: &Finding| {
@@ -110,12 +102,6 @@ fn source_hint(lines: &mut Lines, case: &JudgedCase) {
             case.id
         );
         lines.line("source", &text);
-    }
-}
-
-fn printed(lines: &mut Lines, printed: &[&String]) {
-    for (index, line) in printed.iter().enumerate() {
-        lines.command(if index == 0 { "printed" } else { "" }, line);
     }
 }
 
@@ -153,10 +139,7 @@ fn differences(
             continue;
         };
         lines.line("step", &words::step(first));
-        lines.line(
-            label_of_insight(first),
-            &words::insight(first).unwrap_or_default(),
-        );
+        lines.line("seen", &words::insight(first).unwrap_or_default());
         for write in words::writes(first) {
             lines.line("written", &words::plain_names(write));
         }
@@ -185,7 +168,9 @@ fn differences(
         let output = case.printed_at(first);
         // Several steps may fail with one traceback.
         if exchange_chars_max > 0 && !outputs.contains(&output) {
-            printed(lines, &Vec::from_iter(output));
+            for (index, line) in output.iter().enumerate() {
+                lines.command(if index == 0 { "printed" } else { "" }, line);
+            }
             outputs.push(output);
         }
     }

@@ -1,6 +1,6 @@
 //! The cases that need attention as stories: the plainest case of each cause, and the worst cause first.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use lookback_cases::story;
 use lookback_command::counted;
@@ -17,16 +17,11 @@ fn lead(case: &JudgedCase) -> Option<Finding> {
     let worst = causes::most_important(&findings)?;
     let main_step = &case.failure.as_ref()?.first()?.step;
     let is_blocking = |it: &&Finding| it.step == *main_step && it.tier() > Some(Tier::Data);
-    let blocking = findings
-        .iter()
-        .copied()
-        .find(is_blocking)
-        .filter(|_| worst.kind == Kind::NotReturned);
-    let finding = blocking.unwrap_or(worst);
-    Some(Finding {
-        printed: case.printed_at(finding).to_vec(),
-        ..finding.clone()
-    })
+    let blocking = findings.iter().copied().find(is_blocking);
+    let blocking = blocking.filter(|_| worst.kind == Kind::NotReturned);
+    let mut finding = blocking.unwrap_or(worst).clone();
+    finding.printed = case.printed_at(&finding).to_vec();
+    Some(finding)
 }
 
 /// Whether the clause of a case is about this finding, and not about one that the case would have made later.
@@ -46,115 +41,71 @@ fn breaks_clause(case: &JudgedCase, finding: &Finding) -> bool {
     is_about_it && !statement.is_empty()
 }
 
+fn of_failure(case: &JudgedCase, finding: &Finding) -> Story {
+    let (mut story, mut others) = (story::of(finding), case.new_findings());
+    story.severity = causes::most_important(&others).map_or(story.severity, story::severity);
+    if !case.changes.is_empty() {
+        let counts = case.counts_of(finding);
+        let counts = counts.map_or(String::new(), |it| format!("; differences here: {it}"));
+        story.fact(
+            "changed",
+            &format!("it was known to fail otherwise{counts}"),
+        );
+    }
+    others.retain(|it| it.tier().is_some() && it.kind != Kind::NotReturned);
+    let others = others.into_iter().filter(|it| it.step != finding.step);
+    let others = BTreeSet::from_iter(others.map(story::title));
+    let others = others.into_iter().filter(|it| *it != story.title);
+    story.fact("also", &Vec::from_iter(others.take(2)).join("; "));
+    story.fact("case", &case.title);
+    if breaks_clause(case, finding) {
+        let (statement, id, strength) = (&case.statement, &case.clause, case.strength.words());
+        story.fact("promise", &format!("{statement} ({id}, {strength})"));
+    }
+    story
+}
+
 /// `count` cases have its cause.
 pub(in crate::report) fn of_case(case: &JudgedCase, count: usize) -> Story {
-    let finding = lead(case);
-    let mut story = finding
-        .as_ref()
-        .map_or_else(|| Story::new(Severity::Field, &case.title), story::of);
-    if let Some(finding) = &finding {
-        story.severity =
-            causes::most_important(&case.new_findings()).map_or(story.severity, story::severity);
-        let counts = case
-            .counts_of(finding)
-            .map(|it| format!("; differences here: {it}"));
-        if !case.changes.is_empty() {
-            story.fact(
-                "changed",
-                &format!(
-                    "the case was known to fail, but not in this way{}",
-                    counts.unwrap_or_default()
-                ),
-            );
-        }
-        let others = case.new_findings().into_iter().filter(|it| {
-            it.tier().is_some() && it.kind != Kind::NotReturned && it.step != finding.step
-        });
-        let others = BTreeSet::from_iter(others.map(story::title).filter(|it| *it != story.title));
-        story.fact(
-            "also",
-            &Vec::from_iter(others.into_iter().take(2)).join("; "),
-        );
-        story.fact("case", &case.title);
-    }
+    let failure = lead(case).map(|it| of_failure(case, &it));
+    let mut story = failure.unwrap_or_else(|| Story::new(Severity::Field, &case.title));
     story.fact("because", &plain::names(&case.why().unwrap_or_default()));
-    story.fact(
-        "known as",
-        case.expected
-            .as_deref()
-            .filter(|_| case.changes.is_empty())
-            .unwrap_or_default(),
-    );
+    let known = case.expected.as_deref().filter(|_| case.changes.is_empty());
+    story.fact("known as", known.unwrap_or_default());
     // Where the right response is not known, the actual one is all that a case shows.
-    if let (None, Some(last)) = (&finding, case.observed.last()) {
+    if let (None, Some(last)) = (&case.failure, case.observed.last()) {
         story.fact("observed", &plain::text(&last.answer));
     }
-    if finding.as_ref().is_some_and(|it| breaks_clause(case, it)) {
-        story.fact(
-            "promise",
-            &format!(
-                "{} ({}, {})",
-                case.statement,
-                case.clause,
-                case.strength.words()
-            ),
-        );
-    }
     story.command("repeat", &case.repeat);
-    let others = (count > 1).then(|| format!(" (and {})", counted(count - 1, "more case")));
-    story.title = format!(
-        "{}  {}: {}{}",
-        label(case),
-        case.id,
-        story.title,
-        others.unwrap_or_default()
-    );
+    story.title = format!("{}  {}: {}", label(case), case.id, story.title);
+    if count > 1 {
+        story.title += &format!(" (and {})", counted(count - 1, "more case"));
+    }
     story
 }
 
 /// The failures, and then the cases that have no finding. A cause that keeps a path from being judged, in one of `blocked_ids`,
 /// is among the worst.
 pub(in crate::report) fn of(cases: &[&JudgedCase], blocked_ids: &[String]) -> [Vec<Story>; 2] {
-    let (mut failures, mut repetitions, are_few) =
-        (Vec::new(), Vec::new(), cases.len() <= super::FEW_CASES);
-    let mut others = BTreeMap::from_iter(cases.iter().map(|it| (&it.id, *it)));
+    let (mut failures, are_few) = (Vec::new(), cases.len() <= super::FEW_CASES);
+    let mut others = Vec::from(cases);
     for cause in causes::group_by(cases.iter().copied(), JudgedCase::new_findings) {
-        let mut own = Vec::from_iter(cause.cases.iter().filter_map(|id| others.remove(id)));
+        let mut own = Vec::from_iter(others.extract_if(.., |it| cause.cases.contains(&it.id)));
         own.sort_by_cached_key(|it| causes::size(it));
-        let Some((first, rest)) = own.split_first() else {
-            continue;
-        };
-        let story = of_case(first, if are_few { 1 } else { own.len() });
         let blocks = cause.cases.iter().any(|id| blocked_ids.contains(id));
-        failures.push((
-            (
-                !first.needs_attention(),
-                cause.is_weak,
-                if blocks {
-                    Severity::WrongItems
-                } else {
-                    story.severity
-                },
-            ),
-            story,
-        ));
-        repetitions.extend(rest.iter().filter(|_| are_few).map(|it| of_case(it, 1)));
+        let count = if are_few { 1 } else { own.len() };
+        for (index, case) in own.iter().step_by(count.max(1)).enumerate() {
+            let mut story = of_case(case, count);
+            story.is_repetition = index > 0;
+            let severity = (!blocks).then_some(story.severity);
+            let rank = (index > 0, !case.needs_attention(), cause.is_weak);
+            failures.push(((rank, severity.unwrap_or(Severity::WrongItems)), story));
+        }
     }
     failures.sort_by_key(|it| it.0);
-    repetitions
-        .iter_mut()
-        .for_each(|it| it.is_repetition = true);
-    let mut others = Vec::from_iter(others.into_values());
     others.sort_by_key(|it| it.verdict);
     let unjudged = others.chunk_by(|one, next| one.verdict == next.verdict && !are_few);
-    [
-        failures
-            .into_iter()
-            .map(|it| it.1)
-            .chain(repetitions)
-            .collect(),
-        unjudged
-            .filter_map(|all| Some(of_case(all.first()?, all.len())))
-            .collect(),
-    ]
+    let unjudged = unjudged.filter_map(|all| Some(of_case(all.first()?, all.len())));
+    let failures = failures.into_iter().map(|it| it.1);
+    [failures.collect(), unjudged.collect()]
 }

@@ -8,7 +8,7 @@ use super::Layout;
 use crate::expectations::Standing;
 use crate::pattern::difference::shortened;
 use crate::report::paths::Row;
-use crate::report::{Figures, Judged, JudgedCase, Outcome, causes};
+use crate::report::{Judged, JudgedCase, Outcome, causes};
 use crate::run::Verdict;
 use crate::run::verdict::NOT_SHOWN;
 use lookback_gate::lines::Lines;
@@ -64,56 +64,29 @@ fn write_levels(lines: &mut Lines, report: &Judged) {
 /// Writes the shares of the cases that fail and that were judged.
 fn write_figures(lines: &mut Lines, report: &Judged) {
     // A few cases say nothing about a conformance level.
-    if !["selection", "smoke"]
-        .iter()
-        .any(|it| report.profile.starts_with(it))
-    {
+    let is_sample = |it: &&str| report.profile.starts_with(it);
+    if !["selection", "smoke"].iter().any(is_sample) {
         write_levels(lines, report);
     }
-    let Figures {
-        divergence,
-        coverage,
-        fail,
-        attempted,
-        specified,
-        ..
-    } = report.figures;
-    lines.line(
-        "divergence",
-        &format!(
-            "{:.1} %  {fail} fail of {specified} specified",
-            divergence * 100.0
-        ),
-    );
+    let (it, all) = (&report.figures, report.figures.specified);
+    let share = |share: f64, count, verb| {
+        format!("{:.1} %  {count} {verb} of {all} specified", share * 100.0)
+    };
+    lines.line("divergence", &share(it.divergence, it.fail, "fail"));
     lines.line("by tier", &causes::failure_counts_by_tier(report));
-    lines.line(
-        "coverage",
-        &format!(
-            "{:.1} %  {attempted} attempted of {specified} specified",
-            coverage * 100.0
-        ),
-    );
+    lines.line("coverage", &share(it.coverage, it.attempted, "attempted"));
 }
 
 /// The result of the run. Without expectations, whatever is unexpected is simply a failure.
 fn result(report: &Judged, outcome: &Outcome, is_gate: bool) -> String {
-    let unexpected = Vec::from_iter(
-        report
-            .cases
-            .iter()
-            .filter(|it| it.standing == Standing::Unexpected),
-    );
+    let mut unexpected = Vec::from_iter(&report.cases);
+    unexpected.retain(|it| it.standing == Standing::Unexpected);
     if is_gate || unexpected.iter().any(|it| it.verdict != Verdict::Fail) {
         return outcome.text.clone();
     }
-    let failed = format!(
-        "{} of {} failed",
-        unexpected.len(),
-        counted(report.cases.len(), "case")
-    );
-    outcome
-        .text
-        .replacen(&counted(unexpected.len(), "unexpected verdict"), &failed, 1)
+    let (count, all) = (unexpected.len(), counted(report.cases.len(), "case"));
+    let verdicts = counted(count, "unexpected verdict");
+    (outcome.text).replacen(&verdicts, &format!("{count} of {all} failed"), 1)
 }
 
 /// The first few of a list, and the number of the others.
@@ -235,14 +208,9 @@ pub(super) fn render(
     }
     // The `repeat` line of a single case names its service.
     if report.cases.len() > 1 || figures.fail == 0 || layout.verbose || is_gate {
-        let cases = counted(figures.cases, "case");
-        lines.line(
-            "target",
-            &format!(
-                "{target}, {cases} in {:.1} s ({})",
-                report.took_s, report.profile
-            ),
-        );
+        let (cases, took_s) = (counted(figures.cases, "case"), report.took_s);
+        let text = format!("{target}, {cases} in {took_s:.1} s ({})", report.profile);
+        lines.line("target", &text);
     }
     lines.line("result", &result(report, outcome, is_gate));
     lines.text()

@@ -56,16 +56,11 @@ pub struct Cause {
 impl Cause {
     /// What is wrong, in words that follow the operation.
     pub(crate) fn symptom(&self) -> String {
-        let is_condition = |it: &str| it.starts_with("ConditionalCheckFailedException");
         let mut path = self.at.split('/').skip(1).filter(|it| *it != "*");
         let symptom = match (self.kind, path.next()) {
-            (Kind::Accepted, _) if is_condition(&self.expected) => {
-                "succeeds although its condition is false"
-            }
+            (Kind::Accepted, _) if self.is_of_condition() => "ignores a condition that is false",
             (Kind::Accepted, _) => "accepts an invalid request",
-            (Kind::Refused, _) if is_condition(&self.found) => {
-                "fails although its condition is true"
-            }
+            (Kind::Refused, _) if self.is_of_condition() => "fails a condition that is true",
             (Kind::Refused, _) => "rejects a valid request",
             (Kind::Error, _) => "returns a wrong error",
             (Kind::Message, _) => "returns another error message",
@@ -92,12 +87,14 @@ impl Cause {
         format!("{} {}", self.operation, self.symptom())
     }
 
+    fn is_of_condition(&self) -> bool {
+        let is_failed = |it: &str| it.starts_with("ConditionalCheckFailed");
+        is_failed(&self.expected) || is_failed(&self.found)
+    }
+
     pub(crate) fn severity(&self) -> Severity {
-        let is_of_condition = [&self.expected, &self.found]
-            .iter()
-            .any(|it| it.starts_with("ConditionalCheckFailed"));
         match self.kind {
-            Kind::Accepted | Kind::Refused if is_of_condition => Severity::WrongItems,
+            Kind::Accepted | Kind::Refused if self.is_of_condition() => Severity::WrongItems,
             _ if self.tier() == Tier::Data => Severity::WrongItems,
             Kind::Unanswered => Severity::Crash,
             Kind::Refused => Severity::Rejection,

@@ -143,16 +143,12 @@ impl Execution {
             if let Some(own) = own.filter(|it| it.harm().is_some_and(Harm::is_outage)) {
                 let last = own.printed.iter().rev().take(OUTPUT_LINES).rev();
                 let last = Vec::from_iter(last.map(|it| it.trim())).join(" | ");
-                finding.detail += &format!(
-                    "; its last output: {}",
-                    if last.is_empty() { "none" } else { &last }
-                );
+                finding.detail += &format!("; its last output: {last}");
             }
             if self.rulings.get(&finding.cause) == Some(&Ruling::FlakyFailure) {
                 finding.is_flaky = true;
-                finding
-                    .detail
-                    .insert_str(0, "flaky, since it did not happen again: ");
+                finding.detail =
+                    format!("flaky, since it did not happen again: {}", finding.detail);
             }
         }
         findings

@@ -72,38 +72,24 @@ pub(super) fn select<'a>(
     // One defect often shows as missing, extra and changed items at once, and in each format, so start with one finding
     // for each path. Other findings are told apart by the part of `cause` before the colon.
     let mut kinds = BTreeSet::new();
-    let findings = run
-        .recovery
-        .findings
-        .iter()
-        .filter(|it| it.is_new && is_open(it.cause.clone(), it.failure.is_some()));
+    let new = run.recovery.findings.iter().filter(|it| it.is_new);
+    let findings = new.filter(|it| is_open(it.cause.clone(), it.failure.is_some()));
     let (first, later): (Vec<_>, Vec<_>) = findings.partition(|it| {
-        let (fault, cause) = it
-            .fault
-            .as_ref()
-            .map_or((None, &it.cause), |it| (Some(it.0), &it.1));
+        let cause = it.fault.as_ref().map_or(&it.cause, |it| &it.1);
+        let fault = it.fault.as_ref().map(|it| it.0);
         kinds.insert((fault, it.path.ok_or(cause.split(':').next())))
     });
     let items = run.items.unjudged().chain(run.items.without_evidence());
-    let mut items = Vec::from_iter(
-        items
-            .map(Open::Items)
-            .filter(|it| is_open(it.cause(), true)),
-    );
+    let mut items = Vec::from_iter(items.map(Open::Items));
+    items.retain(|it| is_open(it.cause(), true));
     items.sort_by_key(|it| it.rank());
     // A run that has stopped at a difference of an item program saves that in any event.
     let has_stopped = !(options.keeps_going || options.repeats_kinds);
-    let (stopping, mut others) = match has_stopped {
-        true => (
-            items.first().copied(),
-            Vec::from_iter(items.drain(..).skip(1)),
-        ),
-        false => (None, Vec::new()),
-    };
-    let mut headings = BTreeSet::new();
-    let (new, repeated): (Vec<_>, Vec<_>) = items
-        .into_iter()
-        .partition(|it| matches!(it, Open::Items(it) if headings.insert(it.story().title)));
+    let mut others = Vec::from_iter(items.extract_if(.., |_| has_stopped));
+    let stopping = (!others.is_empty()).then(|| others.remove(0));
+    let mut titles = BTreeSet::new();
+    let is_new = |it: &Open<'_>| matches!(it, Open::Items(it) if titles.insert(it.story().title));
+    let (new, repeated): (Vec<_>, Vec<_>) = items.into_iter().partition(is_new);
     let mut selected = Vec::from_iter(first.into_iter().map(Open::Recovery).chain(new));
     selected.sort_by_key(|it| it.rank());
     let later = later.into_iter().map(Open::Recovery);

@@ -20,21 +20,12 @@ use crate::program::Action;
 use crate::run::{Answer, Options, judge_case};
 use crate::sync::lock;
 use crate::target::Request;
+use crate::transcript::requests::starts_job;
 
 const FIRST_WAIT_MIN: Duration = Duration::from_secs(30);
 const LATER_WAIT_MIN: Duration = Duration::from_secs(2);
 /// How many times as long as a comparable one a job may take.
 const SLOWNESS_MAX: u32 = 10;
-const STARTS: [&str; 8] = [
-    "CreateBackup",
-    "CreateTable",
-    "DeleteTable",
-    "ExportTableToPointInTime",
-    "ImportTable",
-    "RestoreTableFromBackup",
-    "RestoreTableToPointInTime",
-    "UpdateTable",
-];
 const SUBJECTS: [&str; 4] = ["TableName", "BackupArn", "ExportArn", "ImportArn"];
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -67,13 +58,10 @@ impl JobHistory {
 pub struct Jobs(BTreeMap<String, (Kind, Instant)>);
 
 fn subject(request: &Request) -> Option<String> {
-    let is_about_job =
-        request.operation.starts_with("Describe") || request.operation == "ListBackups";
-    let input = is_about_job.then(|| body_of(request))?;
-    SUBJECTS
-        .iter()
-        .find_map(|it| input.text(it))
-        .map(str::to_owned)
+    let is_listing = request.operation == "ListBackups";
+    let input =
+        (is_listing || request.operation.starts_with("Describe")).then(|| body_of(request))?;
+    Some(SUBJECTS.iter().find_map(|it| input.text(it))?.to_owned())
 }
 
 impl Session<'_> {
@@ -82,7 +70,8 @@ impl Session<'_> {
         if !answer.is_ok() || !self.env.may_need_real_time() {
             return;
         }
-        if STARTS.contains(&operation) {
+        let described = operation.strip_prefix("Describe");
+        if starts_job(operation) || ["CreateTable", "DeleteTable"].contains(&operation) {
             let input = body_of(request);
             let table = input.text(created_table_pointer(operation).unwrap_or("TableName"));
             let name = job_arn(answer).and_then(|it| it.as_str()).or(table);
@@ -92,9 +81,7 @@ impl Session<'_> {
                 has_faults: program.faults().next().is_some(),
             };
             (self.jobs.0).extend(name.map(|it| (it.to_owned(), (kind, Instant::now()))));
-        } else if ["Table", "Backup", "Export", "Import"]
-            .iter()
-            .any(|it| operation.strip_prefix("Describe") == Some(it))
+        } else if matches!(described, Some("Table" | "Backup" | "Export" | "Import"))
             && work_in_progress(operation, answer).is_none()
             && let Some((kind, began)) = subject(request).and_then(|it| self.jobs.0.remove(&it))
         {
@@ -114,14 +101,9 @@ impl Session<'_> {
     pub(super) fn is_stuck_again(&self, waited: Duration) -> bool {
         let history = &self.env.shared().jobs;
         let kind = self.polled_job();
-        kind.filter(|it| lock(&history.stuck).contains(*it))
-            .is_some_and(|it| {
-                waited
-                    > history
-                        .allowance(it)
-                        .unwrap_or_default()
-                        .max(LATER_WAIT_MIN)
-            })
+        let kind = kind.filter(|it| lock(&history.stuck).contains(*it));
+        let allowance = kind.map(|it| history.allowance(it).unwrap_or_default());
+        allowance.is_some_and(|it| waited > it.max(LATER_WAIT_MIN))
     }
 
     /// Takes note that the job has used up all the time that its case allows.
@@ -154,15 +136,13 @@ impl Session<'_> {
             };
             let awaits_job = |case: &&Case| {
                 let program = case.program();
-                let starts = program
-                    .calls()
-                    .any(|it| it.call == operation && !it.expects_error());
-                starts
-                    && !program.has_generated_data()
-                    && program
-                        .steps
-                        .iter()
-                        .any(|it| matches!(it, Action::Items(_) | Action::Export(_)))
+                let starts = |it: &Action| {
+                    it.call()
+                        .is_some_and(|it| it.call == operation && !it.expects_error())
+                };
+                let has = |holds: &dyn Fn(&Action) -> bool| program.steps.iter().any(holds);
+                let compares = |it: &Action| matches!(it, Action::Items(_) | Action::Export(_));
+                has(&starts) && has(&compares) && !program.has_generated_data()
             };
             let cases = corpus.cases.iter().filter(awaits_job);
             let Some(case) = cases.min_by_key(|it| it.source.to_string().len()) else {
