@@ -7,7 +7,6 @@ import ssl
 import subprocess
 from contextlib import suppress
 
-from .. import tables
 from ..claims import example
 from ..pages import Part, require
 from ..shell import Shell

@@ -16,7 +16,7 @@ use crate::tier::Tier;
 #[non_exhaustive]
 pub enum SelectionError {
     /// No case has this id.
-    #[error("there is no case {id}{} (`lookback cases` lists them)", suggestion(.nearest.as_deref()))]
+    #[error("there is no case {id}{} (`lookback cases` lists them)", suggestion(.id, .nearest.as_deref()))]
     UnknownCase {
         /// The requested id.
         id: String,
@@ -45,8 +45,15 @@ pub enum SelectionError {
     Invalid(CorpusError),
 }
 
-fn suggestion(nearest: Option<&str>) -> String {
-    nearest.map_or_else(String::new, |id| format!("; did you mean {id}?"))
+fn suggestion(id: &str, nearest: Option<&str>) -> String {
+    match nearest {
+        Some(id) => format!("; did you mean {id}?"),
+        // Reports also print the ids of clauses.
+        None if id == id.to_uppercase() => {
+            format!("; for the cases of a clause, use --explain {id}")
+        }
+        None => String::new(),
+    }
 }
 
 /// The criteria that a case must meet to be run. The default selects every case.
@@ -190,18 +197,10 @@ pub fn find_case<'a>(cases: &'a [Case], id: &str) -> Result<&'a Case, SelectionE
             let is_other_group = id.split('/').next() != Some(case.capability());
             (is_other_group, strsim::levenshtein(&case.id, id))
         });
-        // Reports also print the ids of clauses.
-        let citing = cases.iter().find(|it| it.clause().eq_ignore_ascii_case(id));
-        let citing =
-            citing.or_else(|| cases.iter().find(|it| it.clauses.iter().any(|it| it == id)));
-        let is_near = |it: &&Case| {
-            id.contains('/') || it.id.contains(id) || strsim::levenshtein(&it.id, id) * 2 < id.len()
-        };
+        let is_near = |it: &&Case| id.contains('/') || it.id.contains(id);
         SelectionError::UnknownCase {
             id: id.to_owned(),
-            nearest: citing
-                .or(nearest.filter(is_near))
-                .map(|case| case.id.clone()),
+            nearest: nearest.filter(is_near).map(|case| case.id.clone()),
         }
     })
 }
