@@ -108,7 +108,7 @@ fn rows() -> Vec<Row> {
                 &with(restore.clone(), "disconnect"),
                 &active,
             ],
-            "DescribeTable reports CREATING instead of ACTIVE after a disconnect during RestoreTableFromBackup",
+            "a table stays CREATING after a disconnect during RestoreTableFromBackup",
         ),
         row(
             "crash",

@@ -150,3 +150,26 @@ async fn a_case_that_is_edited_during_the_run_stays_and_the_shrunk_one_is_the_sa
         (2, 3, &plain[test])
     );
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn each_saved_case_passes_on_the_model_and_fails_under_its_printed_command() {
+    let (folder, (_server, url)) = (tempfile::tempdir().unwrap(), service(EMPTY_RESTORES).await);
+    let run = async |words: &str| {
+        let mut command = program();
+        command.current_dir(&folder).args(words.split_whitespace());
+        let ran = tokio::task::spawn_blocking(move || run_to_end(&mut command));
+        ran.await.unwrap()
+    };
+    let options = "--focus recovery --seed 1 --steps 0 --lacks imports,exports --regressions found";
+    let report = run(&format!("explore --endpoint {url} {options}"))
+        .await
+        .out;
+    let lines = report.lines();
+    let repeats = Vec::from_iter(lines.filter_map(|it| it.strip_prefix("  repeat    lookback ")));
+    assert!(!repeats.is_empty(), "{report}");
+    for words in repeats {
+        assert_eq!(run(words).await.status, Some(1), "{words}");
+    }
+    let on_model = run("check --in-process --case-file found").await;
+    assert_eq!(on_model.status, Some(0), "{}", on_model.out);
+}

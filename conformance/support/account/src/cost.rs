@@ -60,10 +60,9 @@ impl Charge {
 
 /// An estimated bill: the quantity and the dollars of each charge. Clones add to the same estimate.
 #[derive(Clone, Debug, Default)]
-pub struct Estimate(
-    Arc<Mutex<BTreeMap<Charge, (f64, f64)>>>,
-    Arc<Mutex<Timetable>>,
-);
+pub struct Estimate(Arc<(Mutex<Charges>, Mutex<Timetable>)>);
+
+type Charges = BTreeMap<Charge, (f64, f64)>;
 
 impl Estimate {
     /// Says that the cases which were metered since the last call run together, `jobs` at a time, and before any later ones.
@@ -79,7 +78,7 @@ impl Estimate {
     }
 
     fn timetable(&self) -> MutexGuard<'_, Timetable> {
-        self.1.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.1.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The sum of all charges.
@@ -158,7 +157,7 @@ impl Estimate {
 
     /// The quantity and the dollars of each charge.
     fn lines(&self) -> MutexGuard<'_, BTreeMap<Charge, (f64, f64)>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

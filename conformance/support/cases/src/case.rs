@@ -127,7 +127,8 @@ impl Case {
 }
 
 /// How the ids of a user's own cases begin.
-pub(crate) const OWN: &str = "file/";
+#[doc(hidden)]
+pub const OWN: &str = "file/";
 
 /// What `"wait_s": "lag"` lasts: a minute more than the longest lag of the latest restorable time that counts as valid.
 pub(crate) const LAG_WAIT_S: f64 = 660.0;

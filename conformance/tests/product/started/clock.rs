@@ -49,6 +49,7 @@ pub fn check_without_ptrace_capability(command: &str) -> Option<CommandOutput> {
     }
     Some(run_to_end(setpriv.args([
         "check",
+        "--verbose",
         "--case",
         TOKEN,
         "--start-cmd",

@@ -87,7 +87,7 @@ pub(super) fn render(
         _ if is_gate && !layout.verbose => what_got_worse(report, &cases, layout),
         // A table says no more than the story of a single case.
         Some(paths) if !(is_gate || is_selection && report.cases.len() == 1) => {
-            table_of_paths(paths, report)
+            table_of_paths(paths, report, if layout.verbose { REMARKS_MAX } else { 1 })
         }
         _ => String::new(),
     };
@@ -118,9 +118,9 @@ pub(super) fn render(
 }
 
 /// For the live table and each recovery path, whether the right data comes back.
-fn table_of_paths(paths: &Row, report: &Judged) -> String {
+fn table_of_paths(paths: &Row, report: &Judged, remarks_max: usize) -> String {
     super::paths::table(paths.cells_to_show(report).iter().map(|cell| {
-        let remarks = paths.remarks(cell, report).into_iter().take(REMARKS_MAX);
+        let remarks = paths.remarks(cell, report).into_iter().take(remarks_max);
         let remarks = String::from_iter(remarks.map(|it| format!("\n  {it}")));
         (cell.name, cell.in_words() + &remarks)
     }))

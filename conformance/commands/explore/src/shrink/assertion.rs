@@ -75,7 +75,7 @@ pub(crate) async fn failing_case(
         clause.map_or(requirement_id(&cause.operation), String::as_str)
     });
     let file = json!({
-        "title": format!("{} differs from the reference model", cause.operation),
+        "title": cause.heading(),
         "clauses": Vec::from_iter(clause),
         "why": format!("Found by `{command}`: expected {}, got {}", difference.expected, difference.found),
         FOUND: Found { heading: Some(cause.heading()), ..Found::new(cause.to_string(), cause.tier()) },

@@ -74,6 +74,9 @@ impl Journal {
                 (Fact::ClockShowed(now_s), _) => log.clock_s.push((*now_s, at_s)),
                 (_, Some(last)) if is_restart && last.step == step => {}
                 _ if is_restart => log.sent.push(sent(None)),
+                (Fact::Requested(it), Some(last)) if last.step == step && last.is_retried(it) => {
+                    *last = sent(Some(it))
+                }
                 (Fact::Requested(request), _) => log.sent.push(sent(Some(request))),
                 (Fact::Responded { error, job }, Some(last)) => {
                     last.response = [error.as_deref(), job.as_deref()]
@@ -99,6 +102,11 @@ impl Sent<'_> {
 
     fn is_write(&self) -> bool {
         self.request.is_some_and(|it| writes_items(&it.operation))
+    }
+
+    fn is_retried(&self, next: &Request) -> bool {
+        let is_same = |it: &Request| it.operation == next.operation && it.body == next.body;
+        self.response[0].is_some() && self.request.is_some_and(is_same)
     }
 
     /// A search of the bytes spares parsing a large load.

@@ -8,6 +8,7 @@ fn comparison(standings: &[Standing]) -> Comparison {
             change: "<b>none</b>\n\n# at all".to_owned(),
         }),
         repeat: Some("lookback check --case a".to_owned()),
+        cases: vec!["a".to_owned()],
         ..Entry::new(*standing, format!("cause {standing:?}")).with("case", "a")
     };
     Comparison {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use lookback_cases::case::OWN;
 use lookback_cases::story;
 use lookback_command::counted;
 use lookback_gate::story::{Severity, Story, plain};
@@ -34,6 +35,8 @@ fn breaks_clause(case: &JudgedCase, finding: &Finding) -> bool {
         _ if finding.shows_wrong_items() => {
             finding.recovery_path().is_some() || !is_data_case_id(&case.id)
         }
+        // A case that `explore` has saved may cite the clause of its operation as a whole.
+        _ if case.id.starts_with(OWN) => false,
         _ if finding.is_wrong_rejection() => mentions(finding.operation()),
         Some(field) => mentions(field) || mentions(finding.operation()),
         None => finding.step.is_listed() && !is_data_case_id(&case.id),
@@ -57,10 +60,10 @@ fn of_failure(case: &JudgedCase, finding: &Finding) -> Story {
     let others = BTreeSet::from_iter(others.map(story::title));
     let others = others.into_iter().filter(|it| *it != story.title);
     story.fact("also", &Vec::from_iter(others.take(2)).join("; "));
-    story.fact("case", &case.title);
-    if breaks_clause(case, finding) {
-        let (statement, id, strength) = (&case.statement, &case.clause, case.strength.words());
-        story.fact("promise", &format!("{statement} ({id}, {strength})"));
+    let (statement, id, strength) = (&case.statement, &case.clause, case.strength.words());
+    match breaks_clause(case, finding) {
+        true => story.fact("promise", &format!("{statement} ({id}, {strength})")),
+        false => story.fact("case", &case.title),
     }
     story
 }

@@ -56,7 +56,7 @@ pub async fn retry(
         let harm = Harm::SecondJob {
             operation: operation.to_owned(),
         };
-        let finding = harm.finding(format!("{first} again"), Got::of(Some(second)));
+        let finding = harm.finding(format!("the first job, {first}"), Got::of(Some(second)));
         return Err(session.fail(vec![finding]));
     }
     // Each copy makes a backup (BACKUP-CREATE-007), and no later step waits for the others.
