@@ -242,7 +242,15 @@ impl Row {
         }
         let shrunk = self.shrunk().await;
         assert_eq!(shrunk.title(), self.3);
-        insta::assert_snapshot!(format!("story-{}", self.0), shrunk.story(None).text(None));
+        // Two jobs differ only in their ARNs, which have the random name of the run.
+        let story = shrunk.story(None).text(None);
+        let lines = story
+            .lines()
+            .map(|it| it.split("dynamodb:us").next().unwrap());
+        insta::assert_snapshot!(
+            format!("story-{}", self.0),
+            Vec::from_iter(lines).join("\n")
+        );
         assert!(
             shrunk.call_count() <= 6 && shrunk.deserves_test(),
             "{}",

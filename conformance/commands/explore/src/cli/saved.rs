@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use lookback_cases::corpus::{Clause, Corpus};
 use lookback_command::{columns, counted};
-use lookback_gate::story::{self, Story};
+use lookback_gate::story::{self, Severity, Story};
 use lookback_reproduce::Reproduction;
 
 use super::args::ExploreArgs;
@@ -120,6 +120,8 @@ impl Failure {
                 story = shrunk.story(clause);
                 story.command("test", &args.pytest_command(test));
             }
+            // The clause of a path is about its items.
+            None if story.severity == Severity::Rejection => {}
             None => story.fact("promise", &clause.map(Clause::citation).unwrap_or_default()),
         }
         let repeat = self.case.as_deref().map(|it| args.check_command(it));

@@ -50,6 +50,10 @@ impl fmt::Display for Summary {
                 .map(|(it, count)| counted(*count, it.noun()));
             writeln!(out, "  faults: {}", Vec::from_iter(counts).join(", "))?;
         }
+        // Without a finding, the last lines name each kind.
+        if self.has_new_findings() && self.faults.values().any(|it| *it == 0) {
+            writeln!(out, "  not judged: the faults that were never injected")?;
+        }
         let mut unreached = Vec::new();
         if out.alternate() {
             let features = Vec::from_iter(self.left_out.keys().cloned()).join(", ");

@@ -32,8 +32,8 @@ impl Trigger {
         let mut all = BTreeSet::from_iter(input.list("").iter().flat_map(Self::all_of));
         for (name, value) in input.fields("") {
             let text = value.as_str().unwrap_or_default();
-            let is_arn =
-                text.trim_start_matches("${").starts_with("arn") || text.ends_with(".arn}");
+            // Shrinking renames the variable `t.arn` to `table_arn`.
+            let is_arn = text.split(['{', '.', '_', '}', ':']).any(|it| it == "arn");
             all.extend(match &**name {
                 "Item" | "Key" | "Keys" | "ExpressionAttributeValues" => continue,
                 "TableName" if is_arn => Some(Self::Arn),
@@ -67,5 +67,25 @@ impl Trigger {
             1..=NAMED_MAX => format!(" with {}", words.join(" and ")),
             _ => String::new(),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_arn_is_a_trigger_however_its_variable_is_named() {
+        let phrase =
+            |name| Trigger::phrase(&Trigger::all_of(&serde_json::json!({ "TableName": name })));
+        for name in [
+            "${t.arn}",
+            "${table_arn}",
+            "${arn}",
+            "arn:aws:dynamodb:::table/t",
+        ] {
+            assert_eq!(phrase(name), " with an ARN as TableName", "{name}");
+        }
+        assert_eq!(phrase("${case}-barn"), "");
     }
 }
