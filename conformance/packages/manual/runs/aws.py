@@ -36,7 +36,7 @@ def table_names(server: Server) -> list[str]:
     return list(server.client().list_tables()["TableNames"])
 
 
-@example("aws", "prints its cost and duration", caveat="the run itself waits for minutes, so the product's tests rehearse it")
+@example("aws", "cost and duration", caveat="the run itself waits for minutes, so the product's tests rehearse it")
 def promises(shell: Shell, plan: Part, run: Part) -> None:
     """The page gives the cost of the plan."""
     shell.serve_as_aws("eu-west-1", clock="real")
