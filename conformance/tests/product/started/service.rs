@@ -385,6 +385,10 @@ impl Front {
             }
             // The model forgets a token by the wall clock, so a repetition is made harmless here.
             "TransactWriteItems" if self.traits.contains("monotonic-tokens") => {
+                // A transaction that is cancelled has to be cancelled again.
+                if input.to_string().contains("attribute_exists(absent)") {
+                    return false;
+                }
                 let Some(token) = input.as_object_mut().unwrap().remove("ClientRequestToken")
                 else {
                     return false;
