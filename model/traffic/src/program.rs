@@ -27,6 +27,8 @@ use serde_json::Value;
 // Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::Sapling;
+#[doc(hidden)]
+pub use condition::read_expressions;
 pub use shrink::ProgramValueTree;
 pub use strategy::{Programs, program};
 

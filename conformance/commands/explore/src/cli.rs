@@ -197,6 +197,7 @@ impl Session<'_> {
             wait_max: Some(Duration::from_secs(settings.wait_s_max)),
             searches_until: budget.map(|it| self.started + it.for_search),
             confirms: settings.confirms,
+            closes_gaps: settings.is_guided,
             has_unmoved_timers: instances
                 .any(|it| it.has_moved_clock() && it.monotonic() != Monotonic::Moved),
             ..CampaignControl::default()

@@ -1,13 +1,15 @@
 //! Draws recovery programs. Item programs come straight from [`lookback_traffic::program`].
 
+mod goals;
 pub(crate) mod schedule;
 
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use lookback_cases::case::{Case, load};
 use lookback_cases::finding::RecoveryPath as Path;
 use lookback_cases::program::Program;
-use lookback_machine::{Feature, Origin, Script};
+use lookback_machine::{Feature, Goal, Origin, Script};
 use lookback_traffic::recovery::{self as frozen, situation};
 
 /// A recovery program.
@@ -73,6 +75,15 @@ impl Drawn {
         }
     }
 
+    /// Each goal, with the steps from its request to its result.
+    pub fn goals(&self) -> impl Iterator<Item = (Goal, RangeInclusive<usize>)> {
+        let script = match self {
+            Self::Machine(it) => Some(it),
+            Self::Frozen(_) => None,
+        };
+        script.into_iter().flat_map(|it| it.goals())
+    }
+
     pub fn operation_count(&self) -> u64 {
         let of_machine = || self.origins().last().map_or(0, |it| it.operation + 1);
         self.frozen()
@@ -134,6 +145,8 @@ pub(crate) struct Planned {
     pub probed: Option<Feature>,
     /// How much it takes of `--steps`.
     pub steps: u64,
+    /// Whether it runs whatever the time limit: the probe of a path, or the first program of a fault.
+    pub is_owed: bool,
 }
 
 impl From<frozen::Program> for Planned {
@@ -143,6 +156,7 @@ impl From<frozen::Program> for Planned {
             program: program.clone().into(),
             redraw: Arc::new(move || program.clone().into()),
             probed: None,
+            is_owed: false,
         }
     }
 }
@@ -159,6 +173,7 @@ impl Planned {
             redraw,
             probed,
             steps,
+            is_owed: probed.is_some_and(Feature::is_path),
         }
     }
 }

@@ -113,6 +113,9 @@ pub struct CampaignControl {
     /// Whether the service's monotonic clock stays behind when its wall clock is advanced.
     #[doc(hidden)]
     pub has_unmoved_timers: bool,
+    /// Whether the run may take twice its steps to reach the parameters that chance has left out.
+    #[doc(hidden)]
+    pub closes_gaps: bool,
 }
 
 impl CampaignControl {

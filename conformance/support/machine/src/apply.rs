@@ -2,11 +2,13 @@
 //! expected state. Nothing here can fail.
 
 mod backups;
+mod descriptions;
 mod expiry;
 mod exports;
 mod faults;
 mod imports;
 mod jobs;
+mod queries;
 mod reads;
 mod retries;
 mod settings;
@@ -17,7 +19,7 @@ use lookback_cases::program::{Action, Call, build};
 use lookback_traffic::rng::SeededRng;
 use serde_json::json;
 
-pub(super) use faults::Disturbance;
+pub(super) use backups::REPORTED_TIME;
 
 use crate::operation::{Files, Name, Number, Operation, Scope, Source};
 use crate::state::{BAND_S, INSTANT_S, Job, LAG_S, NO_LAG_S};
@@ -40,13 +42,19 @@ impl Machine {
     /// Waits for what stands in the way of an operation, as far as there is time. Waiting is never wrong, whatever follows.
     pub(super) fn prepare(&mut self, operation: &Operation) {
         match *operation {
-            Operation::Overlap(ref operation, _) | Operation::Fail(ref operation, _) => {
+            Operation::Overlap(ref operation, _) | Operation::Fail(ref operation) => {
                 self.prepare(operation)
             }
-            Operation::CreateTable(..) | Operation::Configure(..) | Operation::Restart(_) => {
-                self.await_jobs()
-            }
+            Operation::CreateTable(..)
+            | Operation::CreateTableWith(..)
+            | Operation::Configure(..)
+            | Operation::Restart(_) => self.await_jobs(),
             Operation::DeleteBackup(number) => self.await_backup_job(number),
+            Operation::CheckReportedTime(name, _) => self.prepare(&Operation::Restore(
+                Source::Latest(name),
+                None,
+                Default::default(),
+            )),
             Operation::Restore(source, name, _) => {
                 self.reserve_target(name);
                 match source {
@@ -80,7 +88,12 @@ impl Machine {
 
     pub(super) fn apply(&mut self, operation: &Operation) {
         match *operation {
-            Operation::CreateTable(name, ref definition) => self.create_table(name, definition),
+            Operation::CreateTable(name, ref definition) => {
+                self.create_table(name, definition, Default::default(), json!({}))
+            }
+            Operation::CreateTableWith(name, ref definition, options, ref fields) => {
+                self.create_table(name, definition, options, fields.clone())
+            }
             Operation::DeleteTable(name) => self.delete_table(name),
             Operation::Configure(name, ref setting) => self.configure(name, setting),
             Operation::Namesake(name, place) => self.visit_namesake(name, place),
@@ -95,8 +108,8 @@ impl Machine {
             }
             Operation::Repeat(number) => self.repeat(number),
             Operation::ReuseToken(number) => self.reuse_token(number),
-            Operation::Fail(ref job, cause) => self.fail(job, cause),
-            Operation::Disturb(fault, seed) => self.disturb(fault, seed),
+            Operation::Fail(ref job) => self.fail(job),
+            Operation::CheckReportedTime(name, ref key) => self.check_reported_time(name, key),
             Operation::Restart(ref restart) => self.restart(restart),
             Operation::Wait(seconds) => self.wait(seconds),
             Operation::AwaitRestorable => self.await_restorable(),
@@ -238,6 +251,18 @@ impl Machine {
         // On a real clock, the runner ends this wait early if the service reports no lag.
         let s_min = self.state.wait_s_left.map_or(LAG_S, |_| NO_LAG_S);
         self.state.pass(s_min, LAG_S - s_min + LAG_EXTENSION_S);
+    }
+
+    /// Defines a variable with the whole seconds of a time, as the text of a number, and returns it.
+    fn define_seconds(&mut self, kind: &str, number: usize, time: &str, ahead_s: i64) -> String {
+        let exact = format!("exact_{kind}");
+        self.push(define(&exact, number, json!({ "$add": [time, ahead_s] })));
+        self.push(define(
+            kind,
+            number,
+            json!({ "$first": [variable(&exact, number) + ".", "."] }),
+        ));
+        variable(kind, number)
     }
 
     pub(super) fn save_instant(&mut self) {

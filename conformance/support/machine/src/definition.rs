@@ -6,10 +6,13 @@ use serde_json::{Value, json};
 
 use super::Item;
 use super::operation::Overrides;
+use crate::options::{Options, maxima};
 use crate::step::merged;
 
 /// Enough for every write of a program, and within the quota of an account for all its tables.
 pub(super) const CAPACITY_UNITS: u64 = 100;
+/// Indexes have more, so that no two numbers of a request are equal.
+const INDEX_UNITS: u64 = 180;
 
 /// An attribute of a key: its name, and `S`, `N` or `B`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -22,6 +25,10 @@ pub(super) struct Index {
     /// What it projects beside the keys; `None` for everything.
     pub included: Option<&'static [&'static str]>,
     pub is_local: bool,
+    /// The read capacity of a global index, if its table is provisioned.
+    pub units: u64,
+    /// Otherwise the offset of its [`maxima`], if it has any.
+    pub maxima: Option<u64>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -44,9 +51,33 @@ impl Attribute {
     }
 }
 
+impl Index {
+    pub fn new(name: &'static str, keys: Vec<Attribute>, is_local: bool) -> Self {
+        Self {
+            name,
+            keys,
+            included: None,
+            is_local,
+            units: INDEX_UNITS,
+            maxima: None,
+        }
+    }
+}
+
+fn throughput(read_units: u64) -> Value {
+    json!({ "ReadCapacityUnits": read_units, "WriteCapacityUnits": read_units + 40 })
+}
+
 fn key_schema(keys: &[Attribute]) -> Value {
     let keys = keys.iter().zip(["HASH", "RANGE"]);
     keys.map(|(it, role)| json!({ "AttributeName": it.0, "KeyType": role }))
+        .collect()
+}
+
+pub(super) fn attribute_definitions(attributes: impl IntoIterator<Item = Attribute>) -> Value {
+    let attributes = attributes.into_iter();
+    attributes
+        .map(|it| json!({ "AttributeName": it.0, "AttributeType": it.1 }))
         .collect()
 }
 
@@ -90,17 +121,17 @@ impl Definition {
     }
 
     pub fn throughput(&self) -> Value {
-        json!(
-            self.capacity_units
-                .map(|it| json!({ "ReadCapacityUnits": it, "WriteCapacityUnits": it }))
-        )
+        json!(self.capacity_units.map(throughput))
     }
 
-    pub fn attribute_definitions(&self) -> Value {
-        let attributes = self.attributes().into_iter();
-        attributes
-            .map(|it| json!({ "AttributeName": it.0, "AttributeType": it.1 }))
-            .collect()
+    /// The field that gives a global index its capacity or its maxima, if it has either.
+    pub fn index_capacity(&self, index: &Index) -> Value {
+        match (self.capacity_units, index.maxima) {
+            _ if index.is_local => json!({}),
+            (Some(_), _) => json!({ "ProvisionedThroughput": throughput(index.units) }),
+            (None, Some(offset)) => json!({ "OnDemandThroughput": maxima(offset) }),
+            (None, None) => json!({}),
+        }
     }
 
     pub fn index_input(&self, index: &Index) -> Value {
@@ -111,7 +142,7 @@ impl Definition {
         };
         merged(
             json!({ "IndexName": index.name, "KeySchema": key_schema(&index.keys), "Projection": projection }),
-            json!({ "ProvisionedThroughput": (!index.is_local).then(|| self.throughput()) }),
+            self.index_capacity(index),
         )
     }
 
@@ -121,21 +152,28 @@ impl Definition {
     }
 
     /// The request of CreateTable.
-    pub fn input(&self, table: &str) -> Value {
+    pub fn input(&self, table: &str, options: Options) -> Value {
         let [global, local] =
             [false, true].map(|it| Some(self.index_inputs(it)).filter(|it| !it.is_empty()));
         let required = json!({
             "TableName": table,
             "KeySchema": key_schema(&self.keys),
-            "AttributeDefinitions": self.attribute_definitions(),
-            "BillingMode": self.capacity_units.map_or("PAY_PER_REQUEST", |_| "PROVISIONED"),
+            "AttributeDefinitions": attribute_definitions(self.attributes()),
+            "BillingMode": self.capacity_units.map_or(Some("PAY_PER_REQUEST"), |_| options.usual("PROVISIONED")),
         });
         let optional = json!({
             "ProvisionedThroughput": self.throughput(),
             "GlobalSecondaryIndexes": global,
             "LocalSecondaryIndexes": local,
+            "SSESpecification": options.table_encryption(),
         });
-        merged(required, optional)
+        let mut input = merged(required, optional);
+        options.limit(
+            &mut input,
+            self,
+            ["OnDemandThroughput", "GlobalSecondaryIndexes"],
+        );
+        input
     }
 
     /// Becomes the definition of a restored table, and returns the fields that ask for that.
@@ -156,8 +194,18 @@ impl Definition {
             (true, None) => Some("PROVISIONED"),
             (false, _) => overrides.is_on_demand.then_some("PAY_PER_REQUEST"),
         };
+        // A service that ignores the numbers of an override would give the copy those of its source.
+        let raised = |units| units + 1 + overrides.options.offset / 2;
         if provisions || overrides.is_on_demand {
-            self.capacity_units = provisions.then_some(CAPACITY_UNITS);
+            let units = self.capacity_units.unwrap_or(CAPACITY_UNITS);
+            self.capacity_units = provisions.then(|| raised(units));
+        }
+        for index in self
+            .indexes
+            .iter_mut()
+            .filter(|_| overrides.global.is_some())
+        {
+            (index.units, index.maxima) = (raised(index.units), None);
         }
         let mut fields = json!({
             "GlobalSecondaryIndexOverride": overrides.global.as_ref().map(|_| self.index_inputs(false)),

@@ -18,19 +18,33 @@ const RECOVERY_CHECK_INTERVAL: usize = 8;
 impl Machine {
     /// A restore leaves off the settings that DescribeTable does not show. A source has had each, so the service offers it.
     pub(super) fn check_settings_of_copy(&mut self, table: &str) {
-        if !self.program.takes_detours || self.is_probe {
+        if !self.is_random() {
             return;
         }
         let tables = &self.state.tables;
         let has_expiry = tables.iter().any(|it| it.expiry_attribute.is_some());
         let has_recovery = tables.iter().any(|it| it.recovery.is_some())
             && self.name_count.is_multiple_of(RECOVERY_CHECK_INTERVAL);
+        let has_tags = tables.iter().any(|it| it.requested.get("Tags").is_some());
         let describe =
             |operation, is_off| call(operation, json!({ "TableName": table })).expect(body(is_off));
         if has_expiry {
             let is_off = json!({ "TimeToLiveDescription": { "TimeToLiveStatus": "DISABLED" } });
             self.about("restored table", "RESTORED-SETTINGS-010");
             self.send(describe("DescribeTimeToLive", is_off));
+        }
+        if has_tags {
+            let number = self.next_number();
+            self.about("restored table", "RESTORED-SETTINGS-012");
+            self.send(
+                describe("DescribeTable", json!({}))
+                    .bind(format!("copy{number}"), "/Table/TableArn"),
+            );
+            let list = call(
+                "ListTagsOfResource",
+                json!({ "ResourceArn": variable("copy", number) }),
+            );
+            self.send(list.expect(body(json!({ "Tags": { "$not": { "$contains": [{}] } } }))));
         }
         if has_recovery {
             let status = json!({ "PointInTimeRecoveryDescription": { "PointInTimeRecoveryStatus": "DISABLED" } });

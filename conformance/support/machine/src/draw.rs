@@ -4,17 +4,19 @@
 //! dealt from a shuffled deck, so that a short run has each of them. Most programs use every feature. The others are *sparse*, and
 //! use a random subset (swarm testing), so that a defect which ends a program does not end them all.
 
+mod aim;
 mod bursts;
 mod controls;
 mod exhaustive;
 pub(super) mod expiry;
-mod faults;
 mod hard;
 mod imports;
 mod options;
 mod real_clock;
 mod retries;
 mod scalars;
+mod settings;
+mod turns;
 mod values;
 mod waits;
 mod writes;
@@ -25,7 +27,9 @@ use bursts::Burst;
 use values::World;
 pub(super) use values::{large_text, plain};
 
+use super::goal::{Api, Group};
 use super::operation::{Name, Operation};
+use super::refusal::Obstacle;
 use super::state::{DAY_S, HOUR_S, RETENTION_DAYS, State};
 use super::{Feature, Machine, Script};
 use lookback_traffic::rng::SeededRng;
@@ -36,7 +40,7 @@ pub struct Plan {
     seed: u64,
     number: u64,
     burst: Option<Burst>,
-    faults: Option<faults::Faults>,
+    aim: Option<turns::Aim>,
     has_small_data: bool,
     /// The features that it uses. A caller removes those that its service lacks.
     pub features: BTreeSet<Feature>,
@@ -82,7 +86,7 @@ const CHOICES: [(Choice, usize); 33] = [
     (Draw::recovery_period, 1),
     (Draw::time_to_live, 2),
     (Draw::index, 2),
-    (Draw::setting, 2),
+    (Draw::setting, 3),
     (Draw::namesake, 1),
 ];
 
@@ -112,7 +116,7 @@ impl Plan {
             seed,
             number,
             burst,
-            faults: None,
+            aim: None,
             has_small_data,
             features,
             length,
@@ -135,10 +139,11 @@ impl Plan {
             rng,
             focus: None,
             known_tables: 0,
+            obstacle: None,
         };
         draw.machine.program.takes_detours = true;
-        if let Some(faults) = self.faults {
-            draw.amid_faults(faults);
+        if let Some(aim) = &self.aim {
+            draw.aim(aim, self.length);
             return draw.machine.script();
         }
         if self.burst.is_some() {
@@ -162,9 +167,9 @@ impl Plan {
         if draw.machine.program.steps.is_empty() {
             draw.operations_until(self.length);
         }
-        // A service that accepts the request ends the program, so few have one.
+        // A service that accepts an impossible request ends the program, so few of the long ones have any.
         if self.number % 8 == 2 {
-            draw.restore_outside_window();
+            draw.reach(Group::Refusals.goals(), 3);
         }
         draw.finish(self.burst.is_some_and(Burst::keeps_its_items));
         match self.burst {
@@ -190,10 +195,20 @@ struct Draw {
     focus: Option<Name>,
     /// How many tables have been [prepared](Self::prepare).
     known_tables: usize,
+    /// What the next request of this operation on this table is first sent with.
+    obstacle: Option<(Name, Api, Obstacle)>,
 }
 
 impl Draw {
     fn apply(&mut self, operation: Operation) -> Option<()> {
+        if let Some((table, name, obstacle)) = self.obstacle
+            && self
+                .machine
+                .refuse(&operation, table, name, obstacle)
+                .is_some()
+        {
+            self.obstacle = None;
+        }
         self.machine.advance(&operation).then_some(())
     }
 
@@ -294,8 +309,7 @@ impl Draw {
             if !keeps_items {
                 self.single_writes(table);
             }
-            self.unprotect(table);
-            self.apply(Operation::DeleteTable(table));
+            self.remove_table(table);
         }
         if self.chance(40) && !keeps_items {
             self.days("");

@@ -28,6 +28,7 @@ pub enum Feature {
     Overrides,
     Streams,
     CapacityChanges,
+    /// With the other optional settings of a table: its class, its encryption, its maxima and its tags.
     DeletionProtection,
     OtherRegions,
     OtherAccounts,
@@ -74,7 +75,7 @@ impl Feature {
         (Self::Overrides, "overrides of restores", 70),
         (Self::Streams, "streams", 50),
         (Self::CapacityChanges, "changes of capacity", 40),
-        (Self::DeletionProtection, "deletion protection", 30),
+        (Self::DeletionProtection, "optional settings of tables", 50),
         (Self::OtherRegions, "other regions", 25),
         (Self::OtherAccounts, "other accounts", 20),
         (Self::TimeToLive, "time to live", 20),
@@ -95,12 +96,10 @@ impl Feature {
         (Self::RecentRestores, "restores to a recent time"),
     ];
 
-    /// The features of programs on a real clock. They protect no table: there may be no time to end that, or to clean up after it.
+    /// The features of programs on a real clock.
     pub fn on_real_clock() -> impl Iterator<Item = Self> {
         let others = Self::OF_REAL_CLOCK.map(|it| it.0);
-        Self::all()
-            .filter(|it| *it != Self::DeletionProtection)
-            .chain(others)
+        Self::all().chain(others)
     }
 
     pub fn name(self) -> &'static str {

@@ -21,15 +21,15 @@ pub(super) const LOCAL_INDEX: &str = "local";
 impl Machine {
     pub(super) fn check_invariant(&mut self, seed: u64, instant_count: usize) {
         let rng = &mut SeededRng::new(seed, 0);
+        self.seed = seed;
         self.await_jobs();
         let names = Vec::from_iter(self.state.names.keys().copied());
         let has_past = names.iter().any(|it| self.state.recovery(it).is_some());
         if has_past {
             self.end_period();
         }
-        for name in &names {
-            self.check_table(name, "live table", "ITEM-024");
-        }
+        self.check_settings(false);
+        self.check_tables();
         for name in &names {
             // A table that has had few states has few to lose.
             let states = self
@@ -89,12 +89,22 @@ impl Machine {
         self.state.pass(0, 0);
         let table = self.state.existing(name);
         let (definition, contents) = (table.shape.definition.clone(), table.history.present());
+        let is_quiet = table
+            .history
+            .around(self.state.now.s_min, BAND_S)
+            .is_certain();
         self.about(subject, clause);
-        self.read_table(&full_name(name), &definition, &contents);
+        self.read_table(&full_name(name), &definition, &contents, is_quiet);
+    }
+
+    pub(super) fn check_tables(&mut self) {
+        for name in Vec::from_iter(self.state.names.keys().copied()) {
+            self.check_table(name, "live table", "ITEM-024");
+        }
     }
 
     /// A backup that no listing has is lost to its user. `None` if there is nothing to list.
-    fn check_listing(&mut self, rng: &mut SeededRng) -> Option<()> {
+    pub(super) fn check_listing(&mut self, rng: &mut SeededRng) -> Option<()> {
         let table_of = |number: &Number| {
             let backup = self.state.backups.get(*number).known("a backup");
             (!backup.is_system).then_some(backup.snapshot.table)

@@ -2,14 +2,16 @@
 //!
 //! | module | what it has |
 //! | --- | --- |
-//! | `operation`, `definition`, `write`, `object`, `options` | the operations, with literal items, and their requests |
+//! | `operation`, `definition`, `write`, `object`, `options`, `selection` | the operations, with literal items, and their requests |
 //! | `state`, `history` | the expected state: each table with the versions of its items, backups, exports, uploaded objects, tokens, and the time left for waits |
 //! | `precondition` | whether the state allows an operation |
+//! | `refusal` | the request of an allowed operation, with one precondition broken |
 //! | `apply` | the steps of an allowed operation, and its effect on the state |
 //! | `invariant` | whatever should be recoverable is recovered and compared |
 //! | `describe` | the calls that ask what the service says about them |
 //! | `stories`, `probes` | the fixed lists: those for the catalogue, and one for each [`Feature`] |
 //! | `draw` | the random ones |
+//! | `goal` | what a run should try at least once, at which some of those aim |
 //! | `script`, `step` | the result: the runner's own program, and what each of its steps checks |
 //!
 //! The runner judges and blames the program of a [`Script`] like that of any case. No operation depends on a response, and applying
@@ -32,6 +34,7 @@ mod definition;
 mod describe;
 mod draw;
 mod feature;
+mod goal;
 mod history;
 mod invariant;
 mod late_copies;
@@ -40,7 +43,9 @@ mod operation;
 mod options;
 mod precondition;
 mod probes;
+mod refusal;
 mod script;
+mod selection;
 mod state;
 mod step;
 mod stories;
@@ -50,6 +55,8 @@ mod write;
 
 pub use draw::Plan;
 pub use feature::Feature;
+#[doc(hidden)]
+pub use goal::{Goal, Group};
 use lookback_cases::finding::RecoveryPath as Path;
 
 pub use compat::{Program, stories};
@@ -69,6 +76,7 @@ const EXPIRES: &str = "expires_s";
 type Item = serde_json::Map<String, serde_json::Value>;
 
 /// The expected state after some operations, and the program that performs them.
+#[derive(Clone)]
 struct Machine {
     state: State,
     /// Whether a rejected setting ends the case as unsupported.
@@ -79,7 +87,10 @@ struct Machine {
     origin: Origin,
     /// What other clients send beside the request of the current operation.
     beside: Option<operation::Writers>,
-    disturbance: Option<apply::Disturbance>,
+    /// The fault that the next request of this operation gets, if it fits.
+    disturbance: Option<(lookback_cases::case::fault::Fault, goal::Api)>,
+    /// Varies the reads that operations add by themselves.
+    seed: u64,
     /// Makes the names of variables and of scratch tables unique.
     name_count: usize,
     /// The number of the table that the current operation makes, if it gives none a name.
@@ -99,6 +110,7 @@ impl Machine {
             origin: Origin::default(),
             beside: None,
             disturbance: None,
+            seed: 0,
             name_count: 0,
             scratch_number: 0,
             token_count: 0,
@@ -136,6 +148,22 @@ impl Machine {
         late_copies::remove_harmful_disconnects(&mut self.program.steps);
         let (program, origins) = (self.program, self.origins);
         Script { program, origins }
+    }
+
+    /// A copy to try something on, or to return to.
+    fn without_steps(&mut self) -> Self {
+        let steps = (
+            std::mem::take(&mut self.program.steps),
+            std::mem::take(&mut self.origins),
+        );
+        let copy = self.clone();
+        (self.program.steps, self.origins) = steps;
+        copy
+    }
+
+    /// Probes and stories read nothing that is not their subject.
+    fn is_random(&self) -> bool {
+        self.program.takes_detours && !self.is_probe
     }
 
     fn use_bucket(&mut self) {

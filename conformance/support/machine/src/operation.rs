@@ -1,7 +1,9 @@
-//! What a story or a random program can do. The state decides whether the service has to accept or to reject it.
+//! What a story or a random program can do.
 
 use lookback_cases::case::fault::Fault;
 use lookback_cases::case::step::OtherCaller;
+
+use serde_json::Value;
 
 use super::Item;
 use super::definition::{Definition, Index};
@@ -18,6 +20,8 @@ pub(super) type Number = usize;
 #[derive(Clone, Debug)]
 pub(super) enum Operation {
     CreateTable(Name, Definition),
+    /// The same with options, and with further fields of the request.
+    CreateTableWith(Name, Definition, Options, Value),
     DeleteTable(Name),
     Configure(Name, Setting),
     /// A table of the same name comes and goes in another region or account.
@@ -33,12 +37,10 @@ pub(super) enum Operation {
     Repeat(Number),
     /// Sends another request with a token that the service still knows.
     ReuseToken(Number),
-    /// Lists the exports and the imports of a table that have a token, with so many on a page.
+    /// Lists the backups of a table, and the exports and imports that have a token, with so many on a page.
     ListJobs(Name, Option<usize>),
-    /// A first attempt at an export or an import, which comes to nothing.
-    Fail(Box<Operation>, Cause),
-    /// From now on, requests get this fault, as far as the seed says.
-    Disturb(Option<Fault>, u64),
+    /// A first attempt at an export or an import, which fails for lack of its bucket.
+    Fail(Box<Operation>),
     Restart(Restart),
     Wait(i64),
     /// Waits until the latest restorable time has reached the present.
@@ -57,6 +59,8 @@ pub(super) enum Operation {
     CheckTable(Name),
     /// The same after a wait in which items may have expired.
     CheckExpiry(Name),
+    /// Writes an item with this key, restores the latest restorable time, and holds the two times against each other.
+    CheckReportedTime(Name, Item),
     CreateBackup(Name),
     DeleteBackup(Number),
     /// Starts a restore. Without a name, the copy is only compared.
@@ -79,14 +83,6 @@ pub(super) enum Operation {
         seed: u64,
         instant_count: usize,
     },
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Cause {
-    /// The job starts, and fails.
-    MissingBucket,
-    /// The export is rejected, which leaves its token to the next request (EXPORT-API-004).
-    MissingTable,
 }
 
 /// Makes the load on a table of this name.
@@ -115,12 +111,15 @@ pub(super) enum Setting {
     NoRecovery,
     /// Turns it on for this attribute, or off for the one that has it.
     ToggleTimeToLive(&'static str),
-    /// Creates a global index, or deletes the one of its name.
-    ToggleIndex(Index),
+    /// Creates a global index, or deletes the one of its name. With `true`, the request defines only the keys of the index.
+    ToggleIndex(Index, bool),
     /// With this StreamViewType.
     ToggleStream(&'static str),
     ToggleProtection,
-    RaiseCapacity,
+    /// Gives the table and its indexes the billing mode and the capacity of this definition.
+    Capacity(Definition),
+    /// The field of UpdateTable for its class, its encryption or its maxima.
+    Field(Value),
 }
 
 #[derive(Clone, Copy, Debug)]

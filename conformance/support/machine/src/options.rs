@@ -1,17 +1,14 @@
-//! The optional fields of restores, exports and imports that change no item, and the filter of an export, which does.
+//! The optional fields of new tables, restores, exports and imports that change no item, and the filter of an export, which does.
 
+use lookback_traffic::rng::SeededRng;
 use serde_json::{Value, json};
 
 use crate::definition::Definition;
-use crate::history::canonical;
+use crate::selection::Selection;
 use crate::step::merged;
-use crate::{Item, Known};
 
 /// The quota of a table, so that no request of a program is throttled.
 const REQUEST_UNITS_MAX: u64 = 40_000;
-/// What a projection keeps beside the keys.
-const PROJECTED: [&str; 2] = ["a", "g"];
-
 /// Each request takes those that it has a field for.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Options {
@@ -20,6 +17,8 @@ pub(super) struct Options {
     pub names_bucket_owner: bool,
     /// Whether a table that is billed on demand gets maxima, and its global indexes too.
     pub has_maxima: bool,
+    /// Below 10. It is added to the numbers of the request, so that they differ from those of others.
+    pub offset: u64,
 }
 
 /// What a request does with the fields that have a default.
@@ -49,12 +48,14 @@ impl Options {
             encryption: Some(Encryption::NamedKey),
             names_bucket_owner: true,
             has_maxima: true,
+            offset: 0,
         },
         Self {
             defaults: Defaults::Omitted,
             encryption: None,
             names_bucket_owner: false,
             has_maxima: false,
+            offset: 0,
         },
     ];
 
@@ -99,74 +100,45 @@ impl Options {
         if !self.has_maxima || definition.capacity_units.is_some() {
             return;
         }
-        let maxima = |less| {
-            let units = REQUEST_UNITS_MAX - less;
-            json!({ "MaxReadRequestUnits": units, "MaxWriteRequestUnits": units - 1 })
-        };
         let indexes = input.get_mut(indexes).and_then(Value::as_array_mut);
-        for index in indexes.into_iter().flatten() {
-            *index = merged(index.take(), json!({ "OnDemandThroughput": maxima(2) }));
+        for (index, position) in indexes.into_iter().flatten().zip(1..) {
+            let own = maxima(10 * position + self.offset);
+            *index = merged(index.take(), json!({ "OnDemandThroughput": own }));
         }
-        *input = merged(input.take(), json!({ table: maxima(0) }));
+        *input = merged(input.take(), json!({ table: maxima(self.offset) }));
     }
+}
+
+/// An OnDemandThroughput. The numbers for different `offset`s below 1,000 are all different.
+pub(super) fn maxima(offset: u64) -> Value {
+    let units = REQUEST_UNITS_MAX - offset;
+    json!({ "MaxReadRequestUnits": units, "MaxWriteRequestUnits": units - 1_000 })
 }
 
 /// The expressions of a FilterSpecification (EXPORT-FULL-023). It has at least one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Filter {
-    /// An item has to have the attribute `g`.
     pub has_condition: bool,
-    /// It has to be in one partition, which many keys of a program share.
+    /// An item has to be in one partition, which many keys of a program share.
     pub has_key_condition: bool,
     pub has_projection: bool,
+    /// Draws its expressions. Without one, it has a plain condition and a plain projection.
+    pub seed: Option<u64>,
 }
 
 impl Filter {
-    pub const CONDITION: Self = Self {
-        has_condition: true,
-        has_key_condition: false,
-        has_projection: false,
-    };
-
-    fn partition(definition: &Definition) -> (&'static str, Value) {
-        let hash = definition.keys.first().known("a partition key");
-        (hash.0, crate::draw::plain(hash.1, 1))
-    }
-
-    fn projected(definition: &Definition) -> impl Iterator<Item = &'static str> {
-        definition.keys.iter().map(|it| it.0).chain(PROJECTED)
-    }
-
-    pub fn input(self, definition: &Definition) -> Value {
-        let (mut names, mut input) = (serde_json::Map::new(), json!({}));
-        if self.has_key_condition {
-            let (hash, value) = Self::partition(definition);
-            names.insert("#k".to_owned(), json!(hash));
-            input = json!({ "KeyConditionExpression": "#k = :k", "ExpressionAttributeValues": { ":k": value } });
+    pub fn selection(self, definition: &Definition) -> Selection {
+        let (keys, parts) = (&definition.keys, [self.has_condition, self.has_projection]);
+        let selection = match self.seed {
+            Some(seed) => Selection::any(&mut SeededRng::new(seed, 0), parts, keys),
+            None => {
+                let plain = json!({ "FilterExpression": "attribute_exists(g)", "ProjectionExpression": "a, g" });
+                Selection::of(plain).keeping(keys)
+            }
+        };
+        match keys.first().filter(|_| self.has_key_condition) {
+            Some(hash) => selection.in_partition(hash.0, &crate::draw::plain(hash.1, 1)),
+            None => selection,
         }
-        let projected = Self::projected(definition).filter(|_| self.has_projection);
-        let placeholders = Vec::from_iter(projected.enumerate().map(|(number, name)| {
-            names.insert(format!("#p{number}"), json!(name));
-            format!("#p{number}")
-        }));
-        let more = json!({
-            "FilterExpression": self.has_condition.then_some("attribute_exists(g)"),
-            "ProjectionExpression": self.has_projection.then(|| placeholders.join(", ")),
-            "ExpressionAttributeNames": Some(names).filter(|it| !it.is_empty()),
-        });
-        merged(input, more)
-    }
-
-    /// What an export has of an item.
-    pub fn view(self, definition: &Definition, item: &Item) -> Option<Item> {
-        let (hash, value) = Self::partition(definition);
-        let is_selected = (!self.has_condition || item.contains_key("g"))
-            && (!self.has_key_condition
-                || item.get(hash).map(canonical) == Some(canonical(&value)));
-        let mut item = is_selected.then(|| item.clone())?;
-        item.retain(|name, _| {
-            !self.has_projection || Self::projected(definition).any(|it| it == name)
-        });
-        Some(item)
     }
 }

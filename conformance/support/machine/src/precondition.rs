@@ -3,21 +3,26 @@
 //! On a real clock, an operation whose waits do not fit into the time that is left is not possible.
 
 use crate::Feature;
-use crate::operation::{Cause, Export, Files, Name, Operation, Scope, Setting, Source};
+use crate::operation::{Export, Files, Name, Operation, Scope, Setting, Source};
 use crate::state::tokens::{Kind, Memory, Sent};
 use crate::state::{BAND_S, INSTANT_S, JOB_S_MAX, State, TIME_TO_LIVE_CHANGE_S};
 
+/// The class of a table may change twice in 30 days (TABLE-020). Its encryption and its billing mode may do so more often.
+const RATIONED_MAX: usize = 2;
+
 pub(super) fn allows(state: &State, operation: &Operation) -> bool {
+    let is_free = |name: Option<Name>| name.is_none_or(|it| state.table(it).is_none());
     match *operation {
-        Operation::CreateTable(..)
-        | Operation::SaveInstant
+        Operation::CreateTable(name, _) | Operation::CreateTableWith(name, ..) => {
+            is_free(Some(name))
+        }
+        Operation::SaveInstant
         | Operation::DefineExpiry(..)
         | Operation::Await
-        | Operation::Disturb(..)
         | Operation::Restart(_)
         | Operation::Check { .. } => true,
         Operation::DeleteTable(name) => state.table(name).is_some_and(|it| {
-            it.is_protected || state.can_wait(state.left_s(state.previous_deletion_s(it), BAND_S))
+            it.is_protected() || state.can_wait(state.left_s(state.previous_deletion_s(it), BAND_S))
         }),
         Operation::Configure(name, ref setting) => allows_setting(state, name, setting),
         Operation::Namesake(name, _) => state
@@ -35,15 +40,14 @@ pub(super) fn allows(state: &State, operation: &Operation) -> bool {
             let sent = state.tokens.get(&number);
             sent.and_then(|it| state.memory_of(it)) == Some(Memory::Knows)
         }
-        Operation::Fail(ref job, cause) => {
-            let can_fail = match **job {
-                Operation::Export(_) => true,
-                Operation::Import(Files::Under(..), _, Some(name), _) => {
-                    cause == Cause::MissingBucket && state.table(name).is_none()
-                }
-                _ => false,
-            };
-            can_fail && allows(state, job)
+        Operation::Fail(ref job) => {
+            matches!(
+                **job,
+                Operation::Export(_) | Operation::Import(Files::Under(..), _, Some(_), _)
+            ) && allows(state, job)
+        }
+        Operation::CheckReportedTime(name, _) => {
+            allows_restore(state, Source::Latest(name)) && state.can_wait(2 * BAND_S)
         }
         Operation::SeeExpiry(name, ref key) => state
             .table(name)
@@ -61,15 +65,18 @@ pub(super) fn allows(state: &State, operation: &Operation) -> bool {
             })
         }
         Operation::CreateBackup(name) => state.table(name).is_some(),
-        Operation::DeleteBackup(number) => state.has_backup(number) == Some(true),
-        Operation::Restore(source, ..) => allows_restore(state, source),
+        Operation::DeleteBackup(number) => {
+            state.has_backup(number) == Some(true)
+                && state.backups.get(number).is_some_and(|it| !it.is_system)
+        }
+        Operation::Restore(source, name, _) => is_free(name) && allows_restore(state, source),
         Operation::Export(export) => allows_export(state, export),
         Operation::FailingExport(name) => {
             state.recovery(name).is_some() && state.can_wait(JOB_S_MAX)
         }
         Operation::Upload(ref object) => !object.begins_like_utf_16(),
-        Operation::Import(ref files, ref definition, ..) => {
-            state.imported(files, definition).is_some()
+        Operation::Import(ref files, ref definition, name, _) => {
+            is_free(name) && state.imported(files, definition).is_some()
         }
         Operation::ForgetInstant(table, _) | Operation::CheckPast { table, .. } => {
             state.recovery(table).is_some()
@@ -104,18 +111,20 @@ fn allows_setting(state: &State, name: Name, setting: &Setting) -> bool {
                 before_s + i64::from(table.expiry_attribute.is_some()) * TIME_TO_LIVE_CHANGE_S,
             )
         }
-        Setting::ToggleIndex(_) => table.shape.is_complete,
-        Setting::ToggleProtection => state.can_wait(BAND_S),
-        Setting::RaiseCapacity => {
-            table.shape.is_complete && !table.shape.definition.has_global_index()
+        Setting::ToggleIndex(..) => table.shape.is_complete,
+        // On a real clock, there may be no time to end the protection, or to clean up after it.
+        Setting::ToggleProtection => state.wait_s_left.is_none(),
+        Setting::Capacity(new) => {
+            table.shape.is_complete
+                && (new.capacity_units.is_some() || table.rationed_count < RATIONED_MAX)
         }
+        Setting::Field(_) => table.rationed_count < RATIONED_MAX,
     })
 }
 
 fn allows_restore(state: &State, source: Source) -> bool {
     match source {
-        Source::Backup(number) => state.has_backup(number).is_some(),
-        Source::Instant(name, instant) if state.is_before_window(name, instant) => true,
+        Source::Backup(number) => state.has_backup(number) == Some(true),
         Source::Instant(name, instant) => state.recoverable(name, instant).is_some_and(|at| {
             state.is_restorable(at.s_min)
                 || (state.has(Feature::RecentRestores) && at.s_min + INSTANT_S <= state.now.s_min)

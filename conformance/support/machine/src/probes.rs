@@ -5,7 +5,7 @@ use lookback_cases::case::step::OtherCaller;
 use lookback_cases::program::{self, Call};
 use serde_json::json;
 
-use crate::definition::{Attribute, Definition, Index};
+use crate::definition::{Attribute, CAPACITY_UNITS, Definition, Index};
 use crate::object::{Encoding, Format, Layout};
 use crate::operation::Operation::{
     self, Await, Check, Configure, CreateBackup, CreateTable, DeleteTable, Restore, Wait,
@@ -147,11 +147,9 @@ impl Feature {
             operations
         };
         let present = Export::plain(TABLE, Scope::Present);
-        let index = |is_local| Index {
-            name: if is_local { "local" } else { "index" },
-            keys: vec![Attribute("pk", "S"), Attribute("g", "S")],
-            included: None,
-            is_local,
+        let index = |is_local| {
+            let keys = vec![Attribute("pk", "S"), Attribute("g", "S")];
+            Index::new(if is_local { "local" } else { "index" }, keys, is_local)
         };
         let indexed = |indexes, then: &[Operation]| {
             let create = CreateTable(
@@ -222,9 +220,10 @@ impl Feature {
             }),
             Self::FilteredExports => export(Export {
                 filter: Some(Filter {
+                    has_condition: true,
                     has_key_condition: true,
                     has_projection: true,
-                    ..Filter::CONDITION
+                    seed: None,
                 }),
                 ..present
             }),
@@ -265,7 +264,7 @@ impl Feature {
             Self::LegacyUpdates => live(&[Operation::Write(count(Route::Legacy))]),
             Self::GlobalIndexes => indexed(vec![index(false)], &[]),
             Self::LocalIndexes => indexed(vec![index(true)], &[]),
-            Self::IndexChanges => configured(Setting::ToggleIndex(index(false))),
+            Self::IndexChanges => configured(Setting::ToggleIndex(index(false), false)),
             Self::Overrides => {
                 let overrides = Overrides {
                     global: Some(vec!["index"]),
@@ -281,10 +280,35 @@ impl Feature {
                 )
             }
             Self::Streams => configured(Setting::ToggleStream("KEYS_ONLY")),
-            Self::CapacityChanges => configured(Setting::RaiseCapacity),
+            Self::CapacityChanges => configured(Setting::Capacity(Definition {
+                capacity_units: Some(CAPACITY_UNITS),
+                ..Definition::of(&KEYS)
+            })),
             Self::DeletionProtection => {
                 let toggle = Configure(TABLE, Setting::ToggleProtection);
-                live(&[toggle.clone(), DeleteTable(TABLE), toggle])
+                let ([options, _], tags) = (
+                    Options::EXTREMES,
+                    json!({ "Tags": [{ "Key": "team", "Value": "a" }] }),
+                );
+                let changes = [
+                    json!({ "TableClass": "STANDARD_INFREQUENT_ACCESS" }),
+                    json!({ "SSESpecification": { "Enabled": false } }),
+                ];
+                let mut operations = vec![Operation::CreateTableWith(
+                    TABLE,
+                    Definition::of(&KEYS),
+                    options,
+                    tags,
+                )];
+                operations.extend(changes.map(|it| Configure(TABLE, Setting::Field(it))));
+                operations.extend([
+                    put(item("a", "first")),
+                    toggle.clone(),
+                    DeleteTable(TABLE),
+                    toggle,
+                    CHECK,
+                ]);
+                operations
             }
             Self::OtherRegions => live(&[Operation::Namesake(TABLE, OtherCaller::OtherRegion)]),
             Self::OtherAccounts => live(&[Operation::Namesake(TABLE, OtherCaller::OtherAccount)]),

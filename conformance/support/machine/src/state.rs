@@ -8,8 +8,9 @@ mod writes;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use lookback_cases::json::Json;
 use lookback_cases::program::Call;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::definition::{Attribute, Definition};
 use super::history::{Contents, History};
@@ -28,6 +29,8 @@ pub(super) const PERIOD_S_MIN: i64 = 900;
 /// What `"wait_s": "lag"` lasts, and what it lasts on a real clock if the service reports no lag.
 pub(super) const LAG_S: i64 = 660;
 pub(super) const NO_LAG_S: i64 = 5;
+/// A description may be stale for so long after a change.
+pub(super) const STALE_S: i64 = 10;
 /// The time allowed for a change that is no job.
 pub(super) const CHANGE_S_MAX: i64 = 300;
 /// The time allowed for deleting expired items, which takes "a few days", and usually two (TTL-006).
@@ -45,7 +48,7 @@ pub(super) struct Time {
     pub s_max: i64,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct State {
     /// What operations may use.
     pub features: BTreeSet<Feature>,
@@ -79,6 +82,7 @@ pub(super) struct Shape {
     pub indexed: BTreeSet<Attribute>,
 }
 
+#[derive(Clone)]
 pub(super) struct Table {
     pub name: Name,
     pub shape: Shape,
@@ -89,13 +93,18 @@ pub(super) struct Table {
     /// The attribute of its time to live, while that is on.
     pub expiry_attribute: Option<&'static str>,
     pub time_to_live_changed_s: Option<i64>,
-    pub has_stream: bool,
-    pub is_protected: bool,
+    /// The latest value that a request has given each of its settings.
+    pub requested: Value,
+    /// When a setting last changed, unless it has been read back since.
+    pub unread_since_s: Option<i64>,
+    /// How many changes it has had of those that DynamoDB allows only a few times.
+    pub rationed_count: usize,
     /// Whether it began with items, from a restore or an import.
     pub is_copy: bool,
     pub deleted_s: Option<i64>,
 }
 
+#[derive(Clone)]
 pub(super) struct Recovery {
     pub since_s: i64,
     pub period_days: i64,
@@ -131,6 +140,7 @@ pub(super) struct Exported {
     pub created: Time,
 }
 
+#[derive(Clone)]
 pub(super) enum Job {
     Backup(Number),
     Export(Number),
@@ -139,6 +149,7 @@ pub(super) enum Job {
     Import(NewTable, Contents, Vec<Call>),
 }
 
+#[derive(Clone)]
 pub(super) struct NewTable {
     pub full_name: String,
     pub name: Option<Name>,
@@ -171,6 +182,17 @@ impl Shape {
             is_complete: false,
             indexed: self.indexed.clone(),
         }
+    }
+}
+
+impl Table {
+    pub fn is_protected(&self) -> bool {
+        self.requested.at("DeletionProtectionEnabled") == true
+    }
+
+    /// Whether it is from CreateTable, and so has inherited no setting.
+    pub fn is_created(&self) -> bool {
+        self.requested.has("KeySchema")
     }
 }
 
@@ -293,8 +315,9 @@ impl State {
             recovery: None,
             expiry_attribute: None,
             time_to_live_changed_s: None,
-            has_stream: false,
-            is_protected: false,
+            requested: json!({}),
+            unread_since_s: None,
+            rationed_count: 0,
             is_copy,
             deleted_s: None,
         });

@@ -1,4 +1,5 @@
 mod fields;
+mod goals;
 
 use std::collections::BTreeSet;
 
@@ -84,39 +85,63 @@ fn an_instant_that_has_left_the_window_does_not_return_with_a_longer_period() {
     assert_eq!([count(1), count(2)], [2, 1]);
 }
 
+/// What is expected of the first request of a restore that meets an obstacle, if the state has that obstacle.
+fn refusal(
+    mut operations: Vec<Operation>,
+    source: Source,
+    obstacle: refusal::Obstacle,
+) -> Option<Value> {
+    let mut machine = Machine::new(State::new([Feature::PointInTime]));
+    operations.insert(0, CreateTable(TABLE, Definition::of(&KEYS)));
+    assert!(operations.iter().all(|it| machine.attempt(it)));
+    let operation = match source {
+        Source::Backup(_) => "RestoreTableFromBackup",
+        _ => "RestoreTableToPointInTime",
+    };
+    machine.refuse(
+        &Restore(source, None, Overrides::default()),
+        TABLE,
+        operation,
+        obstacle,
+    )?;
+    let step = machine
+        .program
+        .steps
+        .iter()
+        .find(|it| it.operation() == Some(operation));
+    Some(step.unwrap().file()["expect"]["error"].take())
+}
+
 #[test]
 fn the_state_decides_whether_a_request_is_rejected() {
-    let restore = |name| {
-        steps(vec![
-            CreateBackup(TABLE),
-            Restore(Source::Backup(0), Some(name), Overrides::default()),
-        ])
-        .pop()
-        .unwrap()
-    };
-    assert_eq!(restore(TABLE)["expect"], json!({ "status": 400 }));
-    assert_eq!(restore("t2")["expect"], Value::Null);
+    let error = |obstacle| refusal(vec![CreateBackup(TABLE)], Source::Backup(0), obstacle);
+    assert_eq!(
+        error(refusal::Obstacle::TakenName),
+        Some(json!("TableAlreadyExistsException"))
+    );
+    assert_eq!(error(refusal::Obstacle::DeletedBackup), None);
 }
 
 #[test]
 fn an_instant_before_the_window_is_rejected() {
-    let expected = |days| {
-        let restore = Restore(Source::Instant(TABLE, 0), None, Overrides::default());
+    let error = |days| {
         let enable = Configure(TABLE, Setting::Recovery(None));
-        steps(vec![
+        let operations = vec![
             enable,
             Wait(5),
             SaveInstant,
             Wait(days * DAY_S),
-            restore,
-        ])
-        .pop()
-        .unwrap()["expect"]
-            .take()
+            SaveInstant,
+        ];
+        refusal(
+            operations,
+            Source::Instant(TABLE, 1),
+            refusal::Obstacle::BeforeWindow,
+        )
     };
     assert_eq!(
-        [expected(34), expected(36)],
-        [Value::Null, json!({ "status": 400 })]
+        [error(34), error(36)],
+        [None, Some(json!("InvalidRestoreTimeException"))]
     );
 }
 

@@ -4,8 +4,35 @@ use serde_json::{Value, json};
 
 use super::generator::Generator;
 use super::placeholders::Placeholders;
-use super::tables::TablePlan;
+use super::tables::{TablePlan, set};
 use super::value::Type;
+use crate::rng::SeededRng;
+
+/// The fields of a read with a well-formed filter, such a projection, or both.
+pub fn read_expressions(rng: &mut SeededRng, has_filter: bool, has_projection: bool) -> Value {
+    let mut generator = Generator {
+        rng,
+        malformed_per_mille: 0,
+        legacy_per_mille: 0,
+    };
+    let (mut body, mut placeholders) = (json!({}), Placeholders::default());
+    if has_filter {
+        set(
+            &mut body,
+            "FilterExpression",
+            generator.condition(&mut placeholders, 1),
+        );
+    }
+    if has_projection {
+        set(
+            &mut body,
+            "ProjectionExpression",
+            generator.projection(&mut placeholders),
+        );
+    }
+    placeholders.finish(&mut generator, &mut body);
+    body
+}
 
 impl Generator<'_> {
     /// A condition or filter expression with at most `depth` levels of AND, OR, NOT and parentheses.

@@ -135,7 +135,7 @@ pub struct ExploreArgs {
     /// The seed of the programs [default: that of --expectations, else the time]
     #[arg(long, value_name = "N")]
     pub seed: Option<u64>,
-    /// Run about N steps; with --focus all, recovery programs get N/10 more [default: 10000; 1000 for recovery on a real clock or with faults]
+    /// Run about N steps; with --focus all, recovery programs get N/10 more [default: 10000; for recovery, 3334 with faults and 1000 on a real clock]
     #[arg(long, value_name = "N")]
     pub steps: Option<u64>,
     /// Run for about this time, including shrinking, or until --steps; without a baseline, continue after a failure
@@ -412,14 +412,15 @@ impl ExploreArgs {
         prefix: Option<&str>,
     ) -> Result<settings::Settings, CommandError> {
         let unsupported = self.unsupported()?;
-        // Recovery programs get a tenth of the steps if item programs run too, and by default on a real clock.
-        let uses_tenth_of_steps = self.focus()? == Focus::All
-            || (self.steps.is_none() && !(has_movable_clock && self.faults().is_empty()));
+        // Recovery programs get a tenth of the steps if item programs run too, and by default on a real clock. Restarts take time.
+        let divisor = match (self.focus()?, self.steps, has_movable_clock) {
+            (Focus::All, ..) | (_, None, false) => 10,
+            (_, None, true) if !self.faults().is_empty() => 3,
+            _ => 1,
+        };
         let mut settings = settings::Settings::default();
         (settings.seed, settings.faults) = (seed, self.faults());
-        settings.steps = self
-            .item_steps()
-            .div_ceil(if uses_tenth_of_steps { 10 } else { 1 });
+        settings.steps = self.item_steps().div_ceil(divisor);
         settings.shard = self.shard;
         settings.jobs = self.jobs.map_or(settings.jobs, usize::from);
         settings.keeps_going = self.keeps_going();

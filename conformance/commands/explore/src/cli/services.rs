@@ -220,7 +220,11 @@ impl Session<'_> {
                 seed,
             )?;
             item_plan.keeps_going = true;
-            explore_shard(&pair, &item_plan, args.shard, &CampaignControl::default()).await;
+            let control = CampaignControl {
+                closes_gaps: args.expectations.is_none(),
+                ..CampaignControl::default()
+            };
+            explore_shard(&pair, &item_plan, args.shard, &control).await;
             estimate.end_batch(item_plan.jobs);
         }
         Ok((format!("an exploration with --seed {seed}"), estimate))

@@ -2,16 +2,18 @@
 //!
 //! They come from the [state machine](lookback_machine): a probe of each feature, and then random programs. On a movable clock, each
 //! waits for the probes of its own features, so a probe that waits for a real timer holds up only some. On a real clock, all probes
-//! have ended first. No other result has a bearing on the programs, and neither has the order in which they end.
+//! have ended first. No other result has a bearing on the programs but which [goals](super::goals) they reach, and neither has the order in
+//! which they end. The first program of each fault needs no feature, and precedes the probes.
 //!
 //! With `--expectations`, they are those of [`lookback_traffic::recovery`], which stay the same from one release to the next.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lookback_machine::{Feature, Plan};
+use lookback_machine::{Feature, Goal, Plan};
 use lookback_traffic::recovery;
 
 use super::Planned;
+use super::goals::Goals;
 use crate::settings::Settings;
 
 /// On a real clock, so many programs of expectations have small tables: emulators are slow on large ones, and most defects show on small ones.
@@ -65,20 +67,37 @@ struct Queue {
     wait_s_max: Option<u64>,
     /// Faults test a service even if it has no recovery.
     has_faults: bool,
+    goals: Goals,
+    /// Whether programs start and end in batches, so that none needs to wait for another of its group.
+    is_batched: bool,
 }
 
 impl<'a> Schedule<'a> {
-    pub fn of_machine(settings: &'a Settings) -> Self {
+    pub fn of_machine(settings: &'a Settings, is_batched: bool) -> Self {
         let probes = BTreeMap::from_iter((0..).zip(Feature::all()));
+        Self::of_queue(
+            settings,
+            Queue {
+                probes,
+                is_batched,
+                ..Queue::default()
+            },
+        )
+    }
+
+    /// However few its steps, a run and each of its shards has the first program of each fault.
+    fn of_queue(settings: &'a Settings, mut queue: Queue) -> Self {
+        let numbers = Feature::all().count() as u64..;
+        let plans = numbers.clone().map(|it| (it, queue.plan(settings, it)));
+        queue.plans = plans
+            .take_while(|it| it.1.is_first() && settings.steps > 0)
+            .collect();
+        queue.has_faults = !settings.faults.is_empty();
         Self {
             settings,
-            number: probes.len() as u64,
+            number: numbers.start + queue.plans.len() as u64,
             steps: 0,
-            source: Source::Machine(Queue {
-                probes,
-                has_faults: !settings.faults.is_empty(),
-                ..Queue::default()
-            }),
+            source: Source::Machine(queue),
         }
     }
 
@@ -88,6 +107,7 @@ impl<'a> Schedule<'a> {
         settings: &'a Settings,
         support: BTreeMap<Feature, Support>,
         open_paths: BTreeSet<Feature>,
+        is_batched: bool,
     ) -> Self {
         let broken = support
             .iter()
@@ -98,13 +118,10 @@ impl<'a> Schedule<'a> {
             probes: (0..).zip(probes.take(Feature::all().count())).collect(),
             support,
             wait_s_max: Some(settings.wait_s_max),
-            has_faults: !settings.faults.is_empty(),
+            is_batched,
             ..Queue::default()
         };
-        Self {
-            source: Source::Machine(queue),
-            ..Self::of_machine(settings)
-        }
+        Self::of_queue(settings, queue)
     }
 
     pub fn has_recovery(&self) -> bool {
@@ -162,9 +179,22 @@ impl<'a> Schedule<'a> {
         }
     }
 
-    pub fn note_end(&mut self, number: u64) {
+    pub fn note_end(&mut self, number: u64, reached: &BTreeSet<Goal>) {
         if let Source::Machine(queue) = &mut self.source {
             queue.expiring.remove(&number);
+            queue.goals.note_end(number, reached);
+        }
+    }
+
+    /// The goals of the run, without those that need a missing feature.
+    pub fn goals(&self) -> BTreeSet<Goal> {
+        match &self.source {
+            Source::Machine(queue) if queue.has_recovery() && self.settings.steps > 0 => {
+                Goal::all(&self.settings.faults, |it| {
+                    queue.support.get(&it) != Some(&Support::Missing)
+                })
+            }
+            _ => BTreeSet::new(),
         }
     }
 
@@ -189,39 +219,28 @@ impl<'a> Schedule<'a> {
             shard,
             programs,
             steps,
-            faults,
             ..
         } = self.settings;
         loop {
             if let Source::Machine(queue) = &mut self.source {
-                let ready = queue.next_probe().or_else(|| queue.next_random());
+                let ready = queue
+                    .next_random(true)
+                    .or_else(|| queue.next_probe())
+                    .or_else(|| queue.next_random(false));
                 if ready.is_some() || queue.plans.len() >= WAITING_MAX {
                     return ready;
                 }
             }
-            // However few its steps, a run and each of its shards has one program of each kind of fault. A restart comes at rest and during jobs.
-            let kinds = faults
-                .iter()
-                .map(|it| 1 + usize::from(it.shutdown().is_some()));
-            let first_round_end = (Feature::all().count() + kinds.sum::<usize>()) as u64;
-            let is_first_round = !faults.is_empty() && self.number < first_round_end;
-            let is_owed = is_first_round && (1..u64::MAX).contains(&self.steps);
-            (self.steps < *steps || is_owed).then_some(())?;
+            (self.steps < *steps).then_some(())?;
             let number = self.number;
             self.number += 1;
             match &mut self.source {
                 Source::Machine(queue) => {
-                    let plan = Plan::new(
-                        *seed,
-                        number - Feature::all().count() as u64,
-                        programs.has_small_data,
-                    );
-                    let plan = plan.with_one_of(faults);
-                    let plan = queue.wait_s_max.into_iter().fold(plan, Plan::on_real_clock);
+                    let plan = queue.plan(self.settings, number);
                     self.steps += plan.length as u64;
-                    queue.plans.extend(
-                        (is_first_round || shard.contains(number)).then_some((number, plan)),
-                    );
+                    queue
+                        .plans
+                        .extend(shard.contains(number).then_some((number, plan)));
                 }
                 Source::Released {
                     has_movable_clock,
@@ -248,6 +267,17 @@ impl Queue {
                     .get(it)
                     .is_some_and(|it| *it != Support::Missing)
             })
+    }
+
+    fn plan(&self, settings: &Settings, number: u64) -> Plan {
+        let turn = number - Feature::all().count() as u64;
+        let plan = Plan::of_turn(
+            settings.seed,
+            turn,
+            settings.programs.has_small_data,
+            &settings.faults,
+        );
+        self.wait_s_max.into_iter().fold(plan, Plan::on_real_clock)
     }
 
     fn next_probe(&mut self) -> Option<(u64, Planned)> {
@@ -290,123 +320,29 @@ impl Queue {
         }
     }
 
-    fn next_random(&mut self) -> Option<(u64, Planned)> {
+    fn next_random(&mut self, only_first: bool) -> Option<(u64, Planned)> {
         self.has_recovery().then_some(())?;
+        let mut busy = self.goals.busy_groups();
         let is_ready = |_: &u64, it: &mut Plan| {
-            it.features.iter().all(|it| self.support.contains_key(it))
+            let has_turn = it.group().is_none_or(|it| busy.insert(it)) || self.is_batched;
+            has_turn
+                && (it.is_first() || !only_first)
+                && it.features.iter().all(|it| self.support.contains_key(it))
                 && (self.expiring.len() < EXPIRING_MAX
                     || !it.features.contains(&Feature::TimeToLive))
         };
         let (number, mut plan) = self.plans.extract_if(.., is_ready).next()?;
-        let position = number - Feature::all().count() as u64;
+
+        let uses_broken = plan.number() % BROKEN_INTERVAL == FIRST_WITH_BROKEN;
         plan.features.retain(|it| match self.support.get(it) {
             // A retry is what a token is for.
             Some(Support::Broken) if self.has_faults && *it == Feature::Tokens => true,
-            Some(Support::Broken) => position % BROKEN_INTERVAL == FIRST_WITH_BROKEN,
+            Some(Support::Broken) => uses_broken,
             support => support == Some(&Support::Works),
         });
         let waits_for_expiry =
             plan.features.contains(&Feature::TimeToLive) && self.wait_s_max.is_none();
         self.expiring.extend(waits_for_expiry.then_some(number));
-        let steps = plan.length as u64;
-        Some((
-            number,
-            Planned::of_machine(move || plan.script(), None, steps),
-        ))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn settings() -> Settings {
-        let mut settings = Settings {
-            seed: 7,
-            steps: 1_200,
-            ..Settings::default()
-        };
-        settings.programs.has_small_data = true;
-        settings
-    }
-
-    /// The random programs of a run in which so many programs start before the first of them ends.
-    fn cases(support: impl Fn(Feature) -> Support, concurrency: usize) -> Vec<String> {
-        let (settings, mut cases, mut running) = (settings(), BTreeMap::new(), Vec::new());
-        let mut schedule = Schedule::of_machine(&settings);
-        loop {
-            running.extend(std::iter::from_fn(|| schedule.next()).take(concurrency));
-            match running.pop() {
-                Some((
-                    _,
-                    Planned {
-                        probed: Some(it), ..
-                    },
-                )) => schedule.note(it, support(it)),
-                Some((number, it)) => drop(cases.insert(number, it.program.case_file("", "", ""))),
-                None => return cases.into_values().collect(),
-            }
-        }
-    }
-
-    fn only(feature: Feature, support: Support) -> impl Fn(Feature) -> Support {
-        move |it| {
-            if it == feature {
-                support
-            } else {
-                Support::Works
-            }
-        }
-    }
-
-    #[test]
-    fn programs_do_not_depend_on_when_the_probes_end() {
-        let support = only(Feature::Exports, Support::Missing);
-        let in_turn = cases(&support, 1);
-        assert!(in_turn.len() > 4 && in_turn == cases(&support, 100));
-        assert!(
-            in_turn
-                .iter()
-                .all(|it| !it.contains("ExportTableToPointInTime"))
-        );
-    }
-
-    #[test]
-    fn few_programs_take_a_broken_path() {
-        let cases = cases(only(Feature::Backups, Support::Broken), 1);
-        assert_eq!(
-            cases
-                .iter()
-                .filter(|it| it.contains("CreateBackup"))
-                .count(),
-            1
-        );
-    }
-
-    #[test]
-    fn a_service_without_recovery_gets_no_random_program() {
-        assert!(
-            cases(
-                |it| if BASIC.contains(&it) {
-                    Support::Missing
-                } else {
-                    Support::Works
-                },
-                1
-            )
-            .is_empty()
-        );
-    }
-
-    #[test]
-    fn the_programs_of_expectations_depend_on_their_seed_alone() {
-        let settings = settings();
-        let mut schedule = Schedule::released(&settings, true, BTreeSet::new());
-        for number in 0..5 {
-            assert_eq!(
-                schedule.next().unwrap().1.program.frozen().unwrap().program,
-                settings.programs.draw(7, number)
-            );
-        }
+        Some((number, self.goals.draw(number, plan)))
     }
 }

@@ -10,6 +10,7 @@ mod differences;
 mod faults;
 mod fields;
 mod findings;
+pub(crate) mod goals;
 mod paths;
 mod summary;
 

@@ -10,6 +10,8 @@ use crate::judge::recovery::Summary;
 
 /// The most pairs that were not reached, entries of `not_compared`, and `leftovers` that the text report lists.
 const LISTED_MAX: usize = 5;
+/// The most open goals that it names.
+const GOALS_NAMED_MAX: usize = 2;
 
 /// The alternate form leaves out the causes, and what was reached.
 impl fmt::Display for Summary {
@@ -54,6 +56,7 @@ impl fmt::Display for Summary {
         if self.has_new_findings() && self.faults.values().any(|it| *it == 0) {
             writeln!(out, "  not judged: the faults that were never injected")?;
         }
+        self.write_goals(out)?;
         let mut unreached = Vec::new();
         if out.alternate() {
             let features = Vec::from_iter(self.left_out.keys().cloned()).join(", ");
@@ -93,6 +96,24 @@ impl fmt::Display for Summary {
 }
 
 impl Summary {
+    fn write_goals(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let all = Vec::from_iter(self.goals.values().flatten());
+        let open = Vec::from_iter(all.iter().filter(|it| !it.1).map(|it| it.0.as_str()));
+        let (named, others) = open.split_at(open.len().min(GOALS_NAMED_MAX));
+        let not_tried = match (named.join(", "), others.len()) {
+            _ if all.is_empty() => return Ok(()),
+            (named, _) if named.is_empty() => named,
+            (named, 0) => format!("; open: {named}"),
+            (named, count) => format!("; open: {named} and {count} more (--json has all)"),
+        };
+        writeln!(
+            out,
+            "  goals: {} of {} reached{not_tried}",
+            all.len() - open.len(),
+            all.len()
+        )
+    }
+
     /// Writes every cause and what came back. Returns what was not reached.
     fn write_details(&self, out: &mut fmt::Formatter<'_>) -> Result<Vec<String>, fmt::Error> {
         for (feature, reason) in &self.left_out {

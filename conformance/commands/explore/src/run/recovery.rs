@@ -195,7 +195,7 @@ impl Explorer {
         task.join_all().await.pop().unwrap_or(Ok(Vec::new()))
     }
 
-    /// Runs programs concurrently. They stop at `until` with what they have found, but a run judges every path however short its time.
+    /// Runs programs concurrently. They stop at `until` with what they have found, unless they are owed.
     pub(crate) async fn execute(
         &self,
         programs: Vec<Planned>,
@@ -205,8 +205,8 @@ impl Explorer {
     ) -> Result<Vec<Execution>, Abort> {
         let cases = programs.iter().enumerate();
         let cases = Vec::from_iter(cases.map(|(position, it)| it.program.runnable(position)));
-        let (of_paths, others): (Vec<_>, Vec<_>) = (programs.iter().zip(&cases))
-            .partition(|(it, _)| it.probed.is_some_and(Feature::is_path));
+        let (owed, others): (Vec<_>, Vec<_>) =
+            (programs.iter().zip(&cases)).partition(|(it, _)| it.is_owed);
         let run = async |part: Vec<(&Planned, &Program)>, until| {
             let cases = Vec::from_iter(part.iter().map(|it| it.1.clone()));
             let on_finished = |run: &CaseResult| {
@@ -218,7 +218,7 @@ impl Explorer {
             let is_late = until.is_some_and(|it| Instant::now() >= it);
             Ok::<_, TargetLost>(Vec::from_iter(runs.map(|it| (it, is_late))))
         };
-        let (mut runs, others) = futures::try_join!(run(of_paths, None), run(others, until))?;
+        let (mut runs, others) = futures::try_join!(run(owed, None), run(others, until))?;
         runs.extend(others);
         if let Some(estimate) = &self.settings.estimate {
             estimate.end_batch(self.settings.jobs);

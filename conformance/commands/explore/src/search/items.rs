@@ -58,7 +58,12 @@ pub async fn explore_saving(
         })
         // Results arrive in program order, so that every run with this seed reports the same first difference.
         .buffered(plan.jobs.max(1));
-    while result.steps < shard.share(plan.steps) && !control.is_late() {
+    let needs_more = |result: &CampaignResult| {
+        let has_gaps = || control.closes_gaps && !result.coverage.gaps(&result.missing).is_empty();
+        let steps = shard.share(plan.steps);
+        result.steps < steps || (result.steps / 2 < steps && has_gaps())
+    };
+    while needs_more(&result) && !control.is_late() {
         let Some((number, mut program_result)) = programs.next().await else {
             result.interrupted = true;
             break;

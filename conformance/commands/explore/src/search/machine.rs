@@ -14,11 +14,12 @@ use crate::run::recovery::{Abort, Execution};
 
 const KEYS: &str = "AWS bills the use of KMS keys";
 /// What a run on AWS leaves out, even from its probes, and why.
-const BILLED: [(Feature, &str); 4] = [
+const BILLED: [(Feature, &str); 5] = [
     (
         Feature::CapacityChanges,
         "AWS bills provisioned capacity by the hour",
     ),
+    (Feature::DeletionProtection, KEYS),
     (Feature::RestoreOptions, KEYS),
     (Feature::ExportOptions, KEYS),
     (Feature::ImportOptions, KEYS),
@@ -107,7 +108,12 @@ impl Explorer {
         let open_paths = endings.open_paths();
         let open_paths =
             open_paths.filter(|it| *it != Feature::IncrementalExports || needs_more(*it).is_none());
-        let schedule = Schedule::on_real_clock(&self.settings, support, open_paths.collect());
+        let schedule = Schedule::on_real_clock(
+            &self.settings,
+            support,
+            open_paths.collect(),
+            self.batch_size() > 1,
+        );
         // A service without recovery lacks much else, which does not matter.
         reasons.retain(|it, _| schedule.has_recovery() || it.is_path());
         summary.left_out.extend(

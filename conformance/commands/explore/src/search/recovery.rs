@@ -17,7 +17,7 @@ use tokio::time::Instant;
 use crate::baseline::Builds;
 use crate::draw::Planned;
 use crate::draw::schedule::{FIRST_PROGRAMS, Schedule, Support};
-use crate::judge::recovery::{Endings, Finding, Summary};
+use crate::judge::recovery::{Endings, Finding, Summary, goals};
 use crate::run::Explorer;
 use crate::run::recovery::{Abort, Execution};
 use crate::save::Drafts;
@@ -134,7 +134,7 @@ impl Explorer {
         let settings = &self.settings;
         if settings.is_guided {
             return Ok(Some(match self.has_movable_clock {
-                true => Schedule::of_machine(settings),
+                true => Schedule::of_machine(settings, self.batch_size() > 1),
                 false => {
                     self.schedule_on_real_clock(summary, endings, builds)
                         .await?
@@ -191,14 +191,17 @@ impl Explorer {
                 && let Some((number, batch)) = self.next_batch(&mut schedule)
             {
                 in_order.0.insert(number, None);
-                running.push(async move { (number, self.run_confirmed(batch, builds).await) });
+                let numbers = Vec::from_iter(batch.iter().map(|it| it.0));
+                running.push(
+                    async move { (number, numbers, self.run_confirmed(batch, builds).await) },
+                );
             }
             (self.untested_count).store(schedule.untested_count(), Ordering::Relaxed);
             let is_last = running.is_empty();
-            if let Some((number, results)) = running.next().await {
+            if let Some((number, numbers, results)) = running.next().await {
                 let mut results = results?;
-                schedule.note_end(number);
-                for execution in &mut results {
+                for (execution, own) in results.iter_mut().zip(numbers) {
+                    schedule.note_end(own, &execution.reached_goals());
                     self.note_end(summary, execution);
                     learn_from_probe(execution, &mut schedule, endings, summary);
                     // An earlier program may wait for a real timer for minutes, and a run may be killed meanwhile.
@@ -221,6 +224,7 @@ impl Explorer {
                 }
             }
             if is_last {
+                summary.goals = goals::table(schedule.goals(), &summary.reached);
                 return Ok(());
             }
             // An in-process target never yields, which would starve the signal handling and progress display in this task.
@@ -228,16 +232,14 @@ impl Explorer {
         }
     }
 
-    /// The next programs with their numbers, and the first of those. However short its time, a run judges every path.
+    /// The next programs with their numbers, and the first of those. However short its time, a run judges every path and every fault.
     fn next_batch(&self, schedule: &mut Schedule<'_>) -> Option<(u64, Vec<(u64, Planned)>)> {
         loop {
             let batch =
                 Vec::from_iter(std::iter::from_fn(|| schedule.next()).take(self.batch_size()));
             let (number, first) = batch.first()?;
             let until = self.settings.searches_until.map(Instant::from_std);
-            if until.is_none_or(|it| Instant::now() < it)
-                || first.probed.is_some_and(|it| it.is_path())
-            {
+            if until.is_none_or(|it| Instant::now() < it) || first.is_owed {
                 return Some((*number, batch));
             }
             schedule.drop_all_but_paths();
@@ -291,7 +293,7 @@ impl Explorer {
         alone
     }
 
-    fn batch_size(&self) -> usize {
+    pub(super) fn batch_size(&self) -> usize {
         self.instances.count_max.map_or(BATCH_PROGRAMS, |_| 1)
     }
 
@@ -422,6 +424,7 @@ impl Explorer {
         for why in &execution.run.trail.fields_not_compared {
             *summary.fields_not_compared.entry(*why).or_default() += 1;
         }
+        summary.reached.extend(execution.reached_goals());
         for (fault, count) in execution.injected() {
             *summary.faults.entry(fault).or_default() += count;
         }

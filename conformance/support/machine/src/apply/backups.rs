@@ -1,16 +1,20 @@
 //! Backups, and restores from them or to a point in time.
 
-use lookback_cases::program::Call;
+use lookback_cases::program::build::PAGES_OF_ITEMS;
+use lookback_cases::program::{self, Call};
 use serde_json::json;
 
 use super::WITHIN_S;
 use crate::operation::{Name, Number, Overrides, Source};
-use crate::state::{BAND_S, Backup, CHANGE_S_MAX, JOB_S_MAX, Job, Snapshot};
-use crate::step::{body, call, full_name, merged, status, variable};
-use crate::{Feature, Known, Machine, Path};
+use crate::state::{BAND_S, Backup, CHANGE_S_MAX, INSTANT_S, JOB_S_MAX, Job, Snapshot};
+use crate::step::{body, call, full_name, merged, pages, status, variable};
+use crate::write::{Action, Write};
+use crate::{Feature, Item, Known, Machine, Path};
 
 /// Enough for two restores, and no more than a run on AWS allows a step.
 const BUSY_S_MAX: i64 = 7_200;
+/// The clause of [`Machine::check_reported_time`], which no other step has.
+pub(crate) const REPORTED_TIME: &str = "PITR-RESTORE-008";
 
 impl Machine {
     /// A request that a running job may hold up.
@@ -69,9 +73,7 @@ impl Machine {
             json!({ "BackupArn": variable("backup", number) }),
         );
         let backup = self.state.backups.get_mut(number).known("a backup");
-        if backup.is_system {
-            return self.reject(step, "deletion of a SYSTEM backup", "SYSTEM-BACKUP-005");
-        }
+
         backup.deleted_s = Some(self.state.now.s_min);
         let step = self.beside_jobs(step);
         self.about("deletion of a backup", "BACKUP-DELETE-001");
@@ -86,25 +88,13 @@ impl Machine {
                     json!({ "BackupArn": variable("backup", number), "TargetTableName": target });
                 let step = call("RestoreTableFromBackup", input);
                 let backup = self.state.backups.get(number).known("a backup").clone();
-                match (
-                    self.state.has_backup(number).known("the end of a backup"),
-                    backup.is_system,
-                ) {
-                    (true, true) => {
+                match backup.is_system {
+                    true => {
                         self.about_path(Path::SystemBackup, "SYSTEM backup", "SYSTEM-BACKUP-007")
                     }
-                    (true, false) => self.about_path(Path::Backup, "backup", "CONSISTENCY-001"),
-                    (false, true) => {
-                        return self.reject(step, "expired SYSTEM backup", "SYSTEM-BACKUP-006");
-                    }
-                    (false, false) => return self.reject(step, "deleted backup", "RESTORE-016"),
+                    false => self.about_path(Path::Backup, "backup", "CONSISTENCY-001"),
                 }
                 (step, (backup.snapshot, backup.shape))
-            }
-            Source::Instant(table, instant) if self.state.is_before_window(table, instant) => {
-                let input = json!({ "SourceTableName": full_name(table), "TargetTableName": target, "RestoreDateTime": variable("instant", instant) });
-                let step = call("RestoreTableToPointInTime", input);
-                return self.reject(step, "time before the recovery window", "PITR-RESTORE-004");
             }
             Source::Instant(table, _) | Source::Latest(table) => {
                 let instant = match source {
@@ -130,9 +120,6 @@ impl Machine {
                 (step, self.state.past(table, instant))
             }
         };
-        if name.is_some_and(|it| self.state.names.contains_key(it)) {
-            return self.reject(step, "restore onto an existing table", "ERRORS-005");
-        }
         let encryption =
             json!({ "SSESpecificationOverride": overrides.options.table_encryption() });
         step.plain.input = merged(step.plain.input, encryption);
@@ -154,5 +141,60 @@ impl Machine {
         }
         self.request(step);
         self.state.jobs.push(Job::Restore(copy, snapshot));
+    }
+
+    /// The lag of a service is its own choice, so the state leaves open whether a restore has the latest writes. The time that the
+    /// service reports does not. No step can branch on that, so the item has the time of its write, and a filter compares the two.
+    pub(super) fn check_reported_time(&mut self, name: Name, key: &Item) {
+        let (number, source) = (self.next_number(), full_name(name));
+        let written = json!({ "N": self.define_seconds("written", number, "${now}", 0) });
+        let mut item = key.clone();
+        item.insert("written_s".to_owned(), written.clone());
+        self.write(&Write::single(name, Action::Put(item)), false);
+        self.wait(2 * BAND_S);
+        let report = |it: &mut Self, kind: &str, margin_s| {
+            let pointer = "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/LatestRestorableDateTime";
+            let describe = call("DescribeContinuousBackups", json!({ "TableName": source }));
+            it.about("latest restorable time", "PITR-CFG-014");
+            it.send(describe.bind(format!("{kind}_report{number}"), pointer));
+            it.define_seconds(
+                kind,
+                number,
+                &variable(&format!("{kind}_report"), number),
+                margin_s,
+            )
+        };
+        let earliest = report(self, "earliest", -BAND_S);
+        self.restore(Source::Latest(name), None, &Overrides::default());
+        let latest = report(self, "latest", INSTANT_S);
+        self.await_jobs();
+        let scan = |table: &str, comparator: &str, time: &str, expected| {
+            let input = json!({
+                "TableName": table,
+                "ConsistentRead": true,
+                "FilterExpression": format!("written_s = :written AND written_s {comparator} :reported"),
+                "ExpressionAttributeValues": { ":written": written, ":reported": { "N": time } },
+            });
+            pages("Scan", input, PAGES_OF_ITEMS, expected)
+        };
+        let mut due = scan(&source, "<", &earliest, None);
+        if let program::Action::Pages(it) = &mut due {
+            it.bind.insert(format!("due{number}"), String::new());
+        }
+        self.about("live table", "ITEM-024");
+        self.push(due);
+        let copy = self.target_name(None);
+        self.about(
+            "items at the reported latest restorable time",
+            REPORTED_TIME,
+        );
+        self.origin.path = Some(Path::PointInTime);
+        self.push(scan(&copy, ">", &latest, Some(json!([]))));
+        self.push(scan(
+            &copy,
+            "<",
+            &earliest,
+            Some(json!({ "$contains": variable("due", number) })),
+        ));
     }
 }

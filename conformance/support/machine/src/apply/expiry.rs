@@ -6,7 +6,7 @@ use serde_json::json;
 use crate::operation::Name;
 use crate::state::TIME_TO_LIVE_CHANGE_S;
 use crate::state::expiry::Spelling;
-use crate::step::{body, call, define, full_name, variable};
+use crate::step::{body, call, full_name};
 use crate::{Item, Machine};
 
 impl Machine {
@@ -22,6 +22,7 @@ impl Machine {
         (table.expiry_attribute, table.time_to_live_changed_s) = (Some(attribute), Some(now_s));
         self.state.pass(0, 0);
         let specification = json!({ "AttributeName": attribute, "Enabled": is_on });
+        self.note_settings(name, json!({ "TimeToLiveSpecification": specification }));
         self.about("time to live", "TTL-001");
         self.request(call(
             "UpdateTimeToLive",
@@ -35,17 +36,7 @@ impl Machine {
 
     pub(super) fn define_expiry(&mut self, ahead_s: i64, spelling: Spelling) {
         let (number, time) = (self.state.expiries.len(), self.state.now.plus(ahead_s));
-        let exact = variable("exact_expiry", number);
-        self.push(define(
-            "exact_expiry",
-            number,
-            json!({ "$add": ["${now}", ahead_s] }),
-        ));
-        self.push(define(
-            "expiry",
-            number,
-            json!({ "$first": [exact + ".", "."] }),
-        ));
+        self.define_seconds("expiry", number, "${now}", ahead_s);
         self.state.expiries.insert(spelling.text(number), time);
     }
 

@@ -56,7 +56,7 @@ impl Machine {
             "S3Prefix": export.prefix,
             "ExportFormat": if export.is_ion { Some(format) } else { options.usual(format) },
             "ExportType": options.stated("FULL_EXPORT"),
-            "FilterSpecification": export.filter.map(|it| it.input(definition)),
+            "FilterSpecification": export.filter.map(|it| it.selection(definition).input),
             "ClientToken": options.usual(token),
         });
         let input = merged(merged(input, times), options.file_encryption());

@@ -3,17 +3,14 @@
 use lookback_cases::case::fault::{Fault, RestartInput};
 use lookback_cases::case::operations::Access;
 use lookback_cases::program::{self, Action, Call};
-use lookback_traffic::rng::SeededRng;
 use serde_json::{Value, json};
 
 use crate::definition::Definition;
 use crate::operation::Restart;
-use crate::state::{CHANGE_S_MAX, JOB_S_MAX};
-use crate::step::{body, call, full_name};
+use crate::state::{CHANGE_S_MAX, JOB_S_MAX, STALE_S};
+use crate::step::{call, full_name};
 use crate::{Feature, Machine};
 
-/// A description may be stale for so long after a change.
-const STALE_S: i64 = 10;
 /// The time allowed for a restart.
 const RESTART_S: i64 = 240;
 /// How many of the latest backups, exports and imports a restart has to describe as before.
@@ -25,37 +22,22 @@ const DESCRIBED: [(&str, &str); 3] = [
     ("ImportArn", "DescribeImport"),
 ];
 
-/// The fault that the next requests get, if it fits them.
-pub(crate) struct Disturbance {
-    fault: Fault,
-    rng: SeededRng,
-}
-
 impl Machine {
-    pub(super) fn disturb(&mut self, fault: Option<Fault>, seed: u64) {
-        let rng = SeededRng::new(seed, 0);
-        self.disturbance = fault.map(|fault| Disturbance { fault, rng });
-    }
-
-    /// The fault of a request that is about to be sent. The network fails again and again, and a restart comes once.
+    /// The fault of a request that is about to be sent.
     pub(super) fn fault_of(&mut self, step: &Call) -> Option<Fault> {
-        let Disturbance { fault, rng } = self.disturbance.as_mut()?;
-        let (fault, access) = (*fault, Access::of(&step.call));
-        let is_plain_write = access.writes_items() && step.call != "TransactWriteItems";
+        let (fault, _) = self.disturbance.filter(|it| it.1 == step.call)?;
         // Beside another job, a retry could not tell whose table or backup is in use.
-        let is_alone = access.writes_items() || self.state.jobs.is_empty();
+        let is_alone = Access::of(&step.call).writes_items() || self.state.jobs.is_empty();
         let is_checked = step.expect.as_ref().is_some_and(|it| it.body.is_some());
-        if access.is_read() || is_checked || !is_alone || !fault.fits(step) {
+        if is_checked || !is_alone || !fault.fits(step) {
             return None;
         }
+        self.disturbance = None;
         if fault.shutdown().is_some() {
-            self.disturbance = None;
             // Its token may come to stand for a job that has failed.
             let token = step.input.get("ClientToken");
             (self.state.tokens).retain(|_, it| token.is_none_or(|token| *token != it.token));
             self.state.pass(0, RESTART_S + 2 * JOB_S_MAX);
-        } else if !rng.chance_per_mille(if is_plain_write { 200 } else { 800 }) {
-            return None;
         } else if step.call == "CreateBackup" {
             self.state.pass(0, JOB_S_MAX);
         }
@@ -77,7 +59,9 @@ impl Machine {
         let (fault, input) = (restart.fault, RestartInput { keeps, load });
         self.push(Action::Restart(program::Restart { fault, input }));
         self.state.pass(0, RESTART_S);
-        self.check_settings();
+        // What the service said before the restart may have been damaged by an earlier one.
+        self.settle();
+        self.check_settings(true);
         if restart.load.is_some() {
             self.about("deletion of a table", "TABLE-012");
             self.send(call("DeleteTable", json!({ "TableName": table })));
@@ -85,43 +69,13 @@ impl Machine {
         }
     }
 
-    /// Compares the settings with the state. What the service said before the restart may have been damaged by an earlier one.
-    fn check_settings(&mut self) {
-        let mut checks = Vec::new();
-        for table in self.state.tables.iter().filter(|it| it.deleted_s.is_none()) {
-            let mut check =
-                |subject, clause, setting| checks.push((table.name, subject, clause, setting));
-            if table.is_protected {
-                let setting = json!({ "Table": { "DeletionProtectionEnabled": true } });
-                check("Table", "TABLE-014", setting);
-            }
-            if table.has_stream {
-                let setting =
-                    json!({ "Table": { "StreamSpecification": { "StreamEnabled": true } } });
-                check("Table", "TABLE-024", setting);
-            }
-            if let Some(name) = &table.expiry_attribute {
-                let setting = json!({ "TimeToLiveDescription": { "AttributeName": name } });
-                check("TimeToLive", "TTL-001", setting);
-            }
-            if table.recovery.is_some() {
-                let status = json!({ "PointInTimeRecoveryStatus": "ENABLED" });
-                let setting = json!({ "ContinuousBackupsDescription": { "PointInTimeRecoveryDescription": status } });
-                check("ContinuousBackups", "PITR-CFG-015", setting);
-            }
-        }
-        for (name, subject, clause, setting) in checks {
-            self.about("setting of a table", clause);
-            let input = json!({ "TableName": full_name(name) });
-            let describe = call(&format!("Describe{subject}"), input);
-            self.send(describe.until(body(setting), CHANGE_S_MAX));
-        }
-    }
-
     /// Nobody knows which items it will have, so it is no part of the state.
     fn create_for_load(&mut self, table: &str, definition: &Definition) {
         self.about("new table", "TABLE-001");
-        self.send(call("CreateTable", definition.input(table)));
+        self.send(call(
+            "CreateTable",
+            definition.input(table, Default::default()),
+        ));
         self.await_table(table, "ACTIVE", CHANGE_S_MAX);
     }
 

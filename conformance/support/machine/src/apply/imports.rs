@@ -25,18 +25,7 @@ pub(super) fn import_request(
     options: Options,
     token: &str,
 ) -> Call {
-    let mut table = merged(
-        definition.input(target),
-        json!({ "SSESpecification": options.table_encryption() }),
-    );
-    if definition.capacity_units.is_some() {
-        table = merged(
-            table,
-            json!({ "BillingMode": options.usual("PROVISIONED") }),
-        );
-    }
-    let fields = ["OnDemandThroughput", "GlobalSecondaryIndexes"];
-    options.limit(&mut table, definition, fields);
+    let table = definition.input(target, options);
     let source = merged(
         json!({ "S3Bucket": BUCKET, "S3BucketOwner": options.bucket_owner() }),
         json!({ "S3KeyPrefix": Some(prefix).filter(|it| !it.is_empty()) }),
@@ -132,9 +121,6 @@ impl Machine {
         let (source, target) = (self.source_of(files), self.target_name(name));
         let (number, token) = (self.next_number(), self.token());
         let request = import_request(&source, definition, &target, options, &token);
-        if name.is_some_and(|it| self.state.names.contains_key(it)) {
-            return self.reject(request, "import onto an existing table", "IMPORT-039");
-        }
         let kind = Kind::Import(name, target.clone(), variable("import", number));
         self.remember(token, &request, kind);
         self.request(request.bind(

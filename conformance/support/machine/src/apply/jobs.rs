@@ -70,7 +70,7 @@ impl Machine {
 
     fn receive(&mut self, table: NewTable, contents: Contents) {
         self.await_table(&table.full_name, "ACTIVE", JOB_S_MAX);
-        self.read_table(&table.full_name, &table.shape.definition, &contents);
+        self.read_table(&table.full_name, &table.shape.definition, &contents, true);
         if let Some(name) = table.name {
             self.add_table(name, table.shape, contents);
         }

@@ -5,13 +5,11 @@ use lookback_cases::program::Action;
 use lookback_cases::program::build::PAGES_OF_ITEMS;
 use serde_json::{Value, json};
 
+use super::queries::QUERIED_MAX;
 use crate::definition::Definition;
 use crate::history::{Contents, Expected, canonical, number};
 use crate::step::{body, call, pages, scan};
 use crate::{Known, Machine, Path};
-
-/// The most items that a Query is expected to return. Patterns are slower to match than lists of items.
-const QUERIED_MAX: usize = 60;
 
 impl Machine {
     /// Adds the step that says whether a path has brought the items back.
@@ -27,8 +25,14 @@ impl Machine {
         ) = (false, false);
     }
 
-    /// Scans a table and its indexes, and reads one of its keys.
-    pub(crate) fn read_table(&mut self, table: &str, definition: &Definition, contents: &Contents) {
+    /// Scans a table and its indexes, and reads one of its keys. If no write is recent, no index lags, and each is queried too.
+    pub(crate) fn read_table(
+        &mut self,
+        table: &str,
+        definition: &Definition,
+        contents: &Contents,
+        is_quiet: bool,
+    ) {
         let is_empty = contents.certain_items().next().is_none();
         let mut expected = contents.expected();
         // Items with one key overwrite each other (IMPORT-014).
@@ -48,12 +52,16 @@ impl Machine {
             let mut items = contents.0.iter().flat_map(|it| &it.1).flatten();
             let has_misfit = items.any(|item| index.keys.iter().any(|it| !it.admits(item)));
             self.origin.clause = if has_misfit { "TABLE-011" } else { clause };
+            let entries = contents.view(|it| definition.entry(index, it));
             let expected = match is_copy && !contents.is_certain() {
                 true => Expected::Exactly(vec![json!({ ITSELF: true })]),
-                false => contents.view(|it| definition.entry(index, it)).expected(),
+                false => entries.expected(),
             };
             self.push(scan(table, Some(index.name), expected));
             self.state.now.s_max += 30;
+            if is_quiet && self.is_random() && contents.is_certain() {
+                self.query_index(table, definition, index, &entries);
+            }
         }
     }
 

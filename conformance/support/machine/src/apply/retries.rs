@@ -2,11 +2,12 @@
 
 use lookback_cases::case::{Expectation, OneOrMany};
 use lookback_cases::program::Call;
+use lookback_traffic::rng::SeededRng;
 use serde_json::json;
 
 use super::WITHIN_S;
 use super::imports::import_request;
-use crate::operation::{Cause, Name, Number, Operation};
+use crate::operation::{Name, Number, Operation};
 use crate::state::tokens::{Kind, Memory, Sent};
 use crate::state::{JOB_S_MAX, Job};
 use crate::step::{body, call, error, full_name, merged, pages, variable};
@@ -152,22 +153,13 @@ impl Machine {
     /// A job that no listing has is lost to a client that has missed its response.
     pub(super) fn list_jobs(&mut self, name: Name, page_size: Option<usize>) {
         let (mut exports, mut imports) = (Vec::new(), Vec::new());
-        let is_first = self
-            .state
-            .tables
-            .iter()
-            .filter(|it| it.name == name)
-            .count()
-            == 1;
+        self.check_listing(&mut SeededRng::new(self.seed, 1));
         for sent in self.state.tokens.values() {
             match &sent.kind {
                 Kind::Export(export, arn, Some(_)) if export.table == name => {
                     exports.push(json!({ "ExportArn": arn }))
                 }
-                // A table need not list the jobs of an earlier one of its name (EXPORT-API-016).
-                Kind::Import(table, _, arn) if *table == Some(name) && is_first => {
-                    imports.push(json!({ "ImportArn": arn }))
-                }
+                Kind::Import(_, _, arn) => imports.push(json!({ "ImportArn": arn })),
                 _ => {}
             }
         }
@@ -193,8 +185,9 @@ impl Machine {
         ];
         for (jobs, [operation, limit, list, clause]) in listings {
             if !jobs.is_empty() {
+                // A table has one import, so only the listing of the account has a second page.
                 let input = merged(
-                    json!({ "TableArn": self.arn(name) }),
+                    json!({ "TableArn": (operation == "ListExports").then(|| self.arn(name)) }),
                     json!({ limit: page_size }),
                 );
                 self.about("listing of jobs", clause);
@@ -206,19 +199,13 @@ impl Machine {
     }
 
     /// Sends the request of an export or an import so that it comes to nothing.
-    pub(super) fn fail(&mut self, job: &Operation, cause: Cause) {
+    pub(super) fn fail(&mut self, job: &Operation) {
         let (token, bucket) = (self.token(), full_name("no-such-bucket"));
         let number = self.next_number();
         let arn = variable("failed", number);
         let has_ended = json!({ "$one_of": ["COMPLETED", "FAILED"] });
-        let (request, [describe, description, job]) = match (job, cause) {
-            (&Operation::Export(export), Cause::MissingTable) => {
-                let request = self.export_request(export, &token);
-                let request = edited(request, "/TableArn", self.arn(export.table) + "-missing");
-                self.reused_token = Some(token);
-                return self.reject(request, "export of a missing table", "EXPORT-FULL-024");
-            }
-            (&Operation::Export(export), Cause::MissingBucket) => {
+        let (request, [describe, description, job]) = match job {
+            &Operation::Export(export) => {
                 let request = edited(self.export_request(export, &token), "/S3Bucket", bucket);
                 if request.input.get("ClientToken").is_some() {
                     self.remember(token, &request, Kind::Export(export, arn.clone(), None));
@@ -226,7 +213,7 @@ impl Machine {
                 self.about("export to a missing bucket", "EXPORT-FULL-013");
                 (request, ["DescribeExport", "ExportDescription", "Export"])
             }
-            (Operation::Import(files, definition, name, options), _) => {
+            Operation::Import(files, definition, name, options) => {
                 let (source, target) = (self.source_of(files), self.target_name(*name));
                 let request = import_request(&source, definition, &target, *options, &token);
                 self.about("import from a missing bucket", "IMPORT-023");

@@ -1,11 +1,12 @@
 //! Changes of a table's settings, none of which may cost it an item or a backup.
 
+use lookback_cases::json::Json;
 use lookback_cases::program::Call;
 use serde_json::{Value, json};
 
 use super::{NOT_READY_ERRORS, WITHIN_S};
 use crate::Machine;
-use crate::definition::{CAPACITY_UNITS, Index};
+use crate::definition::{Definition, Index, attribute_definitions};
 use crate::operation::{Name, Setting};
 use crate::state::{BAND_S, CHANGE_S_MAX, JOB_S_MAX, RETENTION_DAYS, Recovery};
 use crate::step::{body, call, full_name, merged, status};
@@ -20,7 +21,6 @@ fn update_table(name: Name, input: Value) -> Call {
 impl Machine {
     pub(super) fn configure(&mut self, name: Name, setting: &Setting) {
         self.state.retire_tokens(name, false);
-        let now_s = self.state.now.s_min;
         let table = self.state.existing_mut(name);
         let (subject, clause, input) = match *setting {
             Setting::Recovery(days) => return self.set_recovery(name, true, days),
@@ -28,11 +28,15 @@ impl Machine {
             Setting::ToggleTimeToLive(attribute) => {
                 return self.toggle_time_to_live(name, attribute);
             }
-            Setting::ToggleIndex(ref index) => return self.toggle_index(name, index),
+            Setting::ToggleIndex(ref index, is_short) => {
+                return self.toggle_index(name, index, is_short);
+            }
             Setting::ToggleStream(view) => {
-                table.has_stream ^= true;
-                let view = json!({ "StreamViewType": table.has_stream.then_some(view) });
-                let stream = merged(json!({ "StreamEnabled": table.has_stream }), view);
+                let stream = match table.requested.at("/StreamSpecification/StreamEnabled") == true
+                {
+                    true => json!({ "StreamEnabled": false }),
+                    false => json!({ "StreamEnabled": true, "StreamViewType": view }),
+                };
                 (
                     "stream",
                     "TABLE-024",
@@ -40,24 +44,22 @@ impl Machine {
                 )
             }
             Setting::ToggleProtection => {
-                table.is_protected ^= true;
-                (
-                    "deletion protection",
-                    "TABLE-014",
-                    json!({ "DeletionProtectionEnabled": table.is_protected }),
-                )
+                let input = json!({ "DeletionProtectionEnabled": !table.is_protected() });
+                ("deletion protection", "TABLE-014", input)
             }
-            Setting::RaiseCapacity => {
-                let definition = &mut table.shape.definition;
-                let mode = definition.capacity_units.is_none().then_some("PROVISIONED");
-                *definition.capacity_units.get_or_insert(CAPACITY_UNITS) += 1;
-                table.reshaped_s = Some(now_s);
-                let input = json!({ "BillingMode": mode, "ProvisionedThroughput": definition.throughput() });
-                ("change of capacity", "TABLE-009", input)
+            Setting::Capacity(ref new) => (
+                "change of capacity",
+                "TABLE-009",
+                self.change_capacity(name, new),
+            ),
+            Setting::Field(ref input) => {
+                table.rationed_count += 1;
+                ("change of a setting", "TABLE-009", input.clone())
             }
         };
+        let input = merged(json!({}), input);
+        self.note_settings(name, input.clone());
         self.about(subject, clause);
-        // The catalogue checks the settings themselves. Here they are only something that happens to a table.
         self.request(match update_table(name, input) {
             step if self.is_probe => step
                 .expect(status(200))
@@ -65,10 +67,53 @@ impl Machine {
             step => step,
         });
         self.await_table(&full_name(name), "ACTIVE", JOB_S_MAX);
+        if matches!(setting, Setting::Capacity(_) | Setting::Field(_)) {
+            // An index and the encryption have a status of their own (TABLE-009).
+            let indexes = json!({ "$not": { "$contains": [{ "IndexStatus": "UPDATING" }] } });
+            let encryption = json!({ "$not": { "Status": "UPDATING" } });
+            let is_done = json!({ "Table": { "GlobalSecondaryIndexes": indexes, "SSEDescription": encryption } });
+            let describe = call("DescribeTable", json!({ "TableName": full_name(name) }));
+            self.send(describe.until(body(is_done), WITHIN_S));
+        }
         if matches!(setting, Setting::ToggleProtection) {
             // DynamoDB throttles a second change that follows at once.
             self.wait(BAND_S);
         }
+    }
+
+    /// Returns the fields that ask for what differs in the new definition.
+    fn change_capacity(&mut self, name: Name, new: &Definition) -> Value {
+        let now_s = self.state.now.s_min;
+        let table = self.state.existing_mut(name);
+        let old = std::mem::replace(&mut table.shape.definition, new.clone());
+        table.reshaped_s = Some(now_s);
+        let switches = old.capacity_units.is_some() != new.capacity_units.is_some();
+        let mode = new
+            .capacity_units
+            .map_or("PAY_PER_REQUEST", |_| "PROVISIONED");
+        if switches {
+            table.rationed_count += 1;
+            self.note_settings(
+                name,
+                json!({ "ProvisionedThroughput": null, "OnDemandThroughput": null }),
+            );
+        }
+        let updates = old
+            .indexes
+            .iter()
+            .zip(&new.indexes)
+            .filter_map(|(before, index)| {
+                let capacity = new.index_capacity(index);
+                let has_changed = capacity != old.index_capacity(before) && capacity != json!({});
+                has_changed.then(
+                    || json!({ "Update": merged(capacity, json!({ "IndexName": index.name })) }),
+                )
+            });
+        json!({
+            "BillingMode": switches.then_some(mode),
+            "ProvisionedThroughput": (old.capacity_units != new.capacity_units).then(|| new.throughput()),
+            "GlobalSecondaryIndexUpdates": Some(Vec::from_iter(updates)).filter(|it| !it.is_empty()),
+        })
     }
 
     fn set_recovery(&mut self, name: Name, is_on: bool, days: Option<i64>) {
@@ -77,10 +122,8 @@ impl Machine {
             json!({ "RecoveryPeriodInDays": days }),
         );
         let input = json!({ "TableName": full_name(name), "PointInTimeRecoverySpecification": specification });
+        self.note_settings(name, input.clone());
         let step = call("UpdateContinuousBackups", input);
-        if days > Some(RETENTION_DAYS) {
-            return self.reject(step, "recovery settings", "VALIDATION-012");
-        }
         let since_s = self.state.now.s_min;
         let table = self.state.existing_mut(name);
         if is_on {
@@ -99,7 +142,7 @@ impl Machine {
         self.state.pass(0, CHANGE_S_MAX);
     }
 
-    fn toggle_index(&mut self, name: Name, index: &Index) {
+    fn toggle_index(&mut self, name: Name, index: &Index, is_short: bool) {
         let now_s = self.state.now.s_min;
         let table = self.state.existing_mut(name);
         table.reshaped_s = Some(now_s);
@@ -118,8 +161,12 @@ impl Machine {
         } else {
             definition.indexes.push(index.clone());
             table.shape.indexed.extend(&index.keys);
-            let input = json!({
-                "AttributeDefinitions": definition.attribute_definitions(),
+            let defined = if is_short {
+                index.keys.clone()
+            } else {
+                Vec::from_iter(definition.attributes())
+            };
+            let input = json!({ "AttributeDefinitions": attribute_definitions(defined),
                 "GlobalSecondaryIndexUpdates": [{ "Create": definition.index_input(index) }],
             });
             (
@@ -127,6 +174,8 @@ impl Machine {
                 json!({ "$contains": [{ "IndexName": index.name, "IndexStatus": "ACTIVE" }] }),
             )
         };
+        let defined = attribute_definitions(definition.attributes());
+        self.note_settings(name, json!({ "AttributeDefinitions": defined }));
         self.about("change of an index", "TABLE-011");
         self.request(update_table(name, input));
         let is_done = body(

@@ -3,12 +3,13 @@
 use lookback_cases::case::step::OtherCaller;
 use lookback_cases::case::{Need, OneOrMany};
 use lookback_cases::program::build;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::{NOT_READY_ERRORS, WITHIN_S};
 use crate::definition::Definition;
 use crate::history::Contents;
 use crate::operation::Name;
+use crate::options::Options;
 use crate::state::{BAND_S, Backup, CHANGE_S_MAX, JOB_S_MAX, Job, Shape, Snapshot};
 use crate::step::{body, call, define, error, full_name, merged, status, variable};
 use crate::{Feature, Known, Machine, Path};
@@ -27,21 +28,29 @@ impl Machine {
         self.state.add_table(name, shape, contents);
     }
 
-    pub(super) fn create_table(&mut self, name: Name, definition: &Definition) {
-        let step = call("CreateTable", definition.input(&full_name(name)));
-        if self.state.names.contains_key(name) {
-            return self.reject(step, "existing table", "TABLE-004");
-        }
+    pub(super) fn create_table(
+        &mut self,
+        name: Name,
+        definition: &Definition,
+        options: Options,
+        fields: Value,
+    ) {
+        let input = merged(definition.input(&full_name(name), options), fields);
         self.about("new table", "TABLE-001");
-        self.request(step);
+        self.request(call("CreateTable", input.clone()));
         self.await_table(&full_name(name), "ACTIVE", CHANGE_S_MAX);
         self.add_table(name, Shape::of(definition), Contents::default());
+        self.note_settings(name, input);
+        if self.state.existing(name).is_protected() {
+            // DynamoDB throttles a change that follows at once.
+            self.wait(BAND_S);
+        }
     }
 
     pub(super) fn delete_table(&mut self, name: Name) {
         let (position, table) = (self.state.position(name), self.state.existing(name));
         let mut step = call("DeleteTable", json!({ "TableName": full_name(name) }));
-        if table.is_protected {
+        if table.is_protected() {
             return self.reject(step, "protected table", "TABLE-014");
         }
         let (leaves_backup, earlier_s) = (
@@ -113,7 +122,7 @@ impl Machine {
         let poll = |until| named("DescribeTable", json!({})).until(until, CHANGE_S_MAX);
         let create = call(
             "CreateTable",
-            Definition::of(&table.shape.definition.keys).input(&name),
+            Definition::of(&table.shape.definition.keys).input(&name, Options::default()),
         );
         let mut steps = vec![
             create

@@ -5,8 +5,7 @@ use lookback_cases::case::step::OtherCaller;
 use super::values::numbered_key;
 use super::{Choice, Draw};
 use crate::Feature;
-use crate::definition::{Attribute, CAPACITY_UNITS, Definition, Index};
-use crate::invariant::{GLOBAL_INDEXES, LOCAL_INDEX};
+
 use crate::operation::Operation::{self, Configure, Wait};
 use crate::operation::{Name, Scope, Setting, Source};
 use crate::state::expiry::Spelling;
@@ -16,64 +15,16 @@ use crate::state::{BAND_S, DAY_S, EXPIRY_WAIT_S, HOUR_S, INSTANT_S};
 const BACKUPS_MAX: usize = 4;
 
 impl Draw {
-    fn any_index(&mut self, name: &'static str, schema: &[Attribute]) -> Option<Index> {
-        let ([g, h], hash) = (self.world.index_keys, *schema.first()?);
-        let keys = match name {
-            LOCAL_INDEX => vec![schema.get(1).map(|_| hash)?, self.rng.pick(g, &[h])],
-            _ => self.rng.choose(&[
-                vec![g],
-                vec![h],
-                vec![g, h],
-                vec![g, hash],
-                schema.iter().rev().copied().collect(),
-            ])?,
-        };
-        let included = self.rng.pick(None, &[Some(&[][..]), Some(&["a", "n"][..])]);
-        Some(Index {
-            name,
-            keys,
-            included,
-            is_local: name == LOCAL_INDEX,
-        })
-    }
-
-    pub(super) fn definition(&mut self, schema: &[Attribute]) -> Definition {
-        let mut definition = Definition::of(schema);
-        let global = GLOBAL_INDEXES.map(|it| (it, Feature::GlobalIndexes));
-        for (name, feature) in global
-            .into_iter()
-            .chain([(LOCAL_INDEX, Feature::LocalIndexes)])
-        {
-            if self.maybe(feature, self.world.index_percent) {
-                definition.indexes.extend(self.any_index(name, schema));
-            }
-        }
-        definition.capacity_units = self
-            .maybe(Feature::CapacityChanges, 20)
-            .then_some(CAPACITY_UNITS);
-        definition
-    }
-
-    /// The name for a new table. If none is free, any table but `spared` may make room. A taken one gets the request rejected.
+    /// The name for a new table. If none is free, any table but `spared` may make room.
     pub(super) fn target(&mut self, spared: Option<Name>) -> Option<Name> {
         let (taken, mut names) = (self.tables(), self.world.names.clone());
-        if self.world.has_rejections && !taken.is_empty() && self.chance(25) {
-            return self.rng.choose(&taken);
-        }
         let free = names.iter().find(|it| !taken.contains(it)).copied();
         names.retain(|it| Some(*it) != spared);
         free.or_else(|| {
             let name = self.rng.choose(&names).filter(|_| self.chance(45))?;
             self.before_history_ends(name);
-            self.unprotect(name);
-            self.apply(Operation::DeleteTable(name)).map(|()| name)
+            self.remove_table(name).map(|()| name)
         })
-    }
-
-    pub(super) fn create_table(&mut self, _: Name) -> Option<()> {
-        let (name, (schema, _)) = (self.target(None)?, self.rng.choose(&self.world.schemas)?);
-        let definition = self.definition(&schema);
-        self.apply(Operation::CreateTable(name, definition))
     }
 
     /// Gives a new table, however it was made, something to lose: items from before and after its history begins.
@@ -119,10 +70,15 @@ impl Draw {
             .machine
             .state
             .table(table)
-            .is_some_and(|it| it.is_protected)
+            .is_some_and(|it| it.is_protected())
         {
             self.apply(Configure(table, Setting::ToggleProtection));
         }
+    }
+
+    pub(super) fn remove_table(&mut self, table: Name) -> Option<()> {
+        self.unprotect(table);
+        self.apply(Operation::DeleteTable(table))
     }
 
     pub(super) fn delete_table(&mut self, table: Name) -> Option<()> {
@@ -163,9 +119,6 @@ impl Draw {
     pub(super) fn recovery_period(&mut self, table: Name) -> Option<()> {
         self.require(Feature::RecoveryPeriods)?;
         self.machine.state.table(table)?.recovery.as_ref()?;
-        if self.world.has_rejections && self.chance(30) {
-            self.apply(Configure(table, Setting::Recovery(Some(36))));
-        }
         let days = self.rng.pick(1, &[2, 2, 7, 35]);
         // A period matters only to a history that is longer.
         if days < 35 && self.chance(70) {
@@ -204,9 +157,9 @@ impl Draw {
         self.define_expiry(ahead_s);
         self.batch(table);
         self.pause(table);
-        let [usual, other] = self.world.expiry_names;
+        let [_, other] = self.world.expiry_names;
         if self.machine.state.table(table)?.expiry_attribute.is_none() {
-            self.apply(Configure(table, Setting::ToggleTimeToLive(usual)));
+            self.toggle_time_to_live(table);
         } else if self.chance(50) {
             let toggle = Configure(table, Setting::ToggleTimeToLive(other));
             let count = self.rng.pick(1, &[2]);
@@ -217,42 +170,9 @@ impl Draw {
         self.wait_between_instants(EXPIRY_WAIT_S + 3 * DAY_S)
     }
 
-    pub(super) fn index(&mut self, table: Name) -> Option<()> {
-        self.require(Feature::IndexChanges)?;
-        let schema = self
-            .machine
-            .state
-            .table(table)?
-            .shape
-            .definition
-            .keys
-            .clone();
-        let name = self.rng.choose(&GLOBAL_INDEXES)?;
-        let change = Configure(table, Setting::ToggleIndex(self.any_index(name, &schema)?));
-        // No twin repeats a race, so on a copy its path would be blamed.
-        let races = self.world.has_table_races && !self.machine.state.table(table)?.is_copy;
-        self.amid_writes(table, if races { 100 } else { 0 }, change)
-    }
-
-    pub(super) fn setting(&mut self, table: Name) -> Option<()> {
-        let view = self.rng.pick(
-            "KEYS_ONLY",
-            &["OLD_IMAGE", "NEW_IMAGE", "NEW_AND_OLD_IMAGES"],
-        );
-        let mut settings = vec![
-            (Feature::Streams, Setting::ToggleStream(view)),
-            (Feature::CapacityChanges, Setting::RaiseCapacity),
-            (Feature::DeletionProtection, Setting::ToggleProtection),
-        ];
-        settings.retain(|it| self.machine.has(it.0));
-        let (_, setting) = self.rng.choose(&settings)?;
-        self.amid_writes(table, 20, Configure(table, setting))?;
-        self.machine
-            .state
-            .table(table)?
-            .is_protected
-            .then_some(())?;
-        self.apply(Operation::DeleteTable(table))
+    pub(super) fn toggle_time_to_live(&mut self, table: Name) -> Option<()> {
+        let [usual, _] = self.world.expiry_names;
+        self.apply(Configure(table, Setting::ToggleTimeToLive(usual)))
     }
 
     pub(super) fn namesake(&mut self, table: Name) -> Option<()> {
@@ -285,18 +205,23 @@ impl Draw {
     }
 
     pub(super) fn delete_backup(&mut self, _: Name) -> Option<()> {
-        let (state, may_fail) = (&self.machine.state, self.world.has_rejections);
+        self.delete_backup_of(2)
+    }
+
+    /// Deletes an on-demand backup, if there are at least so many.
+    pub(super) fn delete_backup_of(&mut self, count_min: usize) -> Option<()> {
+        let state = &self.machine.state;
         let mut numbers = state.existing_backups();
-        numbers.retain(|it| may_fail || state.backups.get(*it).is_some_and(|it| !it.is_system));
-        let number = self.rng.choose(&numbers).filter(|_| numbers.len() > 1)?;
+        numbers.retain(|it| state.backups.get(*it).is_some_and(|it| !it.is_system));
+        let number = self
+            .rng
+            .choose(&numbers)
+            .filter(|_| numbers.len() >= count_min)?;
         self.apply(Operation::DeleteBackup(number))
     }
 
     pub(super) fn restore(&mut self, table: Name) -> Option<()> {
-        let backups = match self.world.has_rejections && self.chance(20) {
-            true => (0..self.machine.state.backups.len()).collect(),
-            false => self.machine.state.existing_backups(),
-        };
+        let backups = self.machine.state.existing_backups();
         let has_past = self
             .machine
             .state
@@ -330,17 +255,6 @@ impl Draw {
             _ if self.chance(20) => self.restore(table),
             _ => Some(()),
         }
-    }
-
-    pub(super) fn restore_outside_window(&mut self) -> Option<()> {
-        self.require(Feature::PointInTime)?;
-        let (table, state) = (self.table()?, &self.machine.state);
-        let instant = (0..state.instants.len()).rfind(|it| state.is_before_window(table, *it))?;
-        self.apply(Operation::Restore(
-            Source::Instant(table, instant),
-            None,
-            Default::default(),
-        ))
     }
 
     pub(super) fn export(&mut self, table: Name) -> Option<()> {

@@ -230,10 +230,7 @@ impl Draw {
             let token = self.machine.token_count;
             if self.overwrite_object(&files, &definition).is_some() {
                 // Users try again under the same name.
-                let name = name.filter(|it| {
-                    self.unprotect(it);
-                    self.apply(Operation::DeleteTable(it)).is_some()
-                });
+                let name = name.filter(|it| self.remove_table(it).is_some());
                 self.apply(import(name));
             } else if name.is_some() && self.chance(40) {
                 self.repeat_after_writes(token);

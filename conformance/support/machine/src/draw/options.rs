@@ -1,5 +1,7 @@
 //! Draws the fields of restores, exports and imports. Each is drawn by itself, so that any two meet.
 
+use std::collections::BTreeSet;
+
 use lookback_traffic::rng::SeededRng;
 
 use crate::invariant::{GLOBAL_INDEXES, LOCAL_INDEX};
@@ -18,18 +20,37 @@ impl Machine {
             encryption: (rng.below(3) == 0).then(|| rng.pick(Encryption::Default, &keys)),
             names_bucket_owner: rng.below(4) == 0,
             has_maxima: rng.below(4) == 0,
+            offset: rng.below(10),
         }
     }
 
-    fn any_filter(rng: &mut SeededRng, scope: Scope) -> Filter {
+    fn any_filter(&self, rng: &mut SeededRng, table: Name, scope: Scope) -> Filter {
         // No clause says what the other two expressions do to the records of an incremental export.
         let is_full = !matches!(scope, Scope::Period { .. });
         let [has_key_condition, has_projection] = [3, 2].map(|it| is_full && rng.below(it) == 0);
-        Filter {
-            has_condition: !(has_key_condition || has_projection) || rng.below(2) == 0,
+        let has_condition = !(has_key_condition || has_projection) || rng.below(2) == 0;
+        let filters = [(); 4].map(|()| Filter {
+            has_condition,
             has_key_condition,
             has_projection,
-        }
+            seed: Some(rng.below(u64::MAX)),
+        });
+        // One that selects all items or none says least.
+        let splits = |filter: &Filter| {
+            self.state.table(table).is_some_and(|table| {
+                let (selection, contents) = (
+                    filter.selection(&table.shape.definition),
+                    table.history.present(),
+                );
+                let verdicts = contents
+                    .certain_items()
+                    .take(20)
+                    .map(|it| selection.view(it).is_some());
+                BTreeSet::from_iter(verdicts).len() == 2
+            })
+        };
+        let [first, ..] = filters;
+        filters.into_iter().find(splits).unwrap_or(first)
     }
 
     pub(crate) fn any_export(&self, rng: &mut SeededRng, table: Name, scope: Scope) -> Export {
@@ -43,7 +64,7 @@ impl Machine {
             is_open_ended: false,
             is_ion: rng.chance_per_mille(400) && self.has(Feature::IonExports),
             filter: (rng.chance_per_mille(200) && self.has(Feature::FilteredExports))
-                .then(|| Self::any_filter(rng, scope)),
+                .then(|| self.any_filter(rng, table, scope)),
             options: self.any_options(rng, Feature::ExportOptions),
         }
     }

@@ -20,13 +20,12 @@ impl Plan {
     #[must_use]
     pub fn on_real_clock(mut self, wait_s_max: u64) -> Self {
         self.features.extend(Feature::OF_REAL_CLOCK.map(|it| it.0));
-        self.features
-            .retain(|it| Feature::on_real_clock().any(|other| other == *it));
+
         // No item expires in that time.
         let burst = self.burst.filter(|it| *it != Burst::Expiry);
         Self {
             burst,
-            length: burst.map_or(LENGTH, |_| self.length),
+            length: burst.map_or(LENGTH.min(self.length), |_| self.length),
             wait_s_max: Some(wait_s_max.try_into().unwrap_or(i64::MAX)),
             ..self
         }

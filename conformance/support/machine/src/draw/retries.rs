@@ -3,7 +3,7 @@
 use super::values::numbered_key;
 use super::{Choice, Draw};
 use crate::operation::Operation::{self, Await, DeleteTable, Repeat, ReuseToken, Wait};
-use crate::operation::{Cause, Name, Number, Scope, Source};
+use crate::operation::{Name, Number, Scope};
 use crate::options::Defaults;
 use crate::state::tokens::Kind;
 use crate::state::{BAND_S, HOUR_S};
@@ -45,20 +45,6 @@ impl Draw {
             Self::cancelled_transaction,
             Self::failed_export,
             Self::failed_import,
-            Self::rejected_export,
-            Self::rejected_restore,
-            |it, table| {
-                it.count(table, 0, None)
-                    .and_then(|token| it.apply(ReuseToken(token)))
-            },
-            |it, table| {
-                it.start_export(table)
-                    .and_then(|token| it.apply(ReuseToken(token)))
-            },
-            |it, _| {
-                it.start_import(None)
-                    .and_then(|token| it.apply(ReuseToken(token)))
-            },
         ];
         for choices in [repetitions, failures] {
             for choice in self.rng.sample(choices, usize::MAX) {
@@ -79,7 +65,7 @@ impl Draw {
         self.apply(operation).map(|()| self.machine.token_count)
     }
 
-    fn counter(&self, table: Name, number: u64) -> Option<Item> {
+    pub(super) fn counter(&self, table: Name, number: u64) -> Option<Item> {
         let schema = &self.machine.state.table(table)?.shape.definition.keys;
         Some(numbered_key(schema, 500 + number, 1))
     }
@@ -123,7 +109,7 @@ impl Draw {
         self.apply(Operation::CheckTable(table))
     }
 
-    fn cancelled_transaction(&mut self, table: Name) -> Option<()> {
+    pub(super) fn cancelled_transaction(&mut self, table: Name) -> Option<()> {
         let token = self.count(table, 0, Some(false))?;
         self.apply(Repeat(token))?;
         self.chance(50).then_some(())?;
@@ -139,7 +125,7 @@ impl Draw {
         Some(Operation::Export(export))
     }
 
-    fn start_export(&mut self, table: Name) -> Option<Number> {
+    pub(super) fn start_export(&mut self, table: Name) -> Option<Number> {
         let export = self.export_with_token(table)?;
         self.with_token(export)
     }
@@ -167,7 +153,7 @@ impl Draw {
         Some(Operation::Import(files, definition, name, options))
     }
 
-    fn start_import(&mut self, name: Option<Name>) -> Option<Number> {
+    pub(super) fn start_import(&mut self, name: Option<Name>) -> Option<Number> {
         let import = self.any_import(name)?;
         self.with_token(import)
     }
@@ -188,39 +174,14 @@ impl Draw {
 
     fn failed_export(&mut self, table: Name) -> Option<()> {
         let export = self.export_with_token(table)?;
-        let token =
-            self.with_token(Operation::Fail(export.clone().into(), Cause::MissingBucket))?;
+        let token = self.with_token(Operation::Fail(export.clone().into()))?;
         self.apply_all([Repeat(token), export]);
         Some(())
     }
 
-    fn rejected_export(&mut self, table: Name) -> Option<()> {
-        let export = self.export_with_token(table)?;
-        self.apply(Operation::Fail(export.clone().into(), Cause::MissingTable))?;
-        self.apply(export)
-    }
-
     fn failed_import(&mut self, _: Name) -> Option<()> {
         let import = self.any_import(Some("retried"))?;
-        self.apply(Operation::Fail(import.clone().into(), Cause::MissingBucket))?;
+        self.apply(Operation::Fail(import.clone().into()))?;
         self.apply(import)
-    }
-
-    /// Its name is taken, until that table is deleted.
-    fn rejected_restore(&mut self, table: Name) -> Option<()> {
-        const TABLE: Name = "taken";
-        let number = self.machine.state.backups.len();
-        self.require(Feature::Backups)?;
-        self.apply(Operation::CreateBackup(table))?;
-        let definition = self.machine.state.table(table)?.shape.definition.clone();
-        let overrides = self.machine.any_overrides(&mut self.rng);
-        let restore = Operation::Restore(Source::Backup(number), Some(TABLE), overrides);
-        self.apply_all([
-            Operation::CreateTable(TABLE, definition),
-            restore.clone(),
-            DeleteTable(TABLE),
-            restore,
-        ]);
-        Some(())
     }
 }

@@ -33,6 +33,7 @@ const KEY_TYPES: [&[&str]; 11] = [
 ];
 
 /// What stays the same in one program.
+#[derive(Clone)]
 pub(super) struct World {
     pub names: Vec<Name>,
     /// The key schemas of its tables, each with the keys that get most writes.
@@ -259,12 +260,12 @@ impl Draw {
         }
     }
 
-    /// Several items share each key of an index.
-    pub(super) fn index_value(&mut self, Attribute(_, kind): Attribute) -> Value {
+    /// Several items share each value of `g`. Fewer share one of `h`, by which an index can sort them.
+    pub(super) fn index_value(&mut self, Attribute(name, kind): Attribute) -> Value {
         if self.chance(25) {
             self.scalar(kind)
         } else {
-            plain(kind, self.rng.below(3))
+            plain(kind, self.rng.below(if name == "g" { 3 } else { 12 }))
         }
     }
 

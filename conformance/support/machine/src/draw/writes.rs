@@ -162,6 +162,10 @@ impl Draw {
     /// A service may have logged a part of it by the time that it meets the invalid one.
     pub(super) fn invalid_write(&mut self, table: Name) -> Option<()> {
         self.world.has_rejections.then_some(())?;
+        self.rejected_write(table)
+    }
+
+    pub(super) fn rejected_write(&mut self, table: Name) -> Option<()> {
         let route = match self.maybe(Feature::Transactions, 30) {
             true => Route::Transaction { has_token: false },
             false => self.rng.pick(Route::Single, &[Route::Single, Route::Batch]),

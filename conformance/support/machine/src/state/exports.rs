@@ -7,6 +7,7 @@ use crate::definition::Definition;
 use crate::history::{Contents, canonical};
 use crate::object::Format;
 use crate::operation::{Export, Name, Number, Scope};
+use crate::selection::Selection;
 use crate::step::merged;
 use crate::{Item, Known};
 
@@ -19,12 +20,9 @@ impl Export {
         }
     }
 
-    /// What it has of an item.
-    fn view(&self, definition: &Definition, item: &Item) -> Option<Item> {
-        match self.filter {
-            Some(filter) => filter.view(definition, item),
-            None => Some(item.clone()),
-        }
+    fn selection(&self, definition: &Definition) -> Selection {
+        self.filter
+            .map_or(Selection::of(json!({})), |it| it.selection(definition))
     }
 }
 
@@ -62,7 +60,8 @@ impl State {
         };
         let [from_s, to_s] = self.period(export.table, from, to)?;
         let (table, mut records) = (self.table(export.table)?, Vec::new());
-        let selects = |it: &Item| export.view(&table.shape.definition, it).is_some();
+        let selection = export.selection(&table.shape.definition);
+        let selects = |it: &Item| selection.view(it).is_some();
         for record in &table.history.changes(from_s, to_s, BAND_S)? {
             let (old, new) = (record.old.as_deref(), record.new.as_deref());
             let is_unchanged = old
@@ -82,8 +81,8 @@ impl State {
     pub fn exported_items(&self, export: &Exported) -> Contents {
         let table = self.tables.get(export.snapshot.table);
         let definition = &table.known("an exported table").shape.definition;
-        self.contents(export.snapshot)
-            .view(|it| export.request.view(definition, it))
+        let selection = export.request.selection(definition);
+        self.contents(export.snapshot).view(|it| selection.view(it))
     }
 }
 

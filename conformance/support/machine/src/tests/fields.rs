@@ -7,25 +7,25 @@ use lookback_protocol::shape::{self, Kind, Member, Shape};
 use serde_json::{Value, json};
 
 use crate::Plan;
+use crate::goal::{NEVER_SENT, is_never_sent};
 use crate::step::merged;
 
-/// A recovery operation has one of these in its name.
-const RECOVERY_WORDS: [&str; 5] = ["Backup", "Restore", "Export", "Import", "TimeToLive"];
-
-/// The ends of the paths of the fields and values that no program sends, each with the reason.
-#[rustfmt::skip]
-const NEVER_SENT: [(&str, &str); 6] = [
-    ("/VectorIndexOverride", "the reference model has no vector indexes"),
-    ("/VectorIndexes", "the reference model has no vector indexes"),
-    ("/GlobalSecondaryIndexes/WarmThroughput", "an import rejects it (IMPORT-056)"),
-    ("/GlobalSecondaryIndexOverride/WarmThroughput", "no clause says what a restore does with it, and AWS bills it"),
-    ("/SSEType=AES256", "the API reference calls KMS the only supported value"),
-    ("/BackupType=AWS_BACKUP", "no program uses AWS Backup, and the listing is ambiguous (LIST-BACKUPS-004)"),
+/// The operations have one of these in their names. Query and Scan count only on an index.
+const WORDS: [&str; 9] = [
+    "Backup",
+    "Restore",
+    "Export",
+    "Import",
+    "TimeToLive",
+    "CreateTable",
+    "UpdateTable",
+    "Query",
+    "Scan",
 ];
 
-/// The same for optional fields that no program leaves out.
+/// The ends of the paths of the optional fields that no program leaves out, each with the reason.
 #[rustfmt::skip]
-const ALWAYS_SENT: [(&str, &str); 10] = [
+const ALWAYS_SENT: [(&str, &str); 15] = [
     ("ImportTable/ClientToken", "it is required after all (IMPORT-003)"),
     ("/ExportFromTime", "it is required after all (EXPORT-INCR-001)"),
     ("/ProjectionType", "no clause gives it a default"),
@@ -35,7 +35,12 @@ const ALWAYS_SENT: [(&str, &str); 10] = [
     ("/MaxWriteRequestUnits", "as for reads"),
     ("ListBackups/TableName", "the listing would have what other programs create and delete meanwhile"),
     ("ListExports/TableArn", "the listing would have all exports of the account"),
-    ("ListImports/TableArn", "the listing would have all imports of the account"),
+    ("/IndexName", "reads of the table itself are not counted"),
+    ("Query/KeyConditionExpression", "only legacy parameters replace it"),
+    ("Query/ExpressionAttributeNames", "a key may have a name that needs a placeholder"),
+    ("Query/ExpressionAttributeValues", "the key condition needs one"),
+    ("CreateTable/KeySchema", "only a replica of a global table does without"),
+    ("CreateTable/AttributeDefinitions", "as for the keys"),
 ];
 
 /// Optional fields of one request that starts a job, and that no program sends together.
@@ -92,7 +97,7 @@ impl Paths {
             );
             let is_sent = value.is_none() || field.is_some();
             self.sent.extend(is_sent.then(|| own.clone()));
-            if is_listed(&NEVER_SENT, &own) {
+            if is_never_sent(&own) {
                 continue;
             }
             if is_sent {
@@ -109,11 +114,38 @@ impl Paths {
     }
 }
 
+/// The [`form`] of the shortest legal requests. A new index needs only the definitions of its own keys.
+const SHORTEST: [&str; 5] = [
+    "CreateTable AttributeDefinitions:1 KeySchema:1 ProvisionedThroughput TableName",
+    "CreateTable AttributeDefinitions:1 BillingMode KeySchema:1 TableName",
+    "UpdateTable AttributeDefinitions:1 GlobalSecondaryIndexUpdates:1 TableName",
+    "Query ExpressionAttributeNames ExpressionAttributeValues IndexName KeyConditionExpression TableName",
+    "Scan IndexName TableName",
+];
+
+/// An operation and its fields, each list with its length.
+fn form(operation: &str, input: &Value) -> String {
+    let fields = input
+        .as_object()
+        .unwrap()
+        .iter()
+        .map(|(name, it)| match it.as_array() {
+            Some(list) => format!(" {name}:{}", list.len()),
+            None => format!(" {name}"),
+        });
+    operation.to_owned() + &String::from_iter(BTreeSet::from_iter(fields))
+}
+
 /// The requests that a step stands for.
 fn requests(step: &Action) -> Vec<(&str, Value)> {
     match step {
         Action::Call(it) if it.expect.as_ref().is_some_and(|it| it.wants_error()) => Vec::new(),
         Action::Call(it) => vec![(&it.call, it.input.clone())],
+        Action::Pages(it)
+            if !it.pages.starts_with("List") && it.input.get("IndexName").is_none() =>
+        {
+            Vec::new()
+        }
         Action::Pages(it) => {
             let next = merged(it.input.clone(), json!({ &it.as_input: "" }));
             vec![(&it.pages, it.input.clone()), (&it.pages, next)]
@@ -129,13 +161,16 @@ fn requests(step: &Action) -> Vec<(&str, Value)> {
 /// What the API model allows, no program has sent so far, and nothing excuses.
 fn gaps(allowed: &Paths, drawn: &Paths) -> Vec<String> {
     let unsent = allowed.sent.difference(&drawn.sent);
-    let unsent = unsent.filter(|it| !is_listed(&NEVER_SENT, it));
+    let unsent = unsent.filter(|it| !is_never_sent(it));
     let constant = allowed.left_out.difference(&drawn.left_out);
     let constant = constant.filter(|it| !is_listed(&ALWAYS_SENT, it));
     let apart = allowed.together.difference(&drawn.together);
     let apart = apart.filter(|(path, pair)| {
         let is_excused = |it: &([&str; 2], &str)| pair.iter().all(|name| it.0.contains(&&**name));
-        !path.starts_with("List") && !NEVER_TOGETHER.iter().any(is_excused)
+        // Most changes of a table have to come alone (TABLE-010, TABLE-032).
+        !path.starts_with("List")
+            && !path.starts_with("UpdateTable")
+            && !NEVER_TOGETHER.iter().any(is_excused)
     });
     unsent
         .map(|it| format!("never sent: {it}"))
@@ -145,22 +180,25 @@ fn gaps(allowed: &Paths, drawn: &Paths) -> Vec<String> {
 }
 
 #[test]
-fn every_field_of_a_recovery_request_is_drawn_with_the_others_and_left_out_or_is_excused() {
+fn every_field_of_a_request_is_drawn_with_the_others_and_left_out_or_is_excused() {
     let mut operations = Vec::from_iter(&shape::api().unwrap().operations);
-    operations.retain(|(name, _)| RECOVERY_WORDS.iter().any(|it| name.contains(it)));
+    operations
+        .retain(|(name, _)| WORDS.iter().any(|it| name.contains(it)) && !name.contains("Replica"));
     let [mut allowed, mut drawn] = [Paths::default(), Paths::default()];
     for (name, operation) in &operations {
         allowed.note(name, &operation.input, None);
     }
+    let mut shortest = BTreeSet::from(SHORTEST);
     // Chance decides how many programs it takes. Only the cheap ones are drawn: those with small data, and those about retries.
-    for number in 0..400 {
-        let program = Plan::new(7, number, number % 16 != 10).script();
+    for turn in 0..600 {
+        let program = Plan::of_turn(7, turn, turn % 24 != 15, &[]).script();
         for (name, input) in program.program.steps.iter().flat_map(requests) {
             if let Some((_, operation)) = operations.iter().find(|it| it.0 == name) {
                 drawn.note(name, &operation.input, Some(&input));
+                shortest.remove(&*form(name, &input));
             }
         }
-        if gaps(&allowed, &drawn).is_empty() {
+        if shortest.is_empty() && gaps(&allowed, &drawn).is_empty() {
             break;
         }
     }
@@ -169,8 +207,13 @@ fn every_field_of_a_recovery_request_is_drawn_with_the_others_and_left_out_or_is
         [""; 0],
         "draw these, or excuse them"
     );
-    for (end, _) in NEVER_SENT {
+    for end in NEVER_SENT.iter().flat_map(|it| it.0.split(' ')) {
         let mut unsent = allowed.sent.difference(&drawn.sent);
         assert!(unsent.any(|it| it.ends_with(end)), "{end} needs no excuse");
     }
+    assert_eq!(
+        Vec::from_iter(shortest),
+        [""; 0],
+        "draw these shortest forms"
+    );
 }

@@ -40,7 +40,7 @@ enum Shown {
 }
 
 impl Execution {
-    fn has_reached(&self, step: usize) -> bool {
+    pub(super) fn has_reached(&self, step: usize) -> bool {
         self.run.trail.has_passed(&format!("steps/{step}"))
     }
 

@@ -188,6 +188,11 @@ pub struct Summary {
     /// How many faults were injected, of each kind that was asked for.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) faults: BTreeMap<Fault, u64>,
+    /// What the run should have tried at least once, and whether it has.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) goals: super::goals::Table,
+    #[serde(skip)]
+    pub(crate) reached: BTreeSet<lookback_machine::Goal>,
     /// The features that were not tested because the service does not offer them, each with the reason.
     pub left_out: BTreeMap<String, String>,
     /// The features that fail even with plain items, by their names in `--lacks`.

@@ -89,10 +89,8 @@ impl Subject {
         let mut definition = Definition::of(&Vec::from_iter(keys.map(|it| Attribute(it.0, it.1))));
         let [hash, g] = ["pk", "g"].map(|it| Attribute(it, "S"));
         let index = |name, keys: [Attribute; 2], included| Index {
-            name,
-            keys: keys.into(),
             included,
-            is_local: keys.first() == Some(&hash),
+            ..Index::new(name, keys.into(), keys.first() == Some(&hash))
         };
         let time = Attribute(attribute, "N");
         match kind {
