@@ -201,6 +201,8 @@ impl Obstacle {
             Self::DeletedBackup => backup(input, false, false),
             Self::ExpiredBackup => backup(input, false, true),
             Self::SystemBackup => backup(input, true, true),
+            // No time of such a table is in its window, which would be a second obstacle.
+            Self::NoRecovery if [FROM].iter().chain(&TIMES).any(|it| input.has(it)) => None,
             Self::NoRecovery => {
                 let (name, position) = state
                     .names

@@ -77,7 +77,8 @@ impl Draw {
         first: u64,
         condition: Option<bool>,
     ) -> Option<Number> {
-        self.require(Feature::Tokens)?;
+        self.require(Feature::Transactions)
+            .and(self.require(Feature::Tokens))?;
         let keys = [self.counter(table, first)?, self.counter(table, first + 1)?];
         let actions = keys.map(|it| Action::Update(it, [("n", Edit::Add(1))].into()));
         let write = Write::new(Route::Transaction { has_token: true }, table, actions);

@@ -189,9 +189,9 @@ fn every_field_of_a_request_is_drawn_with_the_others_and_left_out_or_is_excused(
         allowed.note(name, &operation.input, None);
     }
     let mut shortest = BTreeSet::from(SHORTEST);
-    // Chance decides how many programs it takes. Only the cheap ones are drawn: those with small data, and those about retries.
-    for turn in 0..600 {
-        let program = Plan::of_turn(7, turn, turn % 24 != 15, &[]).script();
+    // Chance decides how many programs it takes. Most are those that aim at fields, which are cheap.
+    for turn in (0..2_000).filter(|it| it % 6 == 2 || it % 60 == 0) {
+        let program = Plan::of_turn(7, turn, true, &[]).script();
         for (name, input) in program.program.steps.iter().flat_map(requests) {
             if let Some((_, operation)) = operations.iter().find(|it| it.0 == name) {
                 drawn.note(name, &operation.input, Some(&input));
