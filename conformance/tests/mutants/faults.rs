@@ -259,6 +259,30 @@ impl Row {
     }
 }
 
+/// Its twin gets the same writes, but no restart.
+async fn a_write_that_a_restart_spoils_is_not_blamed_on_the_path_of_its_table() {
+    let steps = |name| rows().into_iter().find(|it| it.0 == name).unwrap().2;
+    let mut restored = steps("disconnect").as_array().unwrap().clone();
+    restored
+        .iter_mut()
+        .for_each(|it| drop(it.as_object_mut().unwrap().remove("fault")));
+    let retried: Vec<Value> =
+        serde_json::from_str(&steps("token").to_string().replace("${t}", "${case}-new")).unwrap();
+    let case = Row(
+        "copy",
+        Defect::ForgetsTokens,
+        json!([restored, retried].concat()),
+        "",
+    )
+    .case();
+    let findings = judge(Defect::ForgetsTokens, Choices::exact(), case.program())
+        .await
+        .failure
+        .unwrap();
+    let wrong = findings.0.iter().find(|it| it.shows_wrong_items()).unwrap();
+    assert_eq!(wrong.recovery_path(), None);
+}
+
 /// `PROPTEST_RNG_SEED` gives other programs.
 async fn explore(
     defect: Defect,
@@ -270,7 +294,7 @@ async fn explore(
     let seed = std::env::var("PROPTEST_RNG_SEED").map_or(7, |it| it.parse().unwrap());
     let program_count = faults.len() + faults.iter().filter_map(|it| it.shutdown()).count();
     (settings.seed, settings.steps, settings.faults) =
-        (seed, 60 * program_count as u64, faults.to_vec());
+        (seed, 140 * program_count as u64, faults.to_vec());
     (
         settings.is_guided,
         settings.keeps_going,
@@ -424,6 +448,9 @@ pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
     let others = [
         trial("faults-pass-correct-services", || {
             run(correct_services_pass())
+        }),
+        trial("faults-blame-no-path-for-a-write", || {
+            run(a_write_that_a_restart_spoils_is_not_blamed_on_the_path_of_its_table())
         }),
         trial("faults-are-named-where-needed", || {
             run(a_finding_names_its_fault_only_if_it_needs_one())

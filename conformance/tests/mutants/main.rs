@@ -53,6 +53,7 @@ mod exports;
 mod faults;
 mod fields;
 mod gate;
+mod goals;
 #[path = "../hooks/mod.rs"]
 mod hooks;
 mod item_reads;
@@ -186,6 +187,7 @@ fn main() {
     trials.push(paging::trial(mutants, corpus));
     trials.extend(blame::trials());
     trials.extend(faults::trials(corpus));
+    trials.extend(goals::trials());
     trials.extend(baseline::trials(&corpus.cases));
     trials.extend(control::trials(whole_corpus));
     trials.extend(evidence::trials(whole_corpus));

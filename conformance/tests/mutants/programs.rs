@@ -319,7 +319,11 @@ fn a_restore_leaves_settings_off() {
     for clause in ["RESTORED-SETTINGS-010", "RESTORED-SETTINGS-011"] {
         let mut defects = crate::restored_settings::mutants().into_iter();
         let defect = defects.find(|it| it.clause == clause).unwrap();
-        assert_eq!(first_broken_clause(&defect, 0, &features), Some(clause));
+        let mut programs = [0, 4, 16].into_iter();
+        assert_eq!(
+            programs.find_map(|it| first_broken_clause(&defect, it, &features)),
+            Some(clause)
+        );
     }
 }
 

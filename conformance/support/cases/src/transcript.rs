@@ -118,6 +118,8 @@ struct Span {
 pub struct Transcript {
     /// Whether each state is read before it is handed to a path. Otherwise a reading may show what the path has done to it.
     pub reads_first: bool,
+    /// Whether the case injects faults, which its twins do not get.
+    pub has_faults: bool,
     /// What the release of a replayed recording did not do yet.
     pub omits: Omissions,
     tables: Vec<Table>,

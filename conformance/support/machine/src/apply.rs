@@ -10,6 +10,7 @@ mod imports;
 mod jobs;
 mod queries;
 mod reads;
+mod reported_time;
 mod retries;
 mod settings;
 mod tables;
@@ -19,7 +20,7 @@ use lookback_cases::program::{Action, Call, build};
 use lookback_traffic::rng::SeededRng;
 use serde_json::json;
 
-pub(super) use backups::REPORTED_TIME;
+pub(super) use reported_time::REPORTED_TIME;
 
 use crate::operation::{Files, Name, Number, Operation, Scope, Source};
 use crate::state::{BAND_S, INSTANT_S, Job, LAG_S, NO_LAG_S};

@@ -62,6 +62,16 @@ impl Index {
             maxima: None,
         }
     }
+
+    /// Its name, its keys and its projection.
+    pub fn input(&self) -> Value {
+        let projection = match self.included {
+            None => json!({ "ProjectionType": "ALL" }),
+            Some([]) => json!({ "ProjectionType": "KEYS_ONLY" }),
+            Some(names) => json!({ "ProjectionType": "INCLUDE", "NonKeyAttributes": names }),
+        };
+        json!({ "IndexName": self.name, "KeySchema": key_schema(&self.keys), "Projection": projection })
+    }
 }
 
 fn throughput(read_units: u64) -> Value {
@@ -135,15 +145,7 @@ impl Definition {
     }
 
     pub fn index_input(&self, index: &Index) -> Value {
-        let projection = match index.included {
-            None => json!({ "ProjectionType": "ALL" }),
-            Some([]) => json!({ "ProjectionType": "KEYS_ONLY" }),
-            Some(names) => json!({ "ProjectionType": "INCLUDE", "NonKeyAttributes": names }),
-        };
-        merged(
-            json!({ "IndexName": index.name, "KeySchema": key_schema(&index.keys), "Projection": projection }),
-            self.index_capacity(index),
-        )
+        merged(index.input(), self.index_capacity(index))
     }
 
     fn index_inputs(&self, is_local: bool) -> Vec<Value> {

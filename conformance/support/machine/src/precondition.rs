@@ -47,7 +47,8 @@ pub(super) fn allows(state: &State, operation: &Operation) -> bool {
             ) && allows(state, job)
         }
         Operation::CheckReportedTime(name, _) => {
-            allows_restore(state, Source::Latest(name)) && state.can_wait(2 * BAND_S)
+            allows_restore(state, Source::Latest(name))
+                && state.can_wait(state.lag_s() + 2 * BAND_S)
         }
         Operation::SeeExpiry(name, ref key) => state
             .table(name)

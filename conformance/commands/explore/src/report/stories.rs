@@ -3,6 +3,7 @@
 use lookback_cases::json::Json as _;
 use lookback_cases::story;
 use lookback_gate::story::{Event, Severity, Story, plain};
+use lookback_machine::Goal;
 use lookback_reproduce::Trigger;
 use serde_json::Value;
 
@@ -18,6 +19,12 @@ impl Finding {
     pub(crate) fn story(&self) -> Story {
         let told = self.example().map(story::of);
         let mut story = told.unwrap_or_else(|| Story::new(self.severity(), &self.cause));
+        let mut goals = self.whole.iter().flat_map(|it| it.goals());
+        if let Some((goal @ Goal::Refusal(operation, _), _)) =
+            goals.find(|it| Some(*it.1.start()) == self.step)
+        {
+            story.title = story.title.replacen(operation, &goal.to_string(), 1);
+        }
         match (&self.heading, &self.fault) {
             (Some(heading), _) => story.title.clone_from(heading),
             (None, Some((fault, _))) => story.title += &format!(" after a {}", fault.noun()),

@@ -14,6 +14,7 @@ pub fn check(value: &Value) -> Result<(), (String, String)> {
         let error = |message| Err((format!("/{name}"), message));
         let arity = match name {
             "$add" | "$last" | "$first" | "$apply" | "$compose" => 2,
+            "$number" => 1,
             "$replace" => 3,
             _ => return error(format!("there is no function {name}")),
         };
@@ -54,6 +55,7 @@ fn apply(name: &str, arguments: &Value) -> Result<Value, BindError> {
     let text = |value| string_argument(name, value);
     match (name, elements(arguments)) {
         ("$add", [left, right]) => add(left, right),
+        ("$number", [input]) if let Ok(number) = text(input)?.parse() => Ok(Value::Number(number)),
         ("$apply", [Value::Array(items), Value::Array(changes)]) => {
             Ok(records::apply(items, changes))
         }

@@ -147,6 +147,10 @@ impl<'t> Tracer<'t> {
         let twin = transcript.twin(state, false)?;
         Ok(match self.shows(twin, Some(state), it)? {
             Some(true) => of_live_table(transcript, state, it.key),
+            // The write to the copy may have met a fault.
+            Some(false) if transcript.has_faults && transcript.is_written(state, it.key) => {
+                Blamed::Unjudged
+            }
             Some(false) => own,
             None if transcript.is_misanswered(state, it.key) && !it.found.is_empty() => {
                 Blamed::MisansweredWrite

@@ -134,7 +134,8 @@ impl Checker<'_> {
                 }
             }
             Action::Let(step) => {
-                let help = "the functions are $add, $replace, $last, $first, $apply and $compose";
+                let help =
+                    "the functions are $add, $number, $replace, $last, $first, $apply and $compose";
                 for (name, value) in &step.values {
                     self.at("let").at(name).nested(compute::check(value), help);
                 }

@@ -265,6 +265,7 @@ pub struct LetStep {
     /// Values may be nested, and may refer to each other.
     ///
     /// - `{"$add": [a, b]}` is the sum, and `{"$replace": [text, old, new]}` the text with `old` replaced.
+    /// - `{"$number": [text]}` is the number that a text spells, such as the `N` of an attribute.
     /// - `{"$last": [text, "/"]}` is what follows the last `/`, and `$first` what precedes the first. The case fails if there
     ///   is none.
     /// - `{"$apply": [items, records]}` is the items after the records of an incremental export.

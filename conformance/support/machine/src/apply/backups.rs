@@ -1,20 +1,16 @@
 //! Backups, and restores from them or to a point in time.
 
-use lookback_cases::program::build::PAGES_OF_ITEMS;
-use lookback_cases::program::{self, Call};
+use lookback_cases::program::Call;
 use serde_json::json;
 
 use super::WITHIN_S;
 use crate::operation::{Name, Number, Overrides, Source};
-use crate::state::{BAND_S, Backup, CHANGE_S_MAX, INSTANT_S, JOB_S_MAX, Job, Snapshot};
-use crate::step::{body, call, full_name, merged, pages, status, variable};
-use crate::write::{Action, Write};
-use crate::{Feature, Item, Known, Machine, Path};
+use crate::state::{BAND_S, Backup, CHANGE_S_MAX, JOB_S_MAX, Job, Snapshot};
+use crate::step::{body, call, full_name, merged, status, variable};
+use crate::{Feature, Known, Machine, Path};
 
 /// Enough for two restores, and no more than a run on AWS allows a step.
 const BUSY_S_MAX: i64 = 7_200;
-/// The clause of [`Machine::check_reported_time`], which no other step has.
-pub(crate) const REPORTED_TIME: &str = "PITR-RESTORE-008";
 
 impl Machine {
     /// A request that a running job may hold up.
@@ -141,60 +137,5 @@ impl Machine {
         }
         self.request(step);
         self.state.jobs.push(Job::Restore(copy, snapshot));
-    }
-
-    /// The lag of a service is its own choice, so the state leaves open whether a restore has the latest writes. The time that the
-    /// service reports does not. No step can branch on that, so the item has the time of its write, and a filter compares the two.
-    pub(super) fn check_reported_time(&mut self, name: Name, key: &Item) {
-        let (number, source) = (self.next_number(), full_name(name));
-        let written = json!({ "N": self.define_seconds("written", number, "${now}", 0) });
-        let mut item = key.clone();
-        item.insert("written_s".to_owned(), written.clone());
-        self.write(&Write::single(name, Action::Put(item)), false);
-        self.wait(2 * BAND_S);
-        let report = |it: &mut Self, kind: &str, margin_s| {
-            let pointer = "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/LatestRestorableDateTime";
-            let describe = call("DescribeContinuousBackups", json!({ "TableName": source }));
-            it.about("latest restorable time", "PITR-CFG-014");
-            it.send(describe.bind(format!("{kind}_report{number}"), pointer));
-            it.define_seconds(
-                kind,
-                number,
-                &variable(&format!("{kind}_report"), number),
-                margin_s,
-            )
-        };
-        let earliest = report(self, "earliest", -BAND_S);
-        self.restore(Source::Latest(name), None, &Overrides::default());
-        let latest = report(self, "latest", INSTANT_S);
-        self.await_jobs();
-        let scan = |table: &str, comparator: &str, time: &str, expected| {
-            let input = json!({
-                "TableName": table,
-                "ConsistentRead": true,
-                "FilterExpression": format!("written_s = :written AND written_s {comparator} :reported"),
-                "ExpressionAttributeValues": { ":written": written, ":reported": { "N": time } },
-            });
-            pages("Scan", input, PAGES_OF_ITEMS, expected)
-        };
-        let mut due = scan(&source, "<", &earliest, None);
-        if let program::Action::Pages(it) = &mut due {
-            it.bind.insert(format!("due{number}"), String::new());
-        }
-        self.about("live table", "ITEM-024");
-        self.push(due);
-        let copy = self.target_name(None);
-        self.about(
-            "items at the reported latest restorable time",
-            REPORTED_TIME,
-        );
-        self.origin.path = Some(Path::PointInTime);
-        self.push(scan(&copy, ">", &latest, Some(json!([]))));
-        self.push(scan(
-            &copy,
-            "<",
-            &earliest,
-            Some(json!({ "$contains": variable("due", number) })),
-        ));
     }
 }

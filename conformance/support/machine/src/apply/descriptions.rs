@@ -66,7 +66,7 @@ impl Table {
         // The indexes that a copy inherits are compared with the reference model.
         let definition = &self.shape.definition;
         for index in definition.indexes.iter().filter(|_| self.is_created()) {
-            let mut input = definition.index_input(index);
+            let (mut input, mut capacity) = (index.input(), definition.index_capacity(index));
             if let Some(names) = input.pointer_mut("/Projection/NonKeyAttributes") {
                 *names = json!({ "$unordered": names });
             }
@@ -75,6 +75,10 @@ impl Table {
                 false => ("TABLE-011", "GlobalSecondaryIndexes"),
             };
             fields.push((clause, field, json!({ "$contains": [input] })));
+            if capacity != json!({}) {
+                capacity.set("IndexName", index.name);
+                fields.push(("TABLE-005", field, json!({ "$contains": [capacity] })));
+            }
         }
         let of_table = |(clause, field, it): (_, &str, _)| {
             ("DescribeTable", clause, json!({ "Table": { field: it } }))

@@ -203,6 +203,7 @@ impl Names {
             "$add" if second == "0" => first,
             "$add" if let Some(amount) = second.strip_prefix('-') => format!("{first} - {amount}"),
             "$add" => format!("{first} + {second}"),
+            "$number" => format!("float({first})"),
             "$replace" => format!("{first}.replace({second}, {third})"),
             // The whole seconds of a time.
             "$first"

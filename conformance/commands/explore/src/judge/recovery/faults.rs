@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use lookback_cases::case::fault::Fault;
+use lookback_cases::finding::Blamed;
 use lookback_cases::released::outline::by_step;
 
 use super::Finding;
@@ -41,7 +42,8 @@ impl Execution {
         // The twin that acquits the writes to a copy has had no fault, so it says nothing about the path.
         let origin = finding.step.and_then(|it| self.program.origin(it));
         if origin.is_some_and(|it| it.subject == LIVE_TABLE)
-            && finding.path.take().is_some()
+            && (finding.path.take().is_some()
+                || own.is_some_and(|it| it.blamed == Blamed::Unjudged))
             && let Some(cause) = finding.former_cause.take()
         {
             (finding.cause, finding.is_of_live_table) = (cause, true);

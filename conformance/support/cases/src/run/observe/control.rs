@@ -84,6 +84,7 @@ impl Controls {
             && (plan.reads_bulk_controls || !program.has_bulk_data());
         let mut transcript = Transcript::new(other_region, reads_first);
         transcript.omits = env.journal.omissions(takes_a_path);
+        transcript.has_faults = env.program.faults().next().is_some();
         let controls = Self {
             can_read,
             ..Self::default()

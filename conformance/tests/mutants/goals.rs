@@ -1,0 +1,173 @@
+//! For each kind of goal, a defect that shows only with its input. A program that aims at that goal alone has to find it, and has to
+//! pass on the model.
+
+use libtest_mimic::Trial;
+use lookback_cases::case::found::{FOUND, Found};
+use lookback_cases::program::Program;
+use lookback_cases::tier::Tier;
+use lookback_conformance::case::load;
+use lookback_conformance::run::{Options, Verdict, judge_program};
+use lookback_machine::{Goal, Group, Plan};
+use lookback_reproduce::{Failure, Limits, reproduce};
+
+use crate::model::unmodified;
+use crate::mutant::Layer;
+use crate::prelude::*;
+use crate::{runner, trial};
+
+const LATEST: &str =
+    "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/LatestRestorableDateTime";
+
+/// Each defect with its goal, the clause of its first finding, and the title of its shrunk case.
+fn rows() -> Vec<(Mutant, &'static str, &'static str, &'static str)> {
+    let reported_time = "the items at the reported latest restorable time";
+    let restores_present = mutant("latest-is-the-present", "")
+        .on("RestoreTableToPointInTime")
+        .without_members("RestoreDateTime")
+        .handles(|model, call| {
+            let time = model.now_s() - 1.0;
+            model.forward(
+                &call
+                    .without("UseLatestRestorableTime")
+                    .with("RestoreDateTime", time),
+            )
+        });
+    let reports_present = mutant("reports-no-lag", "")
+        .on("DescribeContinuousBackups")
+        .handles(|model, call| {
+            let mut reply = model.forward(&call);
+            if let Some(time) = reply.body.pointer_mut(LATEST) {
+                *time = (model.now_s() - 1.0).into();
+            }
+            reply
+        });
+    let keeps_rejected = mutant("rejected-period-disables-recovery", "")
+        .on("UpdateContinuousBackups")
+        .handles(|model, call| {
+            let reply = model.forward(&call);
+            if reply.is_error("ValidationException") {
+                model.update_pitr(call.table_name(), false);
+            }
+            reply
+        });
+    let clamps = mutant("export-of-the-future-takes-the-present", "")
+        .on("ExportTableToPointInTime")
+        .handles(
+            |model, call| match call.body.number("/ExportTime") > Some(model.now_s()) {
+                true => model.forward(&call.without("ExportTime")),
+                false => model.forward(&call),
+            },
+        );
+    let swaps = mutant("index-update-swaps-capacities", "").on("UpdateTable").edits_request(|body| {
+        if let Some(it) = body.pointer_mut("/GlobalSecondaryIndexUpdates/0/Update/ProvisionedThroughput") {
+            *it = json!({ "ReadCapacityUnits": it["WriteCapacityUnits"], "WriteCapacityUnits": it["ReadCapacityUnits"] });
+        }
+    });
+    let forwards = mutant("index-is-read-forwards", "")
+        .on("Query")
+        .with_members("IndexName")
+        .ignores("ScanIndexForward");
+    let one_page = mutant("exports-have-one-page", "")
+        .on("ListExports")
+        .hides("/NextToken");
+    vec![
+        (restores_present, reported_time, "PITR-RESTORE-008", ""),
+        (reports_present, reported_time, "PITR-RESTORE-008", ""),
+        (
+            keeps_rejected,
+            "UpdateContinuousBackups with a period for disabled recovery",
+            "PITR-CFG-015",
+            "",
+        ),
+        (
+            clamps,
+            "ExportTableToPointInTime with a time in the future",
+            "EXPORT-FULL-007",
+            "",
+        ),
+        (
+            swaps,
+            "UpdateTable/GlobalSecondaryIndexUpdates/Update/ProvisionedThroughput",
+            "TABLE-005",
+            "",
+        ),
+        (forwards, "a second page of Query", "ITEM-020", ""),
+        (
+            one_page,
+            "a second page of ListExports",
+            "EXPORT-API-010",
+            "",
+        ),
+    ]
+}
+
+async fn check(defect: &Mutant, goal: &str, clause: &str, title: &str) {
+    let mut others = Goal::all(&[], |_| true);
+    let goal = others
+        .extract_if(.., |it| it.to_string() == goal)
+        .next()
+        .unwrap();
+    let Layer::Model(behaviour) = &defect.layer else {
+        panic!("no mutant of the model")
+    };
+    let judge = async |behaviour, program: Program| {
+        judge_program(&*runner::model(behaviour), &program, 0, &Options::new())
+            .await
+            .unwrap()
+    };
+    let model = unmodified();
+    for seed in 0..20 {
+        let mut plan = Plan::of_turn(
+            seed,
+            if goal.group() == Group::Requests {
+                2
+            } else {
+                5
+            },
+            true,
+            &[],
+        );
+        plan.length = 4;
+        plan.prefer_others(&others);
+        let script = plan.script();
+        let mut file = script.case_file("A goal", "", "");
+        file[FOUND] = json!(Found::new("a goal".to_owned(), Tier::Data));
+        let case = load::of_file("recovery/0", file).unwrap();
+        assert_eq!(judge(&model, case.program()).await.verdict, Verdict::Pass);
+        let Some(findings) = judge(behaviour, case.program()).await.failure else {
+            continue;
+        };
+        let failure = Failure::all_of(&findings).remove(0);
+        assert_eq!(script.origins[failure.0.step.index.unwrap()].clause, clause);
+        let limits = Limits {
+            tries_max: 200,
+            has_movable_clock: true,
+            has_forced_clock: false,
+            stops: &|| false,
+            progress: &|_, _| {},
+        };
+        let shrunk = reproduce(&case, &failure, limits, async |it| {
+            Some(judge(behaviour, it).await)
+        })
+        .await
+        .unwrap();
+        assert_eq!(
+            (shrunk.title().as_str(), shrunk.deserves_test()),
+            (title, true),
+            "{}\n{}",
+            shrunk.story(None).text(None),
+            shrunk.outline()
+        );
+        return;
+    }
+    panic!("no program finds it");
+}
+
+pub fn trials() -> Vec<Trial> {
+    let trials = rows().into_iter().map(|(defect, goal, clause, title)| {
+        trial(format!("goals-{}", defect.name), move || {
+            runner::runtime().block_on(check(&defect, goal, clause, title))
+        })
+    });
+    trials.collect()
+}
