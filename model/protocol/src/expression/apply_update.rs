@@ -165,29 +165,13 @@ fn remove_members(
     members: &AttributeValue,
 ) -> Result<Write, OperandError> {
     use AttributeValue::{Bs, Ns, Ss};
-    let (remaining, empty) = match (current, members) {
-        (Ss(current), Ss(members)) => {
-            let remaining = current - members;
-            let empty = remaining.is_empty();
-            (Ss(remaining), empty)
-        }
-        (Ns(current), Ns(members)) => {
-            let remaining = current - members;
-            let empty = remaining.is_empty();
-            (Ns(remaining), empty)
-        }
-        (Bs(current), Bs(members)) => {
-            let remaining = current - members;
-            let empty = remaining.is_empty();
-            (Bs(remaining), empty)
-        }
+    let remaining = match (current, members) {
+        (Ss(all), Ss(gone)) => (!all.is_subset(gone)).then(|| Ss(all - gone)),
+        (Ns(all), Ns(gone)) => (!all.is_subset(gone)).then(|| Ns(all - gone)),
+        (Bs(all), Bs(gone)) => (!all.is_subset(gone)).then(|| Bs(all - gone)),
         _ => return Err(OperandError::Type),
     };
-    Ok(if empty {
-        Write::Remove
-    } else {
-        Write::Put(remaining)
-    })
+    Ok(remaining.map_or(Write::Remove, Write::Put))
 }
 
 /// The container and key that a path refers to.

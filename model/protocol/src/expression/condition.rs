@@ -68,6 +68,16 @@ struct Term<'a> {
     parenthesised: bool,
 }
 
+impl<'a> Term<'a> {
+    /// A term without parentheses.
+    fn bare(node: Node<'a>) -> Self {
+        Self {
+            node,
+            parenthesised: false,
+        }
+    }
+}
+
 enum Node<'a> {
     Operand(Operand<'a>),
     Condition(Condition<'a>),
@@ -125,10 +135,7 @@ impl<'a> Parser<'a, '_> {
             } else {
                 Condition::Or(both)
             };
-            left = Term {
-                node: Node::Condition(joined),
-                parenthesised: false,
-            };
+            left = Term::bare(Node::Condition(joined));
         }
     }
 
@@ -142,18 +149,12 @@ impl<'a> Parser<'a, '_> {
         let term = if self.at(b'(') {
             self.parentheses()?
         } else {
-            Term {
-                node: self.primary()?,
-                parenthesised: false,
-            }
+            Term::bare(self.primary()?)
         };
         let mut term = self.comparison(term)?;
         for _ in 0..negations {
             let inner = self.as_condition(term)?;
-            term = Term {
-                node: Node::Condition(Condition::Not(Box::new(inner))),
-                parenthesised: false,
-            };
+            term = Term::bare(Node::Condition(Condition::Not(Box::new(inner))));
         }
         Ok(term)
     }
@@ -162,17 +163,12 @@ impl<'a> Parser<'a, '_> {
     fn parentheses(&mut self) -> Result<Term<'a>, ServiceError> {
         self.depth += 1;
         if self.depth > PARENTHESES_MAX {
-            return Err(self
-                .kind
-                .validation_error("The expression has redundant parentheses;"));
+            return Err(self.kind.validation_error(functions::REDUNDANT_PARENTHESES));
         }
         self.expect(b'(')?;
         let inner = self.terms(Precedence::Or)?;
         if inner.parenthesised {
-            self.record_error(
-                ErrorClass::Parentheses,
-                "The expression has redundant parentheses;",
-            );
+            self.record_redundant_parentheses();
         }
         self.expect(b')')?;
         self.depth -= 1;
@@ -212,10 +208,7 @@ impl<'a> Parser<'a, '_> {
         } else {
             Condition::In(left, self.in_operands()?)
         };
-        Ok(Term {
-            node: Node::Condition(condition),
-            parenthesised: false,
-        })
+        Ok(Term::bare(Node::Condition(condition)))
     }
 
     /// Reads the list after IN.
@@ -248,10 +241,7 @@ impl<'a> Parser<'a, '_> {
             parentheses += 1;
         }
         if parentheses > 1 {
-            self.record_error(
-                ErrorClass::Parentheses,
-                "The expression has redundant parentheses;",
-            );
+            self.record_redundant_parentheses();
         }
         let node = self.primary()?;
         for _ in 0..parentheses {
@@ -282,9 +272,7 @@ impl<'a> Parser<'a, '_> {
         self.count_operator()?;
         self.depth += 1;
         if self.depth > PARENTHESES_MAX {
-            return Err(self
-                .kind
-                .validation_error("The expression has redundant parentheses;"));
+            return Err(self.kind.validation_error(functions::REDUNDANT_PARENTHESES));
         }
         self.advance();
         let operands = self.arguments()?;
@@ -300,10 +288,7 @@ impl<'a> Parser<'a, '_> {
         match term.node {
             Node::Condition(condition) | Node::Function(_, condition) => Ok(condition),
             Node::Operand(Operand::Size(operand)) => {
-                self.record_error(
-                    ErrorClass::MisusedFunction,
-                    functions::misused_function_message("size"),
-                );
+                self.record_misused_function("size");
                 // A dummy condition, so that parsing can continue.
                 Ok(Condition::Type(*operand, ""))
             }
@@ -316,10 +301,7 @@ impl<'a> Parser<'a, '_> {
         match node {
             Node::Operand(operand) => operand,
             Node::Function(name, _) => {
-                self.record_error(
-                    ErrorClass::MisusedFunction,
-                    functions::misused_function_message(name),
-                );
+                self.record_misused_function(name);
                 Operand::Path(Path::attribute(name))
             }
             // Unreachable: callers never pass a condition here.

@@ -10,9 +10,52 @@ pub(super) enum Call<'a> {
     Operand(Operand<'a>),
 }
 
-/// The error message for a function in a position where it is not allowed.
-pub(super) fn misused_function_message(name: &str) -> String {
-    format!("The function is not allowed to be used this way in an expression; function: {name}")
+/// The message for too many parentheses.
+pub(super) const REDUNDANT_PARENTHESES: &str = "The expression has redundant parentheses;";
+
+/// The errors that conditions and updates have in common.
+impl Parser<'_, '_> {
+    pub(super) fn record_redundant_parentheses(&mut self) {
+        self.record_error(ErrorClass::Parentheses, REDUNDANT_PARENTHESES);
+    }
+
+    /// A function is in a position where it is not allowed.
+    pub(super) fn record_misused_function(&mut self, name: &str) {
+        self.record_error(
+            ErrorClass::MisusedFunction,
+            format_args!(
+                "The function is not allowed to be used this way in an expression; function: {name}"
+            ),
+        );
+    }
+
+    pub(super) fn record_wrong_operand_count(&mut self, name: &str, count: usize) {
+        self.record_error(
+            ErrorClass::Operands,
+            format_args!(
+                "Incorrect number of operands for operator or function; operator or function: {name}, \
+                 number of operands: {count}"
+            ),
+        );
+    }
+
+    pub(super) fn record_missing_path(&mut self, name: &str) {
+        self.record_error(
+            ErrorClass::Operands,
+            format_args!(
+                "Operator or function requires a document path; operator or function: {name}"
+            ),
+        );
+    }
+
+    pub(super) fn record_wrong_type(&mut self, operator: &str, kind: &str) {
+        self.record_error(
+            ErrorClass::Operands,
+            format_args!(
+                "Incorrect operand type for operator or function; operator or function: {operator}, operand type: {kind}"
+            ),
+        );
+    }
 }
 
 /// The number of operands of a function that is allowed in conditions; `None` for any other name.
@@ -44,14 +87,7 @@ pub(super) fn call<'a>(
         return dummy_call(operands);
     };
     if operands.len() != expected_count {
-        parser.record_error(
-            ErrorClass::Operands,
-            format_args!(
-                "Incorrect number of operands for operator or function; operator or function: {name}, \
-                 number of operands: {}",
-                operands.len()
-            ),
-        );
+        parser.record_wrong_operand_count(name, operands.len());
         // `size` must stay an operand. A dummy condition in its place would be reported as a misused function, which
         // takes precedence over the wrong operand count.
         if name != "size" {
@@ -62,7 +98,7 @@ pub(super) fn call<'a>(
     match (name, operands.next(), operands.next()) {
         ("size", Some(operand), _) => {
             if let Some(kind @ ("N" | "BOOL" | "NULL")) = literal_type(&operand) {
-                record_wrong_type(parser, name, kind);
+                parser.record_wrong_type(name, kind);
             }
             Call::Operand(Operand::Size(Box::new(operand)))
         }
@@ -73,12 +109,7 @@ pub(super) fn call<'a>(
             Call::Condition(Condition::NotExists(path))
         }
         ("attribute_exists" | "attribute_not_exists", Some(operand), _) => {
-            parser.record_error(
-                ErrorClass::Operands,
-                format_args!(
-                    "Operator or function requires a document path; operator or function: {name}"
-                ),
-            );
+            parser.record_missing_path(name);
             dummy_call(vec![operand])
         }
         ("begins_with", Some(value), Some(prefix)) => {
@@ -86,7 +117,7 @@ pub(super) fn call<'a>(
             for operand in [&value, &prefix] {
                 if let Some(kind) = literal_type(operand).filter(|kind| !matches!(*kind, "S" | "B"))
                 {
-                    record_wrong_type(parser, name, kind);
+                    parser.record_wrong_type(name, kind);
                 }
             }
             Call::Condition(Condition::BeginsWith(value, prefix))
@@ -119,11 +150,8 @@ fn attribute_type<'a>(
             Call::Condition(Condition::Type(operand, descriptor))
         }
         other => {
-            record_wrong_type(
-                parser,
-                "attribute_type",
-                literal_type(&other).unwrap_or("{NS,SS,L,BS,N,M,B,BOOL,NULL,S}"),
-            );
+            let kind = literal_type(&other).unwrap_or("{NS,SS,L,BS,N,M,B,BOOL,NULL,S}");
+            parser.record_wrong_type("attribute_type", kind);
             dummy_call(vec![operand])
         }
     }
@@ -177,7 +205,7 @@ fn check_ordered<'o, 'a: 'o>(
 ) {
     for operand in operands {
         if let Some(kind) = literal_type(operand).filter(|kind| !matches!(*kind, "S" | "N" | "B")) {
-            record_wrong_type(parser, operator, kind);
+            parser.record_wrong_type(operator, kind);
         }
     }
 }
@@ -200,15 +228,6 @@ fn check_distinct<'a>(
             ),
         );
     }
-}
-
-fn record_wrong_type(parser: &mut Parser<'_, '_>, operator: &str, kind: &str) {
-    parser.record_error(
-        ErrorClass::Operands,
-        format_args!(
-            "Incorrect operand type for operator or function; operator or function: {operator}, operand type: {kind}"
-        ),
-    );
 }
 
 /// The type of an operand that does not depend on an item.

@@ -33,9 +33,7 @@ impl<'a> Placeholders<'a> {
         Ok(Self {
             names,
             values,
-            used_names: Vec::new(),
-            used_values: Vec::new(),
-            prefixes_error_count: false,
+            ..Self::none()
         })
     }
 

@@ -9,7 +9,6 @@
 //! ```
 
 use super::ExpressionKind;
-use super::functions::misused_function_message;
 use super::lexer::TokenKind;
 use super::parser::{ErrorClass, Parser};
 use super::path::{Path, check_disjoint};
@@ -286,13 +285,7 @@ impl<'a> Parser<'a, '_> {
         let mut operands = operands.into_iter();
         let (Some(first), Some(second), None) = (operands.next(), operands.next(), operands.next())
         else {
-            self.record_error(
-                ErrorClass::Operands,
-                format_args!(
-                    "Incorrect number of operands for operator or function; operator or function: {name}, \
-                     number of operands: {count}"
-                ),
-            );
+            self.record_wrong_operand_count(name, count);
             return Ok(SetOperand::Path(Path::attribute(name)));
         };
         match (name, first) {
@@ -301,10 +294,7 @@ impl<'a> Parser<'a, '_> {
                 Ok(SetOperand::IfNotExists(path, Box::new(second)))
             }
             ("if_not_exists", _) => {
-                self.record_error(
-                    ErrorClass::Operands,
-                    format_args!("Operator or function requires a document path; operator or function: {name}"),
-                );
+                self.record_missing_path(name);
                 Ok(second)
             }
             (_, first) => {
@@ -314,13 +304,6 @@ impl<'a> Parser<'a, '_> {
                 Ok(SetOperand::ListAppend(Box::new([first, second])))
             }
         }
-    }
-
-    fn record_redundant_parentheses(&mut self) {
-        self.record_error(
-            ErrorClass::Parentheses,
-            "The expression has redundant parentheses;",
-        );
     }
 
     /// Records an error for a literal that is not of `expected_type`, or for a nested `list_append` (AWS record 13.5
@@ -333,22 +316,11 @@ impl<'a> Parser<'a, '_> {
     ) {
         let kind = match operand {
             SetOperand::Value(value) => value.descriptor(),
-            SetOperand::ListAppend(_) => {
-                return self.record_error(
-                    ErrorClass::MisusedFunction,
-                    misused_function_message("list_append"),
-                );
-            }
+            SetOperand::ListAppend(_) => return self.record_misused_function("list_append"),
             SetOperand::Path(_) | SetOperand::IfNotExists(..) => return,
         };
         if expected_type.is_some_and(|expected_type| kind != expected_type) {
-            self.record_error(
-                ErrorClass::Operands,
-                format_args!(
-                    "Incorrect operand type for operator or function; operator or function: {operator}, \
-                     operand type: {kind}"
-                ),
-            );
+            self.record_wrong_type(operator, kind);
         }
     }
 

@@ -1,6 +1,6 @@
 //! Serializes validated attribute values directly to JSON, for responses.
 
-use serde::ser::{Serialize, SerializeMap, SerializeSeq, Serializer};
+use serde::ser::{Serialize, SerializeMap, Serializer};
 
 use super::value::Base64Bytes;
 use crate::number::Number;
@@ -38,11 +38,7 @@ pub(super) struct AttributeMap<'a>(pub(super) &'a Attributes);
 
 impl Serialize for AttributeMap<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let mut map = serializer.serialize_map(Some(self.0.len()))?;
-        for (name, value) in self.0.iter() {
-            map.serialize_entry(name, value)?;
-        }
-        map.end()
+        serializer.collect_map(self.0.iter())
     }
 }
 
@@ -67,10 +63,6 @@ struct IterArray<F>(F);
 
 impl<F: Fn() -> I, I: Iterator<Item: Serialize>> Serialize for IterArray<F> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let mut list = serializer.serialize_seq(None)?;
-        for element in (self.0)() {
-            list.serialize_element(&element)?;
-        }
-        list.end()
+        serializer.collect_seq((self.0)())
     }
 }
