@@ -11,6 +11,7 @@ use lookback_protocol::time::{DAY_US, SECOND_US};
 use crate::promises::rate_limits::Throttling;
 use crate::service::{Call, Service};
 use crate::table::{Status, Table};
+use crate::tenant::Tenant;
 
 /// The maximum number of concurrent table operations: creations, updates, deletions and restores (RATE-012).
 const TABLE_OPERATIONS_MAX: usize = 500;
@@ -46,6 +47,12 @@ pub(crate) enum TableOperation {
     Change,
 }
 
+/// The caller's resources, if the documented quotas are enforced.
+fn limited_tenant<'s>(service: &'s Service, call: &Call<'_>) -> Option<&'s Tenant> {
+    let tenant = service.tenants.get(call.caller);
+    tenant.filter(|_| service.throttling() == Throttling::Documented)
+}
+
 /// Checks that one more table operation may begin (RATE-012).
 ///
 /// # Errors
@@ -55,10 +62,7 @@ pub(crate) fn check_table_quotas(
     call: &Call<'_>,
     operation: TableOperation,
 ) -> Result<(), ServiceError> {
-    if service.throttling() != Throttling::Documented {
-        return Ok(());
-    }
-    let Some(tenant) = service.tenants.get(call.caller) else {
+    let Some(tenant) = limited_tenant(service, call) else {
         return Ok(());
     };
     let count = |predicate: &dyn Fn(&Table) -> bool| {
@@ -95,10 +99,7 @@ pub(crate) fn check_table_quotas(
 /// # Errors
 /// LimitExceededException.
 pub(crate) fn check_export_quota(service: &Service, call: &Call<'_>) -> Result<(), ServiceError> {
-    if service.throttling() != Throttling::Documented {
-        return Ok(());
-    }
-    let tenant = service.tenants.get(call.caller);
+    let tenant = limited_tenant(service, call);
     if tenant.is_none_or(|tenant| tenant.exports.running_count() < EXPORTS_MAX) {
         return Ok(());
     }
@@ -112,10 +113,7 @@ pub(crate) fn check_export_quota(service: &Service, call: &Call<'_>) -> Result<(
 /// # Errors
 /// LimitExceededException.
 pub(crate) fn check_import_quota(service: &Service, call: &Call<'_>) -> Result<(), ServiceError> {
-    if service.throttling() != Throttling::Documented {
-        return Ok(());
-    }
-    let tenant = service.tenants.get(call.caller);
+    let tenant = limited_tenant(service, call);
     if tenant.is_none_or(|tenant| tenant.imports.running_count(call.now_us) < IMPORTS_MAX) {
         return Ok(());
     }

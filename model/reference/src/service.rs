@@ -223,6 +223,12 @@ impl Service {
         if self.answers_in_part { 1 } else { limit }
     }
 
+    /// Like [`Self::page_size`], for the limit in a request, which is `default` if it is absent.
+    pub(crate) fn page_limit(&self, limit: Option<i32>, default: usize) -> usize {
+        let limit = limit.and_then(|limit| usize::try_from(limit).ok());
+        self.page_size(limit.unwrap_or(default))
+    }
+
     /// Why the export or import that is being accepted is going to fail, if it is to be carried out only in part.
     pub(crate) fn forced_failure(&self) -> Option<Failure> {
         self.answers_in_part.then(Failure::access_denied)

@@ -13,6 +13,17 @@ pub struct Guard<'a> {
     pub item_on_failure: bool,
 }
 
+impl<'a> Guard<'a> {
+    /// `on_failure` is the parameter ReturnValuesOnConditionCheckFailure.
+    #[doc(hidden)]
+    pub fn new(condition: &'a Option<Condition<'a>>, on_failure: &Option<String>) -> Self {
+        Self {
+            condition: condition.as_ref(),
+            item_on_failure: on_failure.as_deref() == Some("ALL_OLD"),
+        }
+    }
+}
+
 impl Guard<'_> {
     /// Evaluates the condition against the existing item.
     ///

@@ -21,6 +21,13 @@ pub enum ReturnValues {
 }
 
 impl ReturnValues {
+    /// Parses the parameter of a request. Unknown values are rejected earlier, by the validation against the API model.
+    #[doc(hidden)]
+    pub fn of_request(name: &Option<String>) -> Self {
+        let name = name.as_deref();
+        name.and_then(Self::from_name).unwrap_or_default()
+    }
+
     /// The value with this name on the wire.
     pub fn from_name(name: &str) -> Option<Self> {
         Some(match name {

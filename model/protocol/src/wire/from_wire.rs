@@ -1,6 +1,6 @@
 //! Validates the attribute values of a request and converts them to [`AttributeValue`]s (ITEM-001, -007..010).
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -21,6 +21,15 @@ const NAME_BYTES_MAX: usize = 65_535;
 /// is invalid (see [`WireValue::into_value`]).
 pub fn item_from_wire(item: WireItem) -> Result<Item, ServiceError> {
     convert_attributes(item, 1)
+}
+
+/// Validates ExpressionAttributeValues.
+pub fn values_from_wire(
+    values: Option<WireItem>,
+) -> Result<Option<BTreeMap<String, AttributeValue>>, ServiceError> {
+    let validate = |(name, value): (String, WireValue)| Ok((name, value.into_value()?));
+    let values = values.map(|values| values.into_iter().map(validate).collect());
+    values.transpose()
 }
 
 impl WireValue {

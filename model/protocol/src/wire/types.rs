@@ -13,3 +13,15 @@ use super::structure::{self, Structure};
 use super::{AnswerItem, Timestamp, WireItem, WireValue};
 
 include!(concat!(env!("OUT_DIR"), "/types.rs"));
+
+impl TransactWriteItem {
+    /// The table of its action; `None` if it has no action.
+    #[doc(hidden)]
+    pub fn table_name(&self) -> Option<&str> {
+        let put = self.put.as_ref().map(|it| &*it.table_name);
+        let update = self.update.as_ref().map(|it| &*it.table_name);
+        let delete = self.delete.as_ref().map(|it| &*it.table_name);
+        let check = self.condition_check.as_ref().map(|it| &*it.table_name);
+        put.or(update).or(delete).or(check)
+    }
+}

@@ -200,12 +200,8 @@ impl RestoreJob {
             .as_ref()
             .ok_or("Cannot find recovery point")?;
         let overrides = Overrides {
-            billing: None,
-            throughput: None,
-            on_demand: None,
-            global_indexes: None,
-            local_indexes: None,
             encryption: self.encryption.as_ref(),
+            ..Overrides::default()
         };
         let started = restored_definition(&content.definition, &overrides, call.caller).and_then(
             |definition| {

@@ -115,12 +115,7 @@ pub(crate) fn list(
         .map(|name| table_name(name, "tableName", call.caller))
         .transpose()?;
     let page_tokens = NextTokens::new(service.choices.seed, "ListContributorInsights");
-    let start = input
-        .next_token
-        .as_deref()
-        .map(|token| page_tokens.decode(token))
-        .transpose()?
-        .unwrap_or_default();
+    let start = page_tokens.start(&input.next_token)?.unwrap_or_default();
     let limit = match input.max_results {
         None | Some(0) => DEFAULT_PAGE_SIZE,
         Some(limit) => usize::try_from(limit)

@@ -1,7 +1,7 @@
 //! DeleteItem (ITEM-012).
 
 use lookback_protocol::error::ServiceError;
-use lookback_protocol::item_op::{Guard, delete};
+use lookback_protocol::item_op::{Guard, ReturnValues, delete};
 use lookback_protocol::wire::AnswerItem;
 use lookback_protocol::wire::item::{DeleteItemInput, DeleteItemOutput};
 
@@ -15,13 +15,14 @@ pub(crate) fn delete_item(
 ) -> Result<DeleteItemOutput, ServiceError> {
     let condition_text = input.condition_expression.as_deref();
     let names = input.expression_attribute_names.as_ref();
+    let return_values = ReturnValues::of_request(&input.return_values);
     let parameters = PutOrDeleteParameters {
         condition: condition_text,
         names,
         values: input.expression_attribute_values,
         expected: input.expected,
         conditional_operator: input.conditional_operator,
-        return_values: input.return_values.as_deref(),
+        return_values,
     };
     let (key_attributes, options) =
         PutOrDeleteOptions::parse(input.key, parameters).map_err(ServiceError::with_error_count)?;
@@ -36,20 +37,13 @@ pub(crate) fn delete_item(
     let target = TargetTable::find(service, call, &input.table_name)?;
     let key = delete::admit(&target.rules, &key_attributes)?;
     let existing = target.get(service, &key);
-    let guard = Guard {
-        condition: condition.as_ref(),
-        item_on_failure: input.return_values_on_condition_check_failure.as_deref()
-            == Some("ALL_OLD"),
-    };
+    let guard = Guard::new(&condition, &input.return_values_on_condition_check_failure);
     if delete::apply(existing.as_deref(), guard)? {
         target.commit(service, &key, None);
     }
-    let attributes = options
-        .return_values
-        .of_replaced(existing.as_deref())
-        .map(AnswerItem::from);
+    let attributes = return_values.of_replaced(existing.as_deref());
     Ok(DeleteItemOutput {
-        attributes,
+        attributes: attributes.map(AnswerItem::from),
         consumed_capacity: requested_metrics.consumed_capacity(
             &target,
             &input.table_name,

@@ -7,9 +7,9 @@ use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::wire::export::{
     ExportTableToPointInTimeInput, ExportTableToPointInTimeOutput,
 };
+use lookback_protocol::wire::values_from_wire;
 
 use super::export_period::{ExportScope, export_scope};
-use super::item_call::values_from_wire;
 use super::resource_by_arn::TableReference;
 use super::restore_table_to_point_in_time::recovery_disabled_error;
 use crate::calendar::{truncate_to_milliseconds, truncate_to_seconds};

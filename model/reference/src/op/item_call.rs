@@ -13,7 +13,7 @@ use lookback_protocol::key::Key;
 use lookback_protocol::value::{AttributeValue, ITEM_SIZE_BYTES_MAX, Item, item_size_bytes};
 use lookback_protocol::wire::capacity::{ConsumedCapacity, ItemCollectionMetrics};
 use lookback_protocol::wire::legacy::ExpectedAttributeValue;
-use lookback_protocol::wire::{WireItem, item_from_wire};
+use lookback_protocol::wire::{WireItem, item_from_wire, values_from_wire};
 
 use super::capacity::{CapacityDetail, Consumption, RequestKind};
 use super::item_collection::{self, local_entries_size_bytes};
@@ -192,18 +192,6 @@ pub(super) fn validate_write_values(
     Ok(values)
 }
 
-/// Validates ExpressionAttributeValues.
-pub(super) fn values_from_wire(
-    values: Option<WireItem>,
-) -> Result<Option<BTreeMap<String, AttributeValue>>, ServiceError> {
-    let validate = |values: WireItem| {
-        let values = values.into_iter();
-        let values = values.map(|(name, value)| Ok((name, value.into_value()?)));
-        values.collect()
-    };
-    values.map(validate).transpose()
-}
-
 /// Rejects ExpressionAttributeNames and ExpressionAttributeValues in a request that has no expression. This precedes
 /// the validation of its other parameters (record 10.32).
 pub(super) fn reject_unused_placeholders(
@@ -225,8 +213,6 @@ pub(super) fn condition<'a>(
 
 /// The validated options of PutItem and DeleteItem.
 pub(super) struct PutOrDeleteOptions {
-    /// The ReturnValues parameter.
-    pub return_values: ReturnValues,
     /// The legacy Expected parameter.
     expected: LegacyWrite,
     values: Option<BTreeMap<String, AttributeValue>>,
@@ -239,7 +225,7 @@ pub(super) struct PutOrDeleteParameters<'a> {
     pub values: Option<WireItem>,
     pub expected: Option<BTreeMap<String, ExpectedAttributeValue>>,
     pub conditional_operator: Option<String>,
-    pub return_values: Option<&'a str>,
+    pub return_values: ReturnValues,
 }
 
 impl PutOrDeleteOptions {
@@ -259,15 +245,9 @@ impl PutOrDeleteOptions {
             ..WriteParameters::default()
         };
         let expected = legacy.read(None, parameters.condition)?;
-        let return_values = return_values(parameters.return_values);
-        return_values.check_put_or_delete()?;
+        parameters.return_values.check_put_or_delete()?;
         let values = validate_write_values(names, parameters.values)?;
-        let options = Self {
-            return_values,
-            expected,
-            values,
-        };
-        Ok((item_from_wire(item_or_key)?, options))
+        Ok((item_from_wire(item_or_key)?, Self { expected, values }))
     }
 
     /// The condition from ConditionExpression or from the legacy Expected.
@@ -304,9 +284,4 @@ pub(super) fn parse_projection<'a>(
     let projection = Projection::parse(text, &mut placeholders)?;
     placeholders.finish()?;
     Ok(Some(projection))
-}
-
-/// Parses ReturnValues. Unknown values were already rejected when the request was validated against the API model.
-pub(super) fn return_values(name: Option<&str>) -> ReturnValues {
-    name.and_then(ReturnValues::from_name).unwrap_or_default()
 }

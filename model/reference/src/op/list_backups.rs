@@ -49,10 +49,7 @@ pub(crate) fn list_backups(
         from: start_bound(start, lower_us),
         to: end_bound(upper_us),
     };
-    let limit = input
-        .limit
-        .map_or(PAGE_MAX, |limit| usize::try_from(limit).unwrap_or(PAGE_MAX));
-    let limit = service.page_size(limit);
+    let limit = service.page_limit(input.limit, PAGE_MAX);
     let tenant = service.tenant(call.caller);
     let mut found = tenant
         .listing
@@ -64,11 +61,7 @@ pub(crate) fn list_backups(
         .map(|backup| backup.summary(call.now_us))
         .collect();
     // A page that ends with the last match has no cursor (LIST-BACKUPS-014).
-    let has_more = found.next().is_some();
-    let last = page
-        .last()
-        .and_then(|summary| summary.backup_arn.clone())
-        .filter(|_| has_more);
+    let last = found.next().and_then(|_| page.last()?.backup_arn.clone());
     Ok(ListBackupsOutput {
         backup_summaries: Some(page),
         last_evaluated_backup_arn: last,

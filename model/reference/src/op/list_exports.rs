@@ -22,15 +22,8 @@ pub(crate) fn list_exports(
         .map(|arn| TableReference::parse(arn, call.caller))
         .transpose()?;
     let tokens = NextTokens::new(service.choices.seed, "ListExports");
-    let start_after_arn = input.next_token.as_deref();
-    let start_after_arn = start_after_arn
-        .map(|token| tokens.decode(token))
-        .transpose()?;
-    let limit = input
-        .max_results
-        .and_then(|max_results| usize::try_from(max_results).ok())
-        .unwrap_or(PAGE_SIZE_DEFAULT);
-    let limit = service.page_size(limit);
+    let start_after_arn = tokens.start(&input.next_token)?;
+    let limit = service.page_limit(input.max_results, PAGE_SIZE_DEFAULT);
     let tenant = service.tenant(call.caller);
     // Exports of an earlier table with the same name are not listed (EXPORT-API-016, SURVIVAL-009).
     let table_arn_and_id = match &table {
@@ -48,23 +41,15 @@ pub(crate) fn list_exports(
     };
     let belongs_to_table =
         |export: &&Export| table_arn_and_id.is_none_or(|(_, id)| export.table_id == id);
-    let mut found = tenant
+    let found = tenant
         .exports
         .iter_descending(
             start_after_arn.as_deref(),
             table_arn_and_id.map(|(arn, _)| arn),
         )
         .filter(belongs_to_table);
-    let mut last_arn = None;
-    let summaries = found.by_ref().take(limit).map(|export| {
-        last_arn = Some(export.arn.as_str());
-        export.summary()
-    });
-    let summaries: Vec<ExportSummary> = summaries.collect();
-    // A page that ends with the last export has no token (EXPORT-API-014).
-    let has_more = found.next().is_some();
-    let next = last_arn.filter(|_| has_more).map(|arn| tokens.encode(arn));
-    Ok(page(summaries, next))
+    let (exports, next) = tokens.page(found, limit, |export| &export.arn);
+    Ok(page(exports.iter().map(|it| it.summary()).collect(), next))
 }
 
 fn page(summaries: Vec<ExportSummary>, next_token: Option<String>) -> ListExportsOutput {

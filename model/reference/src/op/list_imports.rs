@@ -1,7 +1,7 @@
 //! ListImports (IMPORT-043). Imports remain listed after their table is deleted (SURVIVAL-010).
 
 use lookback_protocol::error::ServiceError;
-use lookback_protocol::wire::import::{ImportSummary, ListImportsInput, ListImportsOutput};
+use lookback_protocol::wire::import::{ListImportsInput, ListImportsOutput};
 
 use super::next_token::NextTokens;
 use super::resource_by_arn::TableReference;
@@ -22,15 +22,8 @@ pub(crate) fn list_imports(
         .map(|arn| TableReference::parse(arn, call.caller))
         .transpose()?;
     let tokens = NextTokens::new(service.choices.seed, "ListImports");
-    let start_after_arn = input.next_token.as_deref();
-    let start_after_arn = start_after_arn
-        .map(|token| tokens.decode(token))
-        .transpose()?;
-    let limit = input
-        .page_size
-        .and_then(|page_size| usize::try_from(page_size).ok())
-        .unwrap_or(PAGE_SIZE_DEFAULT);
-    let limit = service.page_size(limit);
+    let start_after_arn = tokens.start(&input.next_token)?;
+    let limit = service.page_limit(input.page_size, PAGE_SIZE_DEFAULT);
     let has_prefixes = service.choices.lists_import_prefixes();
     let imports = &service.tenant(call.caller).imports;
     let belongs_to_table = |import: &&Import| {
@@ -38,18 +31,13 @@ pub(crate) fn list_imports(
             table.in_caller_region && import.table_arn == table_arn(call.caller, table.name)
         })
     };
-    let mut found = imports
+    let found = imports
         .iter_descending(start_after_arn.as_deref())
         .filter(belongs_to_table);
-    let mut last_arn = None;
-    let summaries = found.by_ref().take(limit).map(|import| {
-        last_arn = Some(import.arn.as_str());
-        import.summary(call.now_us, has_prefixes)
-    });
-    let summaries: Vec<ImportSummary> = summaries.collect();
-    let has_more = found.next().is_some();
+    let (page, next_token) = tokens.page(found, limit, |import| &import.arn);
+    let summaries = page.iter().map(|it| it.summary(call.now_us, has_prefixes));
     Ok(ListImportsOutput {
-        next_token: last_arn.filter(|_| has_more).map(|arn| tokens.encode(arn)),
-        import_summary_list: Some(summaries),
+        next_token,
+        import_summary_list: Some(summaries.collect()),
     })
 }

@@ -15,10 +15,7 @@ pub(crate) fn list_tables(
     call: &Call<'_>,
     input: &ListTablesInput,
 ) -> Result<ListTablesOutput, ServiceError> {
-    let limit = input
-        .limit
-        .map_or(PAGE_MAX, |limit| usize::try_from(limit).unwrap_or(PAGE_MAX));
-    let limit = service.page_size(limit);
+    let limit = service.page_limit(input.limit, PAGE_MAX);
     let start = input
         .exclusive_start_table_name
         .as_deref()

@@ -45,6 +45,24 @@ impl NextTokens {
         })
     }
 
+    /// Where a listing resumes, if its request has a token.
+    pub fn start(&self, token: &Option<String>) -> Result<Option<String>, ServiceError> {
+        token.as_ref().map(|token| self.decode(token)).transpose()
+    }
+
+    /// The first `limit` entries, and a token unless they include the last one (EXPORT-API-014).
+    pub fn page<'e, E>(
+        &self,
+        mut entries: impl Iterator<Item = &'e E>,
+        limit: usize,
+        arn: fn(&E) -> &str,
+    ) -> (Vec<&'e E>, Option<String>) {
+        let page = Vec::from_iter(entries.by_ref().take(limit));
+        let last = entries.next().and(page.last());
+        let token = last.map(|last| self.encode(arn(last)));
+        (page, token)
+    }
+
     fn try_decode(&self, token: &str) -> Option<String> {
         let bytes = token.as_bytes().chunks(2).map(|digits| {
             let digits = std::str::from_utf8(digits).ok()?;

@@ -11,7 +11,6 @@ use lookback_protocol::wire::AnswerItem;
 use lookback_protocol::wire::capacity::ConsumedCapacity;
 
 use super::capacity::{CapacityDetail, Consumption, ReadMode, RequestKind, entry_size_bytes};
-use crate::service::Service;
 use crate::table::{Definition, Index};
 
 /// The page size limit. The item that exceeds it is the last one of the page.
@@ -226,6 +225,7 @@ impl<'a> Filtering<'a> {
     }
 }
 
+#[derive(Default)]
 pub(super) struct Page {
     /// `None` when only the count was asked for.
     pub items: Option<Vec<AnswerItem>>,
@@ -247,12 +247,6 @@ pub(super) struct CapacityOptions<'a> {
     pub partitions: u8,
 }
 
-/// How many items a page may evaluate, given the request's Limit.
-pub(super) fn page_limit(service: &Service, limit: Option<i32>) -> usize {
-    let limit = limit.and_then(|limit| usize::try_from(limit).ok());
-    service.page_size(limit.unwrap_or(usize::MAX))
-}
-
 /// Reads a page: `limit` counts items before the filter (ITEM-022).
 pub(super) fn read_page<'s>(
     items: impl Iterator<Item = &'s Arc<Item>>,
@@ -262,13 +256,7 @@ pub(super) fn read_page<'s>(
     limit: usize,
     capacity: &CapacityOptions<'_>,
 ) -> Page {
-    let mut page = Page {
-        items: None,
-        count: 0,
-        scanned_count: 0,
-        consumed_capacity: None,
-        last_evaluated_key: None,
-    };
+    let mut page = Page::default();
     let projected = source.projected_names();
     // A filter sees only the index's projected attributes.
     let filter_projection = projected.clone().filter(|_| filter.is_some());

@@ -17,13 +17,14 @@ pub(crate) fn put_item(
 ) -> Result<PutItemOutput, ServiceError> {
     let condition_text = input.condition_expression.as_deref();
     let names = input.expression_attribute_names.as_ref();
+    let return_values = ReturnValues::of_request(&input.return_values);
     let parameters = PutOrDeleteParameters {
         condition: condition_text,
         names,
         values: input.expression_attribute_values,
         expected: input.expected,
         conditional_operator: input.conditional_operator,
-        return_values: input.return_values.as_deref(),
+        return_values,
     };
     let (item, options) = PutOrDeleteOptions::parse(input.item, parameters)
         .map_err(ServiceError::with_error_count)?;
@@ -40,26 +41,19 @@ pub(crate) fn put_item(
     target.check_size_with_local_indexes(&item, TOO_LARGE)?;
     // Skip the lookup when nothing depends on the previous item.
     let existing = if condition.is_some()
-        || options.return_values != ReturnValues::None
+        || return_values != ReturnValues::None
         || requested_metrics.needs_previous_item()
     {
         target.get(service, &key)
     } else {
         None
     };
-    let guard = Guard {
-        condition: condition.as_ref(),
-        item_on_failure: input.return_values_on_condition_check_failure.as_deref()
-            == Some("ALL_OLD"),
-    };
+    let guard = Guard::new(&condition, &input.return_values_on_condition_check_failure);
     let item = Arc::new(put::apply(existing.as_deref(), item, guard)?);
     target.commit(service, &key, Some(Arc::clone(&item)));
-    let attributes = options
-        .return_values
-        .of_replaced(existing.as_deref())
-        .map(AnswerItem::from);
+    let attributes = return_values.of_replaced(existing.as_deref());
     Ok(PutItemOutput {
-        attributes,
+        attributes: attributes.map(AnswerItem::from),
         consumed_capacity: requested_metrics.consumed_capacity(
             &target,
             &input.table_name,

@@ -6,14 +6,12 @@ use lookback_protocol::expression::legacy::{Conditions, KeyConditions, check_not
 use lookback_protocol::expression::{Condition, Placeholders};
 use lookback_protocol::key::KeyRange;
 use lookback_protocol::wire::query::{QueryInput, QueryOutput};
+use lookback_protocol::wire::values_from_wire;
 
 use super::capacity::{CapacityDetail, ReadMode};
 use super::cursor::Cursor;
-use super::item_call::{reject_unused_placeholders, values_from_wire};
-use super::page::{
-    CapacityOptions, Filtering, FilteringInput, Page, Selection, TableOrIndex, page_limit,
-    read_page,
-};
+use super::item_call::reject_unused_placeholders;
+use super::page::{CapacityOptions, Filtering, FilteringInput, Selection, TableOrIndex, read_page};
 use super::query_range::QueryRange;
 use crate::service::{Call, Service, internal_error};
 use crate::storage::Store;
@@ -111,7 +109,7 @@ pub(crate) fn query(
         check_filter_is_projected(source, &index.name, filter)?;
     }
     let selection = Selection::new(source, input.select.as_deref(), requested)?;
-    let limit = page_limit(service, input.limit);
+    let limit = service.page_limit(input.limit, usize::MAX);
     let is_stale = source.index.is_none() && service.is_stale(input.consistent_read);
     let store = service.storage.store_mut(store);
     if let Some(index) = source.index {
@@ -127,19 +125,14 @@ pub(crate) fn query(
         read_mode: ReadMode::from_consistent_read(input.consistent_read),
         partitions: 1,
     };
-    let Page {
-        items,
-        count,
-        scanned_count,
-        consumed_capacity,
-        last_evaluated_key,
-    } = read_page(items, source, filter.as_ref(), &selection, limit, &capacity);
+    let page = read_page(items, source, filter.as_ref(), &selection, limit, &capacity);
+    let last_key = page.last_evaluated_key;
     Ok(QueryOutput {
-        items,
-        count: Some(count),
-        scanned_count: Some(scanned_count),
-        last_evaluated_key: last_evaluated_key.filter(|last| query_range.continues_after(&last.0)),
-        consumed_capacity,
+        items: page.items,
+        count: Some(page.count),
+        scanned_count: Some(page.scanned_count),
+        last_evaluated_key: last_key.filter(|last| query_range.continues_after(&last.0)),
+        consumed_capacity: page.consumed_capacity,
     })
 }
 

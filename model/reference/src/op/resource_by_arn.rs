@@ -7,7 +7,7 @@ use crate::arn::{Arn, is_resource_id, is_resource_name};
 use crate::caller::Caller;
 use crate::service::{Call, Service};
 use crate::table::Table;
-use crate::tenant::access_denied;
+use crate::tenant::{access_denied, table_not_found};
 
 /// A table reference in an export or import request, which must be an ARN.
 pub(super) struct TableReference<'a> {
@@ -49,18 +49,12 @@ impl<'a> TableReference<'a> {
         service: &'s mut Service,
         call: &Call<'_>,
     ) -> Result<&'s mut Table, ServiceError> {
-        let not_found = || {
-            ServiceError::new(
-                ErrorCode::TableNotFoundException,
-                format!("Table not found: {}", self.arn),
-            )
-        };
         if !self.in_caller_region {
-            return Err(not_found());
+            return Err(table_not_found(self.arn));
         }
         let tenant = service.tenant(call.caller);
         let table = tenant.table_for_backup(self.name, call.now_us);
-        table.map_err(|_| not_found())
+        table.map_err(|_| table_not_found(self.arn))
     }
 }
 

@@ -8,14 +8,12 @@ use lookback_protocol::expression::legacy::{Conditions, check_not_mixed};
 use lookback_protocol::key::{KeyAttribute, KeyRange};
 use lookback_protocol::value::Item;
 use lookback_protocol::wire::query::{ScanInput, ScanOutput};
+use lookback_protocol::wire::values_from_wire;
 
 use super::capacity::{CapacityDetail, ReadMode};
 use super::cursor::Cursor;
-use super::item_call::{reject_unused_placeholders, values_from_wire};
-use super::page::{
-    CapacityOptions, Filtering, FilteringInput, Page, Selection, TableOrIndex, page_limit,
-    read_page,
-};
+use super::item_call::reject_unused_placeholders;
+use super::page::{CapacityOptions, Filtering, FilteringInput, Selection, TableOrIndex, read_page};
 use super::query::items_in_range;
 use crate::seeded_random::seeded_hash;
 use crate::service::{Call, Service};
@@ -94,7 +92,7 @@ pub(crate) fn scan(
     if let (Some(segment), Some(cursor)) = (segment, &cursor) {
         segment.validate_start_key(cursor, source.schema().hash)?;
     }
-    let limit = page_limit(service, input.limit);
+    let limit = service.page_limit(input.limit, usize::MAX);
     let is_stale = source.index.is_none() && service.is_stale(input.consistent_read);
     let store = service.storage.store_mut(store);
     if let Some(index) = source.index {
@@ -117,19 +115,13 @@ pub(crate) fn scan(
             _ => 1,
         },
     };
-    let Page {
-        items,
-        count,
-        scanned_count,
-        consumed_capacity,
-        last_evaluated_key,
-    } = read_page(items, source, filter.as_ref(), &selection, limit, &capacity);
+    let page = read_page(items, source, filter.as_ref(), &selection, limit, &capacity);
     Ok(ScanOutput {
-        items,
-        count: Some(count),
-        scanned_count: Some(scanned_count),
-        last_evaluated_key,
-        consumed_capacity,
+        items: page.items,
+        count: Some(page.count),
+        scanned_count: Some(page.scanned_count),
+        last_evaluated_key: page.last_evaluated_key,
+        consumed_capacity: page.consumed_capacity,
     })
 }
 

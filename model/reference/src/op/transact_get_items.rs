@@ -57,16 +57,8 @@ pub(crate) fn transact_get_items(
     let mut distinct_keys = BTreeSet::new();
     for ((_, key), target) in members.iter().zip(&targets) {
         target.rules.key.refuse_empty(key)?;
-        let key = match get::admit(&target.rules, key) {
-            Ok(key) => key,
-            Err(error) => {
-                return Err(cancellation_for_action_error(
-                    keys.len(),
-                    error,
-                    members.len(),
-                ));
-            }
-        };
+        let key = get::admit(&target.rules, key)
+            .map_err(|error| cancellation_for_action_error(keys.len(), error, members.len()))?;
         if !distinct_keys.insert((target.store, key.clone())) {
             return Err(duplicate_item_error());
         }

@@ -57,13 +57,7 @@ pub(super) fn change_billing(
         definition.on_demand = None;
         for global in &mut definition.global_indexes {
             global.on_demand = None;
-            let updates = input
-                .global_secondary_index_updates
-                .as_deref()
-                .unwrap_or_default();
-            let requested_throughput = updates
-                .iter()
-                .filter_map(|update| update.update.as_ref())
+            let requested_throughput = super::update_table::index_changes(input)
                 .find(|update| update.index_name == global.index.name)
                 .and_then(|update| update.provisioned_throughput.as_ref());
             global.throughput = match billing {

@@ -6,14 +6,13 @@ use std::sync::Arc;
 use lookback_protocol::error::ServiceError;
 use lookback_protocol::expression::legacy::{LegacyWrite, WriteParameters};
 use lookback_protocol::expression::{Condition, Placeholders, Update};
-use lookback_protocol::item_op::{Guard, UPDATED_TOO_LARGE, update};
+use lookback_protocol::item_op::{Guard, ReturnValues, UPDATED_TOO_LARGE, update};
 use lookback_protocol::value::{AttributeValue, Item};
 use lookback_protocol::wire::item::{UpdateItemInput, UpdateItemOutput};
 use lookback_protocol::wire::{AnswerItem, WireItem, item_from_wire};
 
 use super::item_call::{
-    RequestedMetrics, TargetTable, condition, reject_unused_placeholders, return_values,
-    validate_write_values,
+    RequestedMetrics, TargetTable, condition, reject_unused_placeholders, validate_write_values,
 };
 use crate::service::{Call, Service};
 
@@ -81,7 +80,7 @@ pub(crate) fn update_item(
     let (update, condition) = validated
         .expressions(texts, names.as_ref())
         .map_err(ServiceError::with_error_count)?;
-    let requested_return_values = return_values(input.return_values.as_deref());
+    let requested_return_values = ReturnValues::of_request(&input.return_values);
 
     let requested_metrics = RequestedMetrics::from_request(
         input.return_consumed_capacity.as_deref(),
@@ -90,11 +89,7 @@ pub(crate) fn update_item(
     let target = TargetTable::find(service, call, &input.table_name)?;
     let key = update::admit(&target.rules, &validated.key, &update)?;
     let existing = target.get(service, &key);
-    let guard = Guard {
-        condition: condition.as_ref(),
-        item_on_failure: input.return_values_on_condition_check_failure.as_deref()
-            == Some("ALL_OLD"),
-    };
+    let guard = Guard::new(&condition, &input.return_values_on_condition_check_failure);
     let item = update::apply(
         &target.rules,
         existing.as_deref(),

@@ -227,7 +227,7 @@ fn is_accepted_while_updating(input: &UpdateTableInput) -> bool {
 }
 
 /// The changes of existing global indexes, without creations and deletions.
-fn index_changes(
+pub(super) fn index_changes(
     input: &UpdateTableInput,
 ) -> impl Iterator<Item = &UpdateGlobalSecondaryIndexAction> {
     let updates = input.global_secondary_index_updates.iter().flatten();

@@ -11,6 +11,7 @@ use crate::caller::Caller;
 use crate::table::{Billing, Definition, encryption};
 
 /// The override parameters of a restore request.
+#[derive(Default)]
 pub(crate) struct Overrides<'a> {
     pub billing: Option<Billing>,
     pub throughput: Option<&'a ProvisionedThroughput>,
