@@ -60,7 +60,7 @@ use self::interval::Interval;
 use self::tables::Tables;
 use crate::contract::{Contract, Promise, TimeMargins};
 use crate::trace::{Clock, Trace};
-use crate::verdict::{Fact, Rule, Violation, Witness};
+use crate::verdict::{Fact, Violation, Witness};
 
 /// The name of the contract which assumes that the history records every client of the account.
 pub(crate) const EXCLUSIVE_CONTRACT_NAME: &str = "dynamodb-exclusive";
@@ -179,20 +179,8 @@ fn string_member<'a>(object: &'a Value, member: &str) -> Option<&'a str> {
     object.get(member)?.as_str()
 }
 
-/// A violation of the clause with the id `clause`. All are filed under [`Rule::ItemOrder`], because adding a variant
-/// to [`Rule`] would break the API; [`Violation::title`] tells them apart.
 fn violation(clause: &str, summary: String, facts: Vec<Fact>) -> Violation {
-    Violation {
-        rule: Rule::ItemOrder,
-        grade: crate::clauses::grade(clause),
-        clauses: vec![clause.to_owned()],
-        also: 0,
-        witness: Witness {
-            summary,
-            facts,
-            context: Vec::new(),
-        },
-    }
+    Violation::of_clause(clause, Witness::new(summary, facts))
 }
 
 /// The first violation of each clause. Only DynamoDB's contracts give these guarantees; they

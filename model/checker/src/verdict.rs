@@ -212,6 +212,24 @@ pub struct Violation {
 }
 
 impl Violation {
+    /// A violation that no other item shares.
+    pub(crate) fn new(rule: Rule, grade: Grade, clauses: Vec<String>, witness: Witness) -> Self {
+        Self {
+            rule,
+            grade,
+            clauses,
+            also: 0,
+            witness,
+        }
+    }
+
+    /// A violation of the clause with this id. All such are filed under [`Rule::ItemOrder`], because adding a variant
+    /// to [`Rule`] would break the API; [`Self::title`] tells them apart.
+    pub(crate) fn of_clause(clause: &str, witness: Witness) -> Self {
+        let grade = crate::clauses::grade(clause);
+        Self::new(Rule::ItemOrder, grade, vec![clause.to_owned()], witness)
+    }
+
     /// The name of the broken rule for readers. The rules of the control plane have no [`Rule`] of their own.
     #[doc(hidden)]
     pub fn title(&self) -> &'static str {

@@ -10,26 +10,18 @@ pub(crate) use self::core::{Candidate, Core, minimise};
 pub(crate) use self::summary::build_witness;
 use crate::judge::ReadInterval;
 use crate::picture::wording::{TimeFormat, duration};
-use crate::register::{Changes, Effect, Op, UNBOUNDED_US, ValueId};
+pub(crate) use crate::register::search::is_read;
+use crate::register::{Effect, UNBOUNDED_US, ValueId};
 use crate::trace::{
     ItemAction, ItemChanges, OpSource, Trace, TracedArtefact, TracedCall, TracedItem, TracedOp,
 };
-use crate::verdict::{Fact, Role, Source};
+use crate::verdict::{Fact, Role, Source, Witness};
 
 /// How many characters of a value a report shows.
 const VALUE_CHARS_MAX: usize = 72;
 
 /// Faults within this time of a contradiction are reported as context.
 const FAULT_CONTEXT_DISTANCE_US: i64 = 5_000_000;
-
-/// Whether an operation leaves the item as it is.
-pub(crate) fn is_read(changes: &dyn Changes, op: &Op) -> bool {
-    match op.effect {
-        Effect::Sees(_) => true,
-        Effect::Writes(_) => false,
-        Effect::Changes(change) => changes.is_read(change),
-    }
-}
 
 /// Formats a duration: `3.4 ms`, `61.2 s`, `35 days`.
 pub fn format_duration(us: i64) -> String {
@@ -243,8 +235,28 @@ pub(crate) fn artefact_fact(
     }
 }
 
+impl Witness {
+    /// A witness without context.
+    pub(crate) fn new(summary: String, facts: Vec<Fact>) -> Self {
+        Self {
+            summary,
+            facts,
+            context: Vec::new(),
+        }
+    }
+
+    /// A witness whose context is the faults around its events.
+    pub(crate) fn amid_faults(trace: &Trace, summary: String, facts: Vec<Fact>) -> Self {
+        Self {
+            summary,
+            context: surrounding_faults(trace, &facts),
+            facts,
+        }
+    }
+}
+
 /// The injected faults that are close in time to the given events, and the moves of the clock between them.
-pub(crate) fn surrounding_faults(trace: &Trace, facts: &[Fact]) -> Vec<Fact> {
+fn surrounding_faults(trace: &Trace, facts: &[Fact]) -> Vec<Fact> {
     let calls = facts.iter().map(|fact| fact.shown_us);
     let from_us = calls.clone().map(|(from_us, _)| from_us).min();
     let to_us = calls
@@ -295,6 +307,25 @@ impl Fact {
             what: what.to_owned(),
             shown_us: (at_us, at_us),
             words: format!("{}: {words}", format_time(at_us)),
+            ..self
+        }
+    }
+
+    /// Makes this a client's call, with `what` as its operation and outcome. The sentence names the time `told_us`.
+    pub(crate) fn by_client(
+        self,
+        client: u32,
+        what: String,
+        interval_us: (i64, i64),
+        told_us: i64,
+    ) -> Self {
+        let lane = client_name(client);
+        Self {
+            words: format!("{lane}: {what} at {}.", format_time(told_us)),
+            lane,
+            what,
+            shown_us: interval_us,
+            allowed_us: vec![interval_us],
             ..self
         }
     }

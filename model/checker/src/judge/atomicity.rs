@@ -200,15 +200,7 @@ fn report(context: &CheckContext<'_>, group: Group, op_refs: [OpRef; 4], finding
         .collect();
     // The events of the witness, in the order of their calls.
     facts.sort_by_key(|fact| fact.shown_us);
-    findings.violations.push(Violation {
-        rule,
-        grade,
-        clauses,
-        also: 0,
-        witness: Witness {
-            summary,
-            context: crate::witness::surrounding_faults(context.trace, &facts),
-            facts,
-        },
-    });
+    let witness = Witness::amid_faults(context.trace, summary, facts);
+    let violation = Violation::new(rule, grade, clauses, witness);
+    findings.violations.push(violation);
 }

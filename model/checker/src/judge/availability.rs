@@ -9,8 +9,8 @@
 
 use crate::contract::{Contract, Grade};
 use crate::trace::{Backup, CallSummary, MissingSystemBackup, Trace};
-use crate::verdict::{Fact, Role, Rule, Source, Violation, Witness};
-use crate::witness::{format_duration, format_time, surrounding_faults};
+use crate::verdict::{Fact, Role, Source, Violation, Witness};
+use crate::witness::format_duration;
 
 /// A violation for each unavailable backup of a kind that the contract covers.
 pub(super) fn judge(trace: &Trace, contract: &Contract) -> Vec<Violation> {
@@ -86,32 +86,12 @@ pub(super) fn violation(
     summary: String,
     facts: Vec<Fact>,
 ) -> Violation {
-    Violation {
-        rule: Rule::ItemOrder,
-        grade: crate::clauses::grade(clause),
-        clauses: vec![clause.to_owned()],
-        also: 0,
-        witness: Witness {
-            summary,
-            context: surrounding_faults(trace, &facts),
-            facts,
-        },
-    }
+    Violation::of_clause(clause, Witness::amid_faults(trace, summary, facts))
 }
 
 /// Describes a call and its outcome as an event of a witness.
 pub(super) fn call_fact(role: Role, call: &CallSummary, outcome: &str) -> Fact {
-    let client_name = crate::witness::client_name(call.client);
-    let label = format!("{} {outcome}", call.operation);
-    Fact {
-        words: format!(
-            "{client_name}: {label} at {}.",
-            format_time(call.interval_us.1)
-        ),
-        lane: client_name,
-        what: label,
-        shown_us: call.interval_us,
-        allowed_us: vec![call.interval_us],
-        ..Fact::of(role, Source::Call(call.id))
-    }
+    let what = format!("{} {outcome}", call.operation);
+    let fact = Fact::of(role, Source::Call(call.id));
+    fact.by_client(call.client, what, call.interval_us, call.interval_us.1)
 }

@@ -1,7 +1,7 @@
 //! Computes the band of each artefact, on the recorder's clock.
 
 use super::{Findings, requested_time};
-use crate::contract::{Anchor, Contract, Promise, TimeMargins};
+use crate::contract::{Anchor, Contract, Grade, Promise, TimeMargins};
 use crate::register::{Op, UNBOUNDED_US};
 use crate::trace::{Trace, TracedArtefact};
 use crate::verdict::{Rule, Violation, Witness};
@@ -198,15 +198,8 @@ fn check_time_within_call(
         "{} names a time that is {offset_description} the call that asked for it.",
         artefact_name(artefact)
     );
-    findings.violations.push(Violation {
-        rule: Rule::AnchorInCall,
-        grade: crate::contract::Grade::Documented,
-        clauses: guarantee.clauses.clone(),
-        also: 0,
-        witness: Witness {
-            summary: fact.words.clone(),
-            facts: vec![fact],
-            context: Vec::new(),
-        },
-    });
+    let witness = Witness::new(fact.words.clone(), vec![fact]);
+    let clauses = guarantee.clauses.clone();
+    let violation = Violation::new(Rule::AnchorInCall, Grade::Documented, clauses, witness);
+    findings.violations.push(violation);
 }

@@ -193,11 +193,5 @@ fn violation(
     {
         witness.summary = format!("{explanation} {}", witness.summary);
     }
-    Violation {
-        rule: Rule::ItemOrder,
-        grade,
-        clauses,
-        also: 0,
-        witness,
-    }
+    Violation::new(Rule::ItemOrder, grade, clauses, witness)
 }

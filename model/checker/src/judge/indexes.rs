@@ -30,17 +30,10 @@ pub(super) fn judge(context: &CheckContext<'_>, findings: &mut Findings) {
             // The only event of the witness.
             let mut fact = artefact_fact(artefact, call_interval_us, None);
             fact.words.clone_from(&summary);
-            findings.violations.push(Violation {
-                rule: Rule::IndexEntries,
-                grade: Grade::Documented,
-                clauses: vec!["CONSISTENCY-008".to_owned()],
-                also: 0,
-                witness: Witness {
-                    summary,
-                    facts: vec![fact],
-                    context: Vec::new(),
-                },
-            });
+            let witness = Witness::new(summary, vec![fact]);
+            let clauses = vec!["CONSISTENCY-008".to_owned()];
+            let violation = Violation::new(Rule::IndexEntries, Grade::Documented, clauses, witness);
+            findings.violations.push(violation);
         }
     }
 }

@@ -162,19 +162,11 @@ fn violation(
     facts: Vec<crate::verdict::Fact>,
 ) -> Violation {
     let name = artefact_name(traced_artefact);
-    Violation {
-        rule: Rule::LogPosition,
-        grade: Grade::Documented,
-        clauses: Vec::new(),
-        also: 0,
-        witness: Witness {
-            summary: format!(
-                "An item of {name} does not match the log. {name}: {} is not what the log holds up to position \
-                 {position}.",
-                item_name(context.trace, item)
-            ),
-            facts,
-            context: Vec::new(),
-        },
-    }
+    let summary = format!(
+        "An item of {name} does not match the log. {name}: {} is not what the log holds up to position \
+         {position}.",
+        item_name(context.trace, item)
+    );
+    let witness = Witness::new(summary, facts);
+    Violation::new(Rule::LogPosition, Grade::Documented, Vec::new(), witness)
 }

@@ -39,16 +39,8 @@ pub(super) fn check_requested_time(
         artefact_name(artefact),
         format_duration(deviation_us)
     );
-    findings.violations.push(Violation {
-        rule: Rule::AnchorAsAsked,
-        grade: Grade::Documented,
-        clauses: guarantee.clauses.clone(),
-        // No additional items share this violation.
-        also: 0,
-        witness: Witness {
-            summary: evidence.words.clone(),
-            facts: vec![evidence],
-            context: Vec::new(),
-        },
-    });
+    let witness = Witness::new(evidence.words.clone(), vec![evidence]);
+    let clauses = guarantee.clauses.clone();
+    let violation = Violation::new(Rule::AnchorAsAsked, Grade::Documented, clauses, witness);
+    findings.violations.push(violation);
 }

@@ -21,7 +21,7 @@ use crate::contract::{Grade, Joint, Scope};
 use crate::register::{Effect, Op, Order, UNBOUNDED_US};
 use crate::trace::{OpSource, TracedItem, TracedOp};
 use crate::verdict::{Remark, Rule, Violation, Witness};
-use crate::witness::{fact, surrounding_faults};
+use crate::witness::fact;
 
 /// A component with more operations is searched only if `cycles` has left reads unjudged, and if it has few items.
 const SEARCHED_OPS_MAX: usize = 256;
@@ -354,21 +354,14 @@ fn violation(context: &CheckContext<'_>, core: &[Member<'_>]) -> Violation {
         |it: &Member<'_>| fact(context.trace, context.read_intervals, it.item, it.traced);
     let mut facts: Vec<_> = core.iter().map(describe).collect();
     facts.sort_by_key(|fact| fact.shown_us);
-    Violation {
-        rule: rules.min().unwrap_or(Rule::TransactionInstant),
-        grade,
-        clauses: clauses.into_iter().collect(),
-        also: 0,
-        witness: Witness {
-            summary: format!(
-                "{NO_SINGLE_ORDER}. Each item has an order of its own, but these cannot each have happened at one \
-                 instant: {}.",
-                names.join("; ")
-            ),
-            context: surrounding_faults(context.trace, &facts),
-            facts,
-        },
-    }
+    let summary = format!(
+        "{NO_SINGLE_ORDER}. Each item has an order of its own, but these cannot each have happened at one \
+         instant: {}.",
+        names.join("; ")
+    );
+    let rule = rules.min().unwrap_or(Rule::TransactionInstant);
+    let witness = Witness::amid_faults(context.trace, summary, facts);
+    Violation::new(rule, grade, clauses.into_iter().collect(), witness)
 }
 
 /// The headline of this rule's violations.

@@ -75,17 +75,9 @@ pub(super) fn judge(
             })
             .collect();
         facts.sort_by_key(|fact| fact.allowed_us.first().copied());
-        findings.violations.push(Violation {
-            rule,
-            grade,
-            clauses,
-            also: 0,
-            witness: Witness {
-                summary,
-                context: crate::witness::surrounding_faults(context.trace, &facts),
-                facts,
-            },
-        });
+        let witness = Witness::amid_faults(context.trace, summary, facts);
+        let violation = Violation::new(rule, grade, clauses, witness);
+        findings.violations.push(violation);
     }
 }
 

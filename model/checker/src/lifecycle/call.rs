@@ -5,10 +5,9 @@ use serde_json::value::RawValue;
 
 use super::{ARRIVAL_DELAY_US_MAX, Interval, string_member};
 use crate::verdict::{Fact, Role, Source};
-use crate::witness::format_time;
 
 /// A control-plane call, such as CreateBackup or ListTables, with its outcome.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct ControlCall {
     pub(super) id: u64,
     pub(super) client: u32,
@@ -30,7 +29,7 @@ pub(super) struct ControlCall {
     pub(super) is_declaration: bool,
 }
 
-#[derive(Debug, PartialEq)]
+#[derive(Debug, Default, PartialEq)]
 pub(super) enum Outcome {
     Succeeded(Value),
     Throttled,
@@ -38,6 +37,7 @@ pub(super) enum Outcome {
     /// Rejected without effect, for another reason.
     Rejected,
     /// No response, or an error after which the call may have taken effect.
+    #[default]
     Unknown,
 }
 
@@ -92,30 +92,16 @@ impl ControlCall {
 
     /// Describes this call and its outcome as an event of a witness.
     pub(super) fn fact(&self, outcome: &str) -> Fact {
-        let client_name = crate::witness::client_name(self.client);
-        let label = format!("{} {outcome}", self.operation);
+        let source = match self.is_declaration {
+            true => Source::Table,
+            false => Source::Call(self.id),
+        };
+        let told_us = match self.returned_us {
+            i64::MAX => self.sent_us,
+            returned_us => returned_us,
+        };
+        let what = format!("{} {outcome}", self.operation);
         let interval_us = (self.sent_us, self.returned_us);
-        Fact {
-            words: format!(
-                "{client_name}: {label} at {}.",
-                format_time(if self.returned_us == i64::MAX {
-                    self.sent_us
-                } else {
-                    self.returned_us
-                })
-            ),
-            lane: client_name,
-            what: label,
-            shown_us: interval_us,
-            allowed_us: vec![interval_us],
-            ..Fact::of(
-                Role::Read,
-                if self.is_declaration {
-                    Source::Table
-                } else {
-                    Source::Call(self.id)
-                },
-            )
-        }
+        Fact::of(Role::Read, source).by_client(self.client, what, interval_us, told_us)
     }
 }

@@ -45,27 +45,19 @@ impl ControlCalls {
                     returned_us: i64::MAX,
                     source_table: home.source_table(&input).map(str::to_owned),
                     input,
-                    outcome: Outcome::Unknown,
-                    description: None,
-                    duplicated: false,
-                    error: None,
-                    is_declaration: false,
+                    ..ControlCall::default()
                 };
                 self.calls.insert(call.id, call);
             }
             Entry::Table(table) => self.declarations.push(ControlCall {
-                id: 0,
-                client: 0,
                 operation: "CreateTable".to_owned(),
                 sent_us: table.at_us,
                 returned_us: table.at_us,
                 input: json!({"TableName": table.name, "KeySchema": parse(&table.key_schema)}),
                 source_table: Some(home.table(&table.name).to_owned()),
                 outcome: Outcome::Succeeded(Value::Null),
-                description: None,
-                duplicated: false,
-                error: None,
                 is_declaration: true,
+                ..ControlCall::default()
             }),
             Entry::Clock(it) => {
                 let moved_us = self.moves_us.last().map_or(0, |last| last.1);

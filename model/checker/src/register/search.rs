@@ -90,7 +90,7 @@ pub(crate) fn search_with_strategy(
 }
 
 /// Whether an operation leaves the item as it is.
-fn is_read(changes: &dyn Changes, op: &Op) -> bool {
+pub(crate) fn is_read(changes: &dyn Changes, op: &Op) -> bool {
     match op.effect {
         super::Effect::Sees(_) => true,
         super::Effect::Writes(_) => false,

@@ -6,7 +6,7 @@ use lookback_protocol::value::Item;
 use lookback_protocol::wire::AnswerItem;
 use lookback_protocol::wire::batch::{BatchGetItemInput, BatchGetItemOutput};
 
-use super::builder::{Builder, CompletedCall, Outcome};
+use super::builder::{Builder, CompletedCall};
 use super::restores::{CallSummary, summarise_call};
 use super::values::write_text;
 use crate::register::{ABSENT, Effect, ValueId};
@@ -33,14 +33,9 @@ struct RequestedKeys {
 
 impl Builder {
     pub(super) fn add_batch_get_item(&mut self, completed: &CompletedCall<'_>) {
-        let Outcome::Answered(body) = completed.outcome else {
+        let parsed = self.parse_read::<BatchGetItemInput, BatchGetItemOutput>(completed);
+        let Some((input, output)) = parsed else {
             return;
-        };
-        let (Some(input), Some(output)) = (
-            completed.input::<BatchGetItemInput>(),
-            completed.output::<BatchGetItemOutput>(body),
-        ) else {
-            return self.skip_unchecked("BatchGetItem that cannot be read");
         };
         let source = self.register_call(completed);
         // Match by id: the response may spell table names and numeric keys differently from the request.
@@ -66,16 +61,10 @@ impl Builder {
                     None => &[ABSENT],
                 };
                 for value in values {
+                    let effect = Effect::Sees(*value);
                     let is_eventual = request.is_eventually_consistent;
                     // The 0 says that the read is not part of a transaction.
-                    self.record_read(
-                        completed,
-                        *key,
-                        Effect::Sees(*value),
-                        is_eventual,
-                        0,
-                        source,
-                    );
+                    self.record_read(completed, *key, effect, is_eventual, 0, source);
                 }
             }
         }

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use lookback_protocol::wire::batch::{BatchWriteItemInput, BatchWriteItemOutput, WriteRequest};
 use lookback_protocol::wire::item_from_wire;
 
-use super::builder::{Builder, CompletedCall, Outcome, UnresolvedOp};
-use crate::register::{ABSENT, Effect, UNBOUNDED_US};
+use super::builder::{Builder, CompletedCall, Outcome};
+use crate::register::{ABSENT, Effect};
 
 impl Builder {
     pub(super) fn add_batch_write_item(&mut self, completed: &CompletedCall<'_>) {
@@ -40,21 +40,7 @@ impl Builder {
                     self.add_write_without_key(completed, name_id);
                     continue;
                 };
-                let unresolved = UnresolvedOp {
-                    key,
-                    lo_us: completed.call.at_us,
-                    hi_us: if is_acknowledged {
-                        completed.at_us
-                    } else {
-                        UNBOUNDED_US
-                    },
-                    effect,
-                    is_required: is_acknowledged,
-                    is_eventually_consistent: false,
-                    // Not part of a transaction.
-                    atomic_group: 0,
-                    source,
-                };
+                let unresolved = completed.op(key, effect, is_acknowledged, source);
                 if unprocessed_writes.contains(&key) {
                     self.unprocessed_writes.push(unresolved);
                 } else {

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use indexmap::{IndexMap, IndexSet};
-use lookback_protocol::error::ServiceError;
 use lookback_protocol::item_op::ItemRules;
 use lookback_protocol::key::{Key, KeyRange};
 use lookback_protocol::value::Item;
@@ -196,6 +195,30 @@ impl<'a> CompletedCall<'a> {
     pub fn output<T: Deserialize<'a>>(&self, body: &'a str) -> Option<T> {
         serde_json::from_str(if body.is_empty() { "{}" } else { body }).ok()
     }
+
+    /// An operation of this call outside a transaction. Unless it `took_effect`, it may do so at any later time, or never.
+    pub fn op(
+        &self,
+        key: u32,
+        effect: Effect,
+        took_effect: bool,
+        source: OpSource,
+    ) -> UnresolvedOp {
+        UnresolvedOp {
+            key,
+            lo_us: self.call.at_us,
+            hi_us: if took_effect {
+                self.at_us
+            } else {
+                UNBOUNDED_US
+            },
+            effect,
+            is_required: took_effect,
+            is_eventually_consistent: false,
+            atomic_group: 0,
+            source,
+        }
+    }
 }
 
 impl Builder {
@@ -372,9 +395,9 @@ impl Builder {
 
     fn add_completed_call(&mut self, completed: &CompletedCall<'_>) {
         match completed.call.op.as_str() {
-            "PutItem" => self.add_put_item(completed),
-            "UpdateItem" => self.add_update_item(completed),
-            "DeleteItem" => self.add_delete_item(completed),
+            "PutItem" => self.add_write(completed, Self::parse_put_item),
+            "UpdateItem" => self.add_write(completed, Self::parse_update_item),
+            "DeleteItem" => self.add_write(completed, Self::parse_delete_item),
             "GetItem" => self.add_get_item(completed),
             "BatchWriteItem" => self.add_batch_write_item(completed),
             "BatchGetItem" => self.add_batch_get_item(completed),
@@ -433,8 +456,7 @@ impl Builder {
 
     /// The key id of a `Key` parameter.
     pub(super) fn key_of_argument(&mut self, name_id: u32, key: WireItem) -> Option<u32> {
-        let key: Result<Item, ServiceError> = item_from_wire(key);
-        let key = key.ok()?;
+        let key = item_from_wire(key).ok()?;
         let key = {
             let mut rules = self.tables.key_rules_newest_first(name_id);
             rules.find_map(|rules| rules.key.key_of_argument(&key).ok())?

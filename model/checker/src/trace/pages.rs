@@ -8,7 +8,7 @@ use lookback_protocol::key::KeyRange;
 use lookback_protocol::wire::query::{QueryInput, QueryOutput, ScanInput, ScanOutput};
 use lookback_protocol::wire::{AnswerItem, WireItem};
 
-use super::builder::{Builder, CompletedCall, Outcome, RangeRead};
+use super::builder::{Builder, CompletedCall, RangeRead};
 use super::duplicates::{DuplicateSource, first_repeated_key};
 use super::restores::summarise_call;
 use super::segments::Segment;
@@ -48,23 +48,14 @@ struct Page {
 
 impl Builder {
     pub(super) fn add_scan(&mut self, completed: &CompletedCall<'_>) {
-        let Outcome::Answered(body) = completed.outcome else {
+        let Some((input, output)) = self.parse_read::<ScanInput, ScanOutput>(completed) else {
             return;
-        };
-        let (Some(input), Some(output)) = (
-            completed.input::<ScanInput>(),
-            completed.output::<ScanOutput>(body),
-        ) else {
-            return self.skip_unchecked("Scan that cannot be read");
         };
         let has_filter_or_projection = input.scan_filter.is_some()
             || input.filter_expression.is_some()
             || input.projection_expression.is_some()
             || input.attributes_to_get.is_some()
-            || input
-                .select
-                .as_deref()
-                .is_some_and(|it| it != "ALL_ATTRIBUTES");
+            || !matches!(input.select.as_deref(), None | Some("ALL_ATTRIBUTES"));
         let total_segments = input.total_segments.filter(|total| *total > 1);
         let segment = total_segments.and_then(|total| Segment::new(input.segment, total));
         let page = Page {
@@ -84,24 +75,15 @@ impl Builder {
     }
 
     pub(super) fn add_query(&mut self, completed: &CompletedCall<'_>) {
-        let Outcome::Answered(body) = completed.outcome else {
+        let Some((input, output)) = self.parse_read::<QueryInput, QueryOutput>(completed) else {
             return;
-        };
-        let (Some(input), Some(output)) = (
-            completed.input::<QueryInput>(),
-            completed.output::<QueryOutput>(body),
-        ) else {
-            return self.skip_unchecked("Query that cannot be read");
         };
         let range = self.query_range(&input);
         let has_filter_or_projection = input.query_filter.is_some()
             || input.filter_expression.is_some()
             || input.projection_expression.is_some()
             || input.attributes_to_get.is_some()
-            || input
-                .select
-                .as_deref()
-                .is_some_and(|it| it != "ALL_ATTRIBUTES");
+            || !matches!(input.select.as_deref(), None | Some("ALL_ATTRIBUTES"));
         let covers_range = range.is_some();
         let page = Page {
             table: input.table_name,

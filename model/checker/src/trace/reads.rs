@@ -18,15 +18,24 @@ pub(super) struct ItemBody<'a> {
 }
 
 impl Builder {
-    pub(super) fn add_get_item(&mut self, completed: &CompletedCall<'_>) {
+    /// The request and the response of a successful read. A read that cannot be parsed is counted as unchecked.
+    pub(super) fn parse_read<'a, I: Deserialize<'a>, O: Deserialize<'a>>(
+        &mut self,
+        completed: &CompletedCall<'a>,
+    ) -> Option<(I, O)> {
         let Outcome::Answered(body) = completed.outcome else {
-            return;
+            return None;
         };
-        let (Some(input), Some(output)) = (
-            completed.input::<GetItemInput>(),
-            completed.output::<ItemBody<'_>>(body),
-        ) else {
-            return self.skip_unchecked("GetItem that cannot be read");
+        let parsed = completed.input().zip(completed.output(body));
+        if parsed.is_none() {
+            self.skip_unchecked(&format!("{} that cannot be read", completed.call.op));
+        }
+        parsed
+    }
+
+    pub(super) fn add_get_item(&mut self, completed: &CompletedCall<'_>) {
+        let Some((input, output)) = self.parse_read::<GetItemInput, ItemBody>(completed) else {
+            return;
         };
         let name_id = self.tables.intern_name(&input.table_name);
         let Some(key) = self.key_of_argument(name_id, input.key) else {
@@ -81,14 +90,9 @@ impl Builder {
         source: OpSource,
     ) {
         self.unresolved_ops.push(UnresolvedOp {
-            key,
-            lo_us: completed.call.at_us,
-            hi_us: completed.at_us,
-            effect,
-            is_required: true,
             is_eventually_consistent,
             atomic_group,
-            source,
+            ..completed.op(key, effect, true, source)
         });
     }
 }

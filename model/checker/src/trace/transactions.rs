@@ -154,47 +154,16 @@ impl Builder {
             let effect =
                 self.write_effect(transact_item.action, transact_item.expressions, observed);
             self.unresolved_ops.push(UnresolvedOp {
-                key,
-                lo_us: completed.call.at_us,
-                hi_us: if took_effect {
-                    completed.at_us
-                } else {
-                    UNBOUNDED_US
-                },
-                effect,
-                is_required: took_effect,
-                is_eventually_consistent: false,
                 atomic_group,
-                source,
+                ..completed.op(key, effect, took_effect, source)
             });
         }
     }
 
     /// How many times the tables of a transaction have been created so far.
     fn creation_count(&mut self, transact_items: &[TransactWriteItem]) -> usize {
-        let names = transact_items.iter().filter_map(|transact_item| {
-            let put = transact_item.put.as_ref().map(|put| &put.table_name);
-            let update = || {
-                transact_item
-                    .update
-                    .as_ref()
-                    .map(|update| &update.table_name)
-            };
-            let delete = || {
-                transact_item
-                    .delete
-                    .as_ref()
-                    .map(|delete| &delete.table_name)
-            };
-            let check = || {
-                transact_item
-                    .condition_check
-                    .as_ref()
-                    .map(|check| &check.table_name)
-            };
-            put.or_else(update).or_else(delete).or_else(check)
-        });
-        let names: BTreeSet<&String> = names.collect();
+        let names = transact_items.iter().filter_map(|it| it.table_name());
+        let names: BTreeSet<&str> = names.collect();
         names
             .into_iter()
             .map(|table| {
@@ -329,14 +298,9 @@ impl Builder {
     }
 
     pub(super) fn add_transact_get_items(&mut self, completed: &CompletedCall<'_>) {
-        let Outcome::Answered(body) = completed.outcome else {
+        let parsed = self.parse_read::<TransactGetItemsInput, TransactGetBody>(completed);
+        let Some((input, output)) = parsed else {
             return;
-        };
-        let (Some(input), Some(output)) = (
-            completed.input::<TransactGetItemsInput>(),
-            completed.output::<TransactGetBody<'_>>(body),
-        ) else {
-            return self.skip_unchecked("TransactGetItems that cannot be read");
         };
         let responses = output.responses.unwrap_or_default();
         if responses.len() != input.transact_items.len() {

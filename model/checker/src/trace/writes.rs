@@ -6,9 +6,9 @@ use lookback_protocol::wire::item::{DeleteItemInput, PutItemInput, UpdateItemInp
 use lookback_protocol::wire::{AnswerItem, item_from_wire};
 use serde::Deserialize;
 
-use super::builder::{Builder, CompletedCall, Outcome, UnresolvedOp};
+use super::builder::{Builder, CompletedCall, Outcome};
 use super::{Expressions, ItemAction, Observed};
-use crate::register::{ABSENT, Effect, UNBOUNDED_US};
+use crate::register::{ABSENT, Effect};
 
 /// A parsed PutItem, UpdateItem or DeleteItem request.
 pub(super) struct ItemWrite {
@@ -38,15 +38,11 @@ struct ErrorBody {
 }
 
 impl Builder {
-    pub(super) fn add_put_item(&mut self, completed: &CompletedCall<'_>) {
-        let Some(input) = completed.input::<PutItemInput>() else {
-            return self.record_unknown_write_call(completed, "its request cannot be read");
-        };
-        let Ok(item) = item_from_wire(input.item) else {
-            return self.record_unknown_write_call(completed, "its request cannot be read");
-        };
+    pub(super) fn parse_put_item(&mut self, completed: &CompletedCall<'_>) -> Option<ItemWrite> {
+        let input: PutItemInput = completed.input()?;
+        let item = item_from_wire(input.item).ok()?;
         let name_id = self.tables.intern_name(&input.table_name);
-        let write = ItemWrite {
+        Some(ItemWrite {
             name_id,
             key: self.key_of(name_id, &item),
             action: ItemAction::Put(self.values.intern(&item)),
@@ -61,21 +57,16 @@ impl Builder {
                     ..WriteParameters::default()
                 },
             ),
-            return_values: parse_return_values(input.return_values.as_deref()),
+            return_values: ReturnValues::of_request(&input.return_values),
             returns_item_on_failure: is_all_old(&input.return_values_on_condition_check_failure),
-        };
-        self.add_write(completed, write);
+        })
     }
 
-    pub(super) fn add_update_item(&mut self, completed: &CompletedCall<'_>) {
-        let Some(input) = completed.input::<UpdateItemInput>() else {
-            return self.record_unknown_write_call(completed, "its request cannot be read");
-        };
+    pub(super) fn parse_update_item(&mut self, completed: &CompletedCall<'_>) -> Option<ItemWrite> {
+        let input: UpdateItemInput = completed.input()?;
         let name_id = self.tables.intern_name(&input.table_name);
-        let Ok(key_attributes) = item_from_wire(input.key.clone()) else {
-            return self.record_unknown_write_call(completed, "its request cannot be read");
-        };
-        let write = ItemWrite {
+        let key_attributes = item_from_wire(input.key.clone()).ok()?;
+        Some(ItemWrite {
             name_id,
             key: self.key_of_argument(name_id, input.key),
             action: ItemAction::Update(self.values.intern(&key_attributes)),
@@ -90,18 +81,15 @@ impl Builder {
                     conditional_operator: input.conditional_operator,
                 },
             ),
-            return_values: parse_return_values(input.return_values.as_deref()),
+            return_values: ReturnValues::of_request(&input.return_values),
             returns_item_on_failure: is_all_old(&input.return_values_on_condition_check_failure),
-        };
-        self.add_write(completed, write);
+        })
     }
 
-    pub(super) fn add_delete_item(&mut self, completed: &CompletedCall<'_>) {
-        let Some(input) = completed.input::<DeleteItemInput>() else {
-            return self.record_unknown_write_call(completed, "its request cannot be read");
-        };
+    pub(super) fn parse_delete_item(&mut self, completed: &CompletedCall<'_>) -> Option<ItemWrite> {
+        let input: DeleteItemInput = completed.input()?;
         let name_id = self.tables.intern_name(&input.table_name);
-        let write = ItemWrite {
+        Some(ItemWrite {
             name_id,
             key: self.key_of_argument(name_id, input.key),
             action: ItemAction::Delete,
@@ -116,14 +104,20 @@ impl Builder {
                     ..WriteParameters::default()
                 },
             ),
-            return_values: parse_return_values(input.return_values.as_deref()),
+            return_values: ReturnValues::of_request(&input.return_values),
             returns_item_on_failure: is_all_old(&input.return_values_on_condition_check_failure),
-        };
-        self.add_write(completed, write);
+        })
     }
 
-    /// Records a write of one item, with its observed outcome.
-    fn add_write(&mut self, completed: &CompletedCall<'_>, write: ItemWrite) {
+    /// Records a write of one item, with its observed outcome. `parse` reads its request.
+    pub(super) fn add_write(
+        &mut self,
+        completed: &CompletedCall<'_>,
+        parse: fn(&mut Self, &CompletedCall<'_>) -> Option<ItemWrite>,
+    ) {
+        let Some(write) = parse(self, completed) else {
+            return self.record_unknown_write_call(completed, "its request cannot be read");
+        };
         let Some(key) = write.key else {
             return self.add_write_without_key(completed, write.name_id);
         };
@@ -152,21 +146,8 @@ impl Builder {
         let source = self.register_call(completed);
         let is_outcome_known = !matches!(observed, Observed::Unknown);
         let effect = self.write_effect(write.action, write.expressions, observed);
-        self.unresolved_ops.push(UnresolvedOp {
-            key,
-            lo_us: completed.call.at_us,
-            hi_us: if is_outcome_known {
-                completed.at_us
-            } else {
-                UNBOUNDED_US
-            },
-            effect,
-            is_required: is_outcome_known,
-            is_eventually_consistent: false,
-            // Not part of a transaction.
-            atomic_group: 0,
-            source,
-        });
+        let op = completed.op(key, effect, is_outcome_known, source);
+        self.unresolved_ops.push(op);
     }
 
     /// Handles a write whose key cannot be determined. Unless it was acknowledged, it is assumed to have been rejected.
@@ -217,10 +198,6 @@ impl Builder {
             None => ABSENT,
         })
     }
-}
-
-fn parse_return_values(name: Option<&str>) -> ReturnValues {
-    name.and_then(ReturnValues::from_name).unwrap_or_default()
 }
 
 pub(super) fn is_all_old(name: &Option<String>) -> bool {

@@ -1,9 +1,6 @@
 //! Describes a contradiction about one item.
 
-use super::{
-    Candidate, Core, fact, format_duration, format_time, is_read, item_name, surrounding_faults,
-    value_name,
-};
+use super::{Candidate, Core, fact, format_duration, format_time, is_read, item_name, value_name};
 use crate::judge::ReadInterval;
 use crate::register::{ABSENT, Changes as _, Effect, Op, UNBOUNDED_US, ValueId};
 use crate::trace::{ItemChanges, OpSource, Trace, TracedItem};
@@ -34,11 +31,7 @@ pub(crate) fn build_witness(
     {
         summary = format!("{summary} {alteration}");
     }
-    Witness {
-        summary,
-        context: surrounding_faults(trace, &facts),
-        facts,
-    }
+    Witness::amid_faults(trace, summary, facts)
 }
 
 /// Describes one event of a witness in a sentence.
