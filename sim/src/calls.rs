@@ -3,10 +3,11 @@
 use std::rc::Rc;
 
 use crate::bugs::PlantedBug;
-use crate::control::{ControlRead, TableMap};
+use crate::control::{ControlCommand, ControlRead, TableMap};
 use crate::host::Host;
 use crate::machine::Command;
 use crate::message::{Answer, CONTROL_PLANE_GROUP, GroupId, NodeId, Outcome, Rpc};
+use crate::partition::{PartitionCommand, PartitionMeta};
 use crate::runtime;
 use crate::world::World;
 
@@ -34,26 +35,30 @@ impl GroupClient {
         &self.host.world
     }
 
-    /// Proposes a command to a group whose replicas are on `nodes`. It is not retried after a timeout. `None` if the outcome
-    /// is unknown.
-    pub async fn propose(
-        &self,
-        group: GroupId,
-        nodes: &[NodeId],
-        command: Command,
-    ) -> Option<Outcome> {
-        let rpc = Rpc::Propose(group, Rc::new(command));
-        self.call(group, nodes, rpc, false).await
+    /// Proposes a command to a partition. `None` if the outcome is unknown.
+    pub async fn propose(&self, to: &PartitionMeta, command: PartitionCommand) -> Option<Outcome> {
+        let rpc = Rpc::Propose(to.group, Rc::new(Command::Partition(command)));
+        self.call_partition(to, rpc).await
     }
 
-    /// Sends an RPC to a group's leader. `None` if no leader responds. Only an idempotent RPC is retried after a timeout.
-    pub async fn call(
+    /// Like [`Self::propose`], to the control plane, whose leader is looked for among `nodes`.
+    pub async fn propose_control(
         &self,
-        group: GroupId,
         nodes: &[NodeId],
-        rpc: Rpc,
-        idempotent: bool,
+        command: ControlCommand,
     ) -> Option<Outcome> {
+        let rpc = Rpc::Propose(CONTROL_PLANE_GROUP, Rc::new(Command::Control(command)));
+        self.call(CONTROL_PLANE_GROUP, nodes, rpc).await
+    }
+
+    pub async fn call_partition(&self, partition: &PartitionMeta, rpc: Rpc) -> Option<Outcome> {
+        self.call(partition.group, &partition.replicas, rpc).await
+    }
+
+    /// Sends an RPC to a group's leader. `None` if no leader responds. A proposal is not retried after a timeout, because
+    /// it is not idempotent.
+    pub async fn call(&self, group: GroupId, nodes: &[NodeId], rpc: Rpc) -> Option<Outcome> {
+        let idempotent = !matches!(rpc, Rpc::Propose(..));
         let retries_writes = self.host.world.plan.plants(PlantedBug::WriteSentTwice);
         let mut leader_hint = self.host.leaders.borrow().get(&group).copied();
         for attempt in 0..ATTEMPTS_MAX {
@@ -98,12 +103,7 @@ impl GroupClient {
     /// Sends a read to the leader of the control plane, which holds the catalogue of tables, backups and exports.
     pub async fn read_control(&self, read: ControlRead) -> Option<Outcome> {
         let nodes = self.host.world.control_nodes();
-        self.call(
-            CONTROL_PLANE_GROUP,
-            &nodes,
-            Rpc::Control(Rc::new(read)),
-            true,
-        )
-        .await
+        let rpc = Rpc::Control(Rc::new(read));
+        self.call(CONTROL_PLANE_GROUP, &nodes, rpc).await
     }
 }

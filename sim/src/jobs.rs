@@ -116,16 +116,12 @@ impl Job {
         let answer = self
             .storage
             .propose(CONTROL_PLANE_GROUP, Command::Control(command));
-        Storage::outcome(answer.await).map(|_| ())
+        matches!(answer.await, Answer::Applied(_)).then_some(())
     }
 
     /// Proposes a command to a partition. If a lock blocks it, resolves the lock and returns `None` for a retry.
     async fn propose(&self, meta: &PartitionMeta, command: PartitionCommand) -> Option<Outcome> {
-        let command = Command::Partition(command);
-        let proposal = self
-            .group_client
-            .propose(meta.group, &meta.replicas, command);
-        match proposal.await? {
+        match self.group_client.propose(meta, command).await? {
             Outcome::Locked(lock) => {
                 self.resolve_lock(meta, &lock).await?;
                 None
@@ -169,8 +165,7 @@ impl Job {
 
     /// Confirms that this node still leads the control plane, so no other leader can have garbage-collected the data just read.
     async fn confirm_leadership(&self) -> Option<()> {
-        let barrier = self.storage.read_barrier(CONTROL_PLANE_GROUP).await;
-        matches!(barrier, Answer::Applied(_)).then_some(())
+        self.storage.read_barrier(CONTROL_PLANE_GROUP).await.ok()
     }
 
     /// One partition's items at a point in time. First makes sure that its log is final and archived up to that time.
@@ -202,10 +197,7 @@ impl Job {
             u64::MAX
         } else {
             let rpc = Rpc::Seal(meta.group, at_us);
-            let sealed = self
-                .group_client
-                .call(meta.group, &meta.replicas, rpc, true);
-            match sealed.await? {
+            match self.group_client.call_partition(meta, rpc).await? {
                 Outcome::Sealed(last) => last,
                 Outcome::Locked(lock) => {
                     self.resolve_lock(meta, &lock).await?;
@@ -232,10 +224,7 @@ impl Job {
     /// Has a partition's leader archive its log up to `through_record` (`u64::MAX` for all of it).
     async fn archive_log(&self, meta: &PartitionMeta, through_record: u64) -> Option<()> {
         let rpc = Rpc::Archive(meta.group, through_record);
-        let done = self
-            .group_client
-            .call(meta.group, &meta.replicas, rpc, true)
-            .await?;
+        let done = self.group_client.call_partition(meta, rpc).await?;
         matches!(done, Outcome::Done).then_some(())
     }
 }

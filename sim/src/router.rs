@@ -13,7 +13,6 @@ use std::rc::Rc;
 use futures::future::LocalBoxFuture;
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::item_op::ItemRules;
-use lookback_protocol::value::Item;
 use lookback_protocol::wire::{Request, Response, WireItem, item_from_wire};
 
 use crate::calls::GroupClient;
@@ -107,25 +106,20 @@ impl Router {
         self.maps.borrow_mut().remove(name);
     }
 
-    /// Sends an RPC to a partition, and retries while the map is stale or an item is locked. `find_partition`
-    /// returns the partition and any value that `build_rpc` needs, such as a storage key. `build_rpc` returns the RPC
-    /// and whether it is idempotent.
-    async fn call<T>(
+    /// Sends an RPC to a partition, and retries while the map is stale or an item is locked. `address`
+    /// returns the partition and the RPC. Only a read is idempotent.
+    async fn call(
         &self,
         table: &str,
-        find_partition: impl Fn(&TableRoute) -> Result<(PartitionMeta, T), ServiceError>,
-        build_rpc: impl Fn(&PartitionMeta, &T) -> (Rpc, bool),
+        address: impl Fn(&TableRoute) -> Result<(PartitionMeta, Rpc), ServiceError>,
     ) -> Result<(Outcome, TableRoute), ServiceError> {
         let mut conflicts = 0;
         let deadline_us = runtime::now_us() + REQUEST_TIMEOUT_US;
         while runtime::now_us() < deadline_us {
             let route = self.route(table).await?;
-            let (meta, rpc_input) = find_partition(&route)?;
-            let (request, idempotent) = build_rpc(&meta, &rpc_input);
-            let outcome = self
-                .group_client
-                .call(meta.group, &meta.replicas, request, idempotent);
-            let Some(outcome) = outcome.await else {
+            let (meta, request) = address(&route)?;
+            let idempotent = matches!(request, Rpc::Read(..));
+            let Some(outcome) = self.group_client.call_partition(&meta, request).await else {
                 // An idempotent RPC has tried every replica. Those of a deleted table are no longer there to answer `Gone`.
                 if idempotent {
                     self.invalidate_map(table);
@@ -168,12 +162,8 @@ impl TableRoute {
     /// The partition and storage key of an item or of a primary key.
     fn locate(&self, item_or_key: &WireItem) -> Result<(PartitionMeta, String), ServiceError> {
         let item_or_key = item_from_wire(item_or_key.clone())?;
-        self.locate_item(&item_or_key)
-    }
-
-    fn locate_item(&self, item_or_key: &Item) -> Result<(PartitionMeta, String), ServiceError> {
-        let Some(storage_key) = storage_key_of(&self.rules, item_or_key) else {
-            self.rules.key.key_of_item(item_or_key)?;
+        let Some(storage_key) = storage_key_of(&self.rules, &item_or_key) else {
+            self.rules.key.key_of_item(&item_or_key)?;
             return Err(ServiceError::validation("no key"));
         };
         let meta = self
@@ -199,10 +189,9 @@ pub async fn resolve_lock(
 ) -> Option<()> {
     let id = lock.transaction.clone();
     let decide = Command::Partition(PartitionCommand::Decide(id.clone(), None));
-    let decided = group_client
-        .propose(lock.decider, &lock.replicas, decide)
-        .await?;
-    let Outcome::Decided(commit_us) = decided else {
+    let decide = Rpc::Propose(lock.decider, Rc::new(decide));
+    let decided = group_client.call(lock.decider, &lock.replicas, decide);
+    let Outcome::Decided(commit_us) = decided.await? else {
         return None;
     };
     let coverage = &group_client.world().coverage;
@@ -210,10 +199,8 @@ pub async fn resolve_lock(
         Some(_) => Sometimes::MetTransactionTookEffect,
         None => Sometimes::MetTransactionEnded,
     });
-    let finish = Command::Partition(PartitionCommand::Finish(id, commit_us));
-    group_client
-        .propose(meta.group, &meta.replicas, finish)
-        .await?;
+    let finish = PartitionCommand::Finish(id, commit_us);
+    group_client.propose(meta, finish).await?;
     Some(())
 }
 

@@ -256,8 +256,13 @@ impl Storage {
 
     /// A read barrier: waits until an entry sent after this call is applied. That proves that this node was still the leader, and
     /// that all earlier entries are applied.
-    pub async fn read_barrier(&self, group: GroupId) -> Answer {
-        self.submit(group, None).await
+    pub async fn read_barrier(&self, group: GroupId) -> Result<(), Answer> {
+        match self.submit(group, None).await {
+            Answer::Applied(_) => Ok(()),
+            // A failed read can safely be retried on another node.
+            Answer::Unknown => Err(Answer::NotLeader(None)),
+            refusal => Err(refusal),
+        }
     }
 
     /// Queues a payload for a group's log and waits until it is applied. Only the leader accepts it.

@@ -9,7 +9,7 @@ use std::rc::Rc;
 
 use super::{Snapshot, segment_name, snapshot_name};
 use crate::machine::Command;
-use crate::message::{Answer, CONTROL_PLANE_GROUP, GroupId};
+use crate::message::{Answer, GroupId};
 use crate::partition::{Partition, PartitionCommand, PartitionStatus, Record};
 use crate::plan::Profile;
 use crate::runtime;
@@ -57,13 +57,8 @@ impl Storage {
                 return Answer::Done;
             }
             // Only a leader that has applied all earlier entries knows the whole log.
-            let barrier = self.read_barrier(group).await;
-            if !matches!(barrier, Answer::Applied(_)) {
-                return if matches!(barrier, Answer::Unknown) {
-                    Answer::NotLeader(None)
-                } else {
-                    barrier
-                };
+            if let Err(refusal) = self.read_barrier(group).await {
+                return refusal;
             }
             let is_archived = self.inspect_partition(group, |it| {
                 it.last_archived_record >= through_record.min(it.last_record)
@@ -123,9 +118,7 @@ impl Storage {
             let command = crate::control::ControlCommand::SplitWanted(table, group);
             let nodes = world.storage_nodes();
             let group_client = crate::calls::GroupClient::new(&self.host);
-            let _outcome = group_client
-                .propose(CONTROL_PLANE_GROUP, &nodes, Command::Control(command))
-                .await;
+            let _outcome = group_client.propose_control(&nodes, command).await;
         }
         self.record_archived(group, through_record, snapshotted)
             .await

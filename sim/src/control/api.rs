@@ -13,7 +13,8 @@ use lookback_protocol::wire::restore::{
     RestoreTableToPointInTimeOutput,
 };
 use lookback_protocol::wire::table::{
-    CreateTableInput, CreateTableOutput, DeleteTableInput, DeleteTableOutput,
+    AttributeDefinition, CreateTableInput, CreateTableOutput, DeleteTableInput, DeleteTableOutput,
+    KeySchemaElement,
 };
 use lookback_protocol::wire::ttl::{UpdateTimeToLiveInput, UpdateTimeToLiveOutput};
 use lookback_protocol::wire::{Operation, Request, Response, Timestamp};
@@ -67,10 +68,25 @@ impl Control {
                 format!("Table already exists: {}", input.table_name),
             ));
         }
+        let id = self.insert_table(input.table_name, key_schema, definitions);
+        let table_description = self.tables.get(&id).map(Table::description);
+        Ok(CreateTableOutput { table_description }.into())
+    }
+
+    /// Adds a table that is being created, and returns its id.
+    fn insert_table(
+        &mut self,
+        name: String,
+        key_schema: Vec<KeySchemaElement>,
+        definitions: Vec<AttributeDefinition>,
+    ) -> u64 {
+        let id = self.next_table;
+        self.next_table += 1;
+        self.names.insert(name.clone(), id);
         let table = Table {
-            name: input.table_name,
+            name,
             state: TableState::Creating,
-            partitions: Vec::new(),
+            partitions: self.new_partitions(id, &key_schema, &definitions),
             key_schema,
             definitions,
             created_us: self.timestamp_us,
@@ -83,16 +99,6 @@ impl Control {
             archive_deleted: false,
             collected_us: 0,
         };
-        let id = self.insert_table(table);
-        let table_description = self.tables.get(&id).map(Table::description);
-        Ok(CreateTableOutput { table_description }.into())
-    }
-
-    fn insert_table(&mut self, mut table: Table) -> u64 {
-        let id = self.next_table;
-        self.next_table += 1;
-        table.partitions = self.new_partitions(id, &table.key_schema, &table.definitions);
-        self.names.insert(table.name.clone(), id);
         self.tables.insert(id, table);
         id
     }
@@ -248,16 +254,8 @@ impl Control {
         let timestamp_us = self.timestamp_us;
         let name = input.source_table_name.unwrap_or_default();
         let (id, table) = self.active_table(&name, ErrorCode::TableNotFoundException)?;
-        let Some((earliest_us, latest_us)) = table.recovery_window_us(timestamp_us) else {
-            return Err(ServiceError::new(
-                ErrorCode::PointInTimeRecoveryUnavailableException,
-                format!("Point in time recovery is not enabled for table '{name}'"),
-            ));
-        };
-        let at_us = match input.restore_date_time {
-            Some(Timestamp(at_us)) => at_us,
-            None => latest_us,
-        };
+        let (earliest_us, latest_us) = table.required_window_us(timestamp_us)?;
+        let at_us = input.restore_date_time.map_or(latest_us, |it| it.0);
         if at_us < earliest_us || at_us > latest_us {
             return Err(ServiceError::new(
                 ErrorCode::InvalidRestoreTimeException,
@@ -290,29 +288,26 @@ impl Control {
         let template = self.tables.get(&source).cloned();
         let template =
             template.ok_or_else(|| table_not_found(ErrorCode::TableNotFoundException, &name))?;
-        let source_partitions = template.partitions.clone();
-        let id = self.insert_table(Table {
-            name,
-            state: TableState::Creating,
-            created_us: self.timestamp_us,
-            recovery_since_us: None,
-            recovery_days: RECOVERY_DAYS,
-            ttl_attribute: None,
-            ttl_propagated: true,
-            restored: Some((origin, at_us)),
-            replicas_removed: false,
-            archive_deleted: false,
-            collected_us: 0,
-            ..template
-        });
-        if bug == Some(PlantedBug::TableSharesItsSource)
-            && let Some(table) = self.tables.get_mut(&id)
-        {
-            table.partitions = source_partitions;
-            table.restored = None;
+        let id = self.insert_table(name, template.key_schema, template.definitions);
+        if let Some(table) = self.tables.get_mut(&id) {
+            match bug {
+                Some(PlantedBug::TableSharesItsSource) => table.partitions = template.partitions,
+                _ => table.restored = Some((origin, at_us)),
+            }
         }
         let table = self.tables.get(&id);
         Ok(table.map(Table::description).unwrap_or_default())
+    }
+}
+
+impl Table {
+    /// The recovery window, for a request that needs one.
+    pub(super) fn required_window_us(&self, now_us: i64) -> Result<(i64, i64), ServiceError> {
+        let name = &self.name;
+        self.recovery_window_us(now_us).ok_or_else(|| {
+            let message = format!("Point in time recovery is not enabled for table '{name}'");
+            ServiceError::new(ErrorCode::PointInTimeRecoveryUnavailableException, message)
+        })
     }
 }
 

@@ -53,12 +53,7 @@ impl Control {
         let (Some(id), Some(table)) = (id, table) else {
             return Err(table_not_found(not_found_code, name));
         };
-        let Some((earliest_us, latest_us)) = table.recovery_window_us(timestamp_us) else {
-            return Err(ServiceError::new(
-                ErrorCode::PointInTimeRecoveryUnavailableException,
-                format!("Point in time recovery is not enabled for table '{name}'"),
-            ));
-        };
+        let (earliest_us, latest_us) = table.required_window_us(timestamp_us)?;
         let span = match &input.incremental_export_specification {
             Some(specification) => {
                 let from_us = specification

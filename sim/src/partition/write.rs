@@ -11,7 +11,7 @@ use lookback_protocol::wire::item::{
     DeleteItemInput, DeleteItemOutput, PutItemInput, PutItemOutput, UpdateItemInput,
     UpdateItemOutput,
 };
-use lookback_protocol::wire::{AnswerItem, Response, WireItem, item_from_wire};
+use lookback_protocol::wire::{AnswerItem, Response, WireItem, item_from_wire, values_from_wire};
 use serde::{Deserialize, Serialize};
 
 use super::{Partition, storage_key_of};
@@ -148,15 +148,15 @@ pub fn evaluate(
     let legacy = parse_legacy(request)?;
     match request {
         WriteRequest::Put(input) => {
-            let values = validate_values(input.expression_attribute_values.clone())?;
+            let values = values_from_wire(input.expression_attribute_values.clone())?;
             let names = input.expression_attribute_names.as_ref();
             let text = input.condition_expression.as_deref();
             let condition =
                 parse_condition(text, names, values.as_ref())?.or_else(|| legacy.condition());
             put::admit(rules, &item_or_key)?;
-            let guard = guard(&condition, &input.return_values_on_condition_check_failure);
+            let guard = Guard::new(&condition, &input.return_values_on_condition_check_failure);
             let item = put::apply(existing, item_or_key, guard)?;
-            let old = return_values(&input.return_values).of_replaced(existing);
+            let old = ReturnValues::of_request(&input.return_values).of_replaced(existing);
             Ok(Evaluated {
                 change: Some(Some(item)),
                 response: PutItemOutput {
@@ -185,7 +185,7 @@ pub fn evaluate(
             })
         }
         WriteRequest::Update(input) => {
-            let values = validate_values(input.expression_attribute_values.clone())?;
+            let values = values_from_wire(input.expression_attribute_values.clone())?;
             let names = input.expression_attribute_names.as_ref();
             let mut placeholders = Placeholders::new(names, values.as_ref())?.counted();
             let changes = match input.update_expression.as_deref() {
@@ -199,9 +199,9 @@ pub fn evaluate(
                 .transpose()?
                 .or_else(|| legacy.condition());
             update::admit(rules, &item_or_key, &changes)?;
-            let guard = guard(&condition, &input.return_values_on_condition_check_failure);
+            let guard = Guard::new(&condition, &input.return_values_on_condition_check_failure);
             let item = update::apply(rules, existing, &item_or_key, &changes, guard)?;
-            let selection = return_values(&input.return_values);
+            let selection = ReturnValues::of_request(&input.return_values);
             let attributes = selection.of_updated(existing, item.as_ref(), &changes);
             Ok(Evaluated {
                 change: item.map(Some),
@@ -250,17 +250,15 @@ fn delete_item(
     (input, legacy): (&DeleteItemInput, &LegacyWrite),
     key: &Item,
 ) -> Result<(bool, Option<Item>), ServiceError> {
-    let values = validate_values(input.expression_attribute_values.clone())?;
+    let values = values_from_wire(input.expression_attribute_values.clone())?;
     let names = input.expression_attribute_names.as_ref();
     let text = input.condition_expression.as_deref();
     let condition = parse_condition(text, names, values.as_ref())?.or_else(|| legacy.condition());
     delete::admit(rules, key)?;
-    let guard = guard(&condition, &input.return_values_on_condition_check_failure);
+    let guard = Guard::new(&condition, &input.return_values_on_condition_check_failure);
     let deleted = delete::apply(existing, guard)?;
-    Ok((
-        deleted,
-        return_values(&input.return_values).of_replaced(existing),
-    ))
+    let old = ReturnValues::of_request(&input.return_values).of_replaced(existing);
+    Ok((deleted, old))
 }
 
 fn parse_condition<'a>(
@@ -271,30 +269,4 @@ fn parse_condition<'a>(
     let Some(text) = text else { return Ok(None) };
     let mut placeholders = Placeholders::new(names, values)?;
     Condition::parse(ExpressionKind::Condition, text, &mut placeholders).map(Some)
-}
-
-/// A write's condition, and whether a failed check returns the existing item.
-fn guard<'a>(condition: &'a Option<Condition<'a>>, on_failure: &Option<String>) -> Guard<'a> {
-    Guard {
-        condition: condition.as_ref(),
-        item_on_failure: on_failure.as_deref() == Some("ALL_OLD"),
-    }
-}
-
-fn return_values(name: &Option<String>) -> ReturnValues {
-    let name = name.as_deref();
-    name.and_then(ReturnValues::from_name).unwrap_or_default()
-}
-
-/// Validates ExpressionAttributeValues.
-pub(super) fn validate_values(
-    values: Option<WireItem>,
-) -> Result<Option<BTreeMap<String, AttributeValue>>, ServiceError> {
-    let validate = |values: WireItem| {
-        let values = values.into_iter();
-        values
-            .map(|(name, value)| Ok((name, value.into_value()?)))
-            .collect()
-    };
-    values.map(validate).transpose()
 }

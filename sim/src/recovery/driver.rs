@@ -20,7 +20,7 @@ use super::exports::Export;
 use super::tables::Table;
 use crate::run::WorkloadResult;
 use crate::runtime::{self, EPOCH_US, Sleep, now_us, sleep_us};
-use crate::{AdminStats, BrokenPromise, RunContext, Store};
+use crate::{AdminStats, RunContext, Store};
 
 /// The minimum virtual duration of a run: longer than the 35 days for which DynamoDB keeps SYSTEM backups and
 /// point-in-time recovery data.
@@ -157,16 +157,8 @@ impl Driver {
         violation_message: &'static str,
         subject: impl Into<String>,
     ) -> Option<T> {
-        let violation = BrokenPromise {
-            promise: violation_message,
-            subject: subject.into(),
-        };
-        *self
-            .admin_stats
-            .borrow_mut()
-            .broken
-            .entry(violation)
-            .or_default() += 1;
+        let mut admin_stats = self.admin_stats.borrow_mut();
+        admin_stats.add_violation(violation_message, subject.into());
         None
     }
 

@@ -59,22 +59,17 @@ impl Router {
                 writes.push(self.write(table, write));
             }
         }
-        let mut last_error = None;
-        for result in join_all(writes).await {
-            if let Err(error) = result {
-                last_error = Some(error);
-            }
-        }
+        let has_failed = join_all(writes).await.iter().any(Result::is_err);
         // A planted bug: acknowledge the batch although some of its writes failed.
         let ignores_failures = self.host.world.plan.plants(PlantedBug::BatchTakenForDone);
-        match last_error.filter(|_| !ignores_failures) {
+        if has_failed && !ignores_failures {
             // Other writes of the batch may have succeeded, so its outcome is unknown, whatever the error was.
-            Some(_) => Err(super::unknown_outcome()),
-            None => Ok(BatchWriteItemOutput {
-                unprocessed_items: Some(BTreeMap::new()),
-                ..BatchWriteItemOutput::default()
-            }
-            .into()),
+            return Err(super::unknown_outcome());
         }
+        Ok(BatchWriteItemOutput {
+            unprocessed_items: Some(BTreeMap::new()),
+            ..BatchWriteItemOutput::default()
+        }
+        .into())
     }
 }

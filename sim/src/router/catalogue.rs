@@ -1,14 +1,11 @@
 //! Forwards requests about tables, backups and exports to the control plane.
 
-use std::rc::Rc;
-
 use lookback_protocol::wire::Request;
 
 use super::{ApiResult, Router, unknown_outcome};
 use crate::bugs::PlantedBug;
 use crate::control::{ControlCommand, ControlRead};
-use crate::machine::Command;
-use crate::message::{CONTROL_PLANE_GROUP, Outcome, Rpc};
+use crate::message::Outcome;
 use crate::runtime;
 
 /// Poll interval while waiting for a table's deletion.
@@ -33,13 +30,9 @@ impl Router {
             request.to_json(&mut body);
             let body = String::from_utf8(body).unwrap_or_default();
             let operation = request.operation().name().to_owned();
-            let command = Command::Control(ControlCommand::Api(operation, body));
+            let command = ControlCommand::Api(operation, body);
             let nodes = self.host.world.control_nodes();
-            let rpc = Rpc::Propose(CONTROL_PLANE_GROUP, Rc::new(command));
-            // `false`: the command is not idempotent.
-            self.group_client
-                .call(CONTROL_PLANE_GROUP, &nodes, rpc, false)
-                .await
+            self.group_client.propose_control(&nodes, command).await
         };
         let Some(Outcome::Response(answer)) = outcome else {
             return Err(unknown_outcome());

@@ -5,7 +5,7 @@ use std::rc::Rc;
 use lookback_protocol::wire::item::{GetItemInput, GetItemOutput, PutItemOutput};
 use lookback_protocol::wire::{AnswerItem, Request, WireItem};
 
-use super::{ApiResult, Router, unknown_outcome};
+use super::{ApiResult, Router, TableRoute, unknown_outcome};
 use crate::bugs::PlantedBug;
 use crate::machine::Command;
 use crate::message::{Outcome, Rpc};
@@ -32,20 +32,13 @@ impl Router {
         key: &WireItem,
         is_consistent_read: bool,
     ) -> Result<(Option<AnswerItem>, u64), lookback_protocol::error::ServiceError> {
-        let (outcome, _) = self
-            .call(
-                table,
-                |route| route.locate(key),
-                |meta, storage_key| {
-                    let read = PartitionRead::Items(vec![storage_key.clone()]);
-                    // `true`: a read is idempotent.
-                    (
-                        Rpc::Read(meta.group, Rc::new(read), is_consistent_read),
-                        true,
-                    )
-                },
-            )
-            .await?;
+        let address = |route: &TableRoute| {
+            let (meta, storage_key) = route.locate(key)?;
+            let read = PartitionRead::Items(vec![storage_key]);
+            let rpc = Rpc::Read(meta.group, Rc::new(read), is_consistent_read);
+            Ok((meta, rpc))
+        };
+        let (outcome, _) = self.call(table, address).await?;
         match outcome {
             Outcome::Items(items) => items.first().cloned().ok_or_else(unknown_outcome),
             _ => Err(unknown_outcome()),
@@ -68,20 +61,14 @@ impl Router {
 
     pub(super) async fn write(&self, table: &str, write: WriteRequest) -> ApiResult {
         let is_put = matches!(write, WriteRequest::Put(_));
+        let item_or_key = write.item_or_key().clone();
         let command = Rc::new(Command::Partition(PartitionCommand::Write(Box::new(write))));
-        let result = self
-            .call(
-                table,
-                |route| match &*command {
-                    Command::Partition(PartitionCommand::Write(write)) => {
-                        route.locate(write.item_or_key())
-                    }
-                    _ => Err(unknown_outcome()),
-                },
-                // `false`: a write is not idempotent.
-                |meta, _| (Rpc::Propose(meta.group, Rc::clone(&command)), false),
-            )
-            .await;
+        let address = |route: &TableRoute| {
+            let (meta, _) = route.locate(&item_or_key)?;
+            let rpc = Rpc::Propose(meta.group, Rc::clone(&command));
+            Ok((meta, rpc))
+        };
+        let result = self.call(table, address).await;
         // A planted bug: acknowledge a put that got no response.
         let ignores_timeouts = self.host.world.plan.plants(PlantedBug::SilenceTakenForYes);
         let outcome = match result {

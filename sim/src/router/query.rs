@@ -9,7 +9,7 @@ use lookback_protocol::expression::key_condition::KeyTerms;
 use lookback_protocol::key::KeyRange;
 use lookback_protocol::value::Item;
 use lookback_protocol::wire::query::{QueryInput, QueryOutput, ScanInput, ScanOutput};
-use lookback_protocol::wire::{AnswerItem, WireItem, item_from_wire};
+use lookback_protocol::wire::{AnswerItem, WireItem, item_from_wire, values_from_wire};
 
 use super::{ApiResult, Router, TableRoute, unknown_outcome};
 use crate::bugs::PlantedBug;
@@ -36,30 +36,19 @@ impl Router {
         // The position reached so far, which selects the next partition.
         let mut scan_position = after.clone().unwrap_or_default();
         loop {
-            let remaining = limit - items.len();
-            let (outcome, route) = self
-                .call(
-                    table,
-                    |route| {
-                        let meta = route
-                            .partition_after(&scan_position)
-                            .ok_or_else(unknown_outcome)?;
-                        Ok((meta.clone(), ()))
-                    },
-                    |meta, ()| {
-                        let read = PartitionRead::Range {
-                            prefix: String::new(),
-                            after: after.clone(),
-                            limit: remaining,
-                            forward: true,
-                        };
-                        (
-                            Rpc::Read(meta.group, Rc::new(read), is_consistent_read),
-                            true,
-                        )
-                    },
-                )
-                .await?;
+            let read = Rc::new(PartitionRead::Range {
+                prefix: String::new(),
+                after: after.clone(),
+                limit: limit - items.len(),
+                forward: true,
+            });
+            let address = |route: &TableRoute| {
+                let meta = route.partition_after(&scan_position);
+                let meta = meta.ok_or_else(unknown_outcome)?;
+                let rpc = Rpc::Read(meta.group, Rc::clone(&read), is_consistent_read);
+                Ok((meta.clone(), rpc))
+            };
+            let (outcome, route) = self.call(table, address).await?;
             let Outcome::Page(page, partition_has_more) = outcome else {
                 return Err(unknown_outcome());
             };
@@ -85,10 +74,8 @@ impl Router {
                 break;
             }
         }
-        let (count, last) = (
-            item_count(&items),
-            last_evaluated_key(&route, &items, has_more),
-        );
+        let count = i32::try_from(items.len()).ok();
+        let last = last_evaluated_key(&route, &items, has_more);
         Ok(ScanOutput {
             items: Some(items),
             count,
@@ -111,27 +98,18 @@ impl Router {
         let (range, partition_key) = parse_key_condition(&route, input)?;
         let prefix = storage_key_prefix(&route, &partition_key)?;
         let after = start_key(&route, input.exclusive_start_key.as_ref())?;
-        let (outcome, _) = self
-            .call(
-                table,
-                |route| {
-                    let meta = route.partition_of(&prefix).ok_or_else(unknown_outcome)?;
-                    Ok((meta.clone(), ()))
-                },
-                |meta, ()| {
-                    let read = PartitionRead::Range {
-                        prefix: prefix.clone(),
-                        after: after.clone(),
-                        limit: usize::MAX,
-                        forward,
-                    };
-                    (
-                        Rpc::Read(meta.group, Rc::new(read), is_consistent_read),
-                        true,
-                    )
-                },
-            )
-            .await?;
+        let read = Rc::new(PartitionRead::Range {
+            prefix: prefix.clone(),
+            after,
+            limit: usize::MAX,
+            forward,
+        });
+        let address = |route: &TableRoute| {
+            let meta = route.partition_of(&prefix).ok_or_else(unknown_outcome)?;
+            let rpc = Rpc::Read(meta.group, Rc::clone(&read), is_consistent_read);
+            Ok((meta.clone(), rpc))
+        };
+        let (outcome, _) = self.call(table, address).await?;
         let Outcome::Page(page, _) = outcome else {
             return Err(unknown_outcome());
         };
@@ -142,10 +120,8 @@ impl Router {
         let mut items: Vec<AnswerItem> = matching.take(limit + 1).cloned().collect();
         let has_more = items.len() > limit;
         items.truncate(limit);
-        let (count, last) = (
-            item_count(&items),
-            last_evaluated_key(&route, &items, has_more),
-        );
+        let count = i32::try_from(items.len()).ok();
+        let last = last_evaluated_key(&route, &items, has_more);
         Ok(QueryOutput {
             items: Some(items),
             count,
@@ -170,10 +146,6 @@ fn page_size(limit: Option<i32>) -> usize {
     limit.unwrap_or(PAGE_ITEMS_MAX).max(1)
 }
 
-fn item_count(items: &[AnswerItem]) -> Option<i32> {
-    i32::try_from(items.len()).ok()
-}
-
 /// The storage key of a request's `ExclusiveStartKey`.
 fn start_key(route: &TableRoute, key: Option<&WireItem>) -> Result<Option<String>, ServiceError> {
     let Some(key) = key else { return Ok(None) };
@@ -195,15 +167,7 @@ fn parse_key_condition(
     route: &TableRoute,
     input: &QueryInput,
 ) -> Result<(KeyRange, Item), ServiceError> {
-    let values = input.expression_attribute_values.clone();
-    let values = values
-        .map(|values| {
-            let values = values.into_iter();
-            values
-                .map(|(name, value)| Ok((name, value.into_value()?)))
-                .collect::<Result<_, ServiceError>>()
-        })
-        .transpose()?;
+    let values = values_from_wire(input.expression_attribute_values.clone())?;
     let names = input.expression_attribute_names.as_ref();
     let mut placeholders = Placeholders::new(names, values.as_ref())?;
     let text = input.key_condition_expression.as_deref();

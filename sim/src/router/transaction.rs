@@ -18,7 +18,6 @@ use super::{
     resolve_lock, unknown_outcome,
 };
 use crate::bugs::PlantedBug;
-use crate::machine::Command;
 use crate::message::{GroupId, Outcome};
 use crate::partition::{Action, PartitionCommand, PartitionMeta, Prepare, WriteRequest};
 use crate::runtime;
@@ -26,6 +25,9 @@ use crate::sometimes::Sometimes;
 
 /// How many times TransactGetItems reads its items before it reports a conflict.
 const READS_MAX: usize = 12;
+
+/// The actions of a transaction, by partition.
+type Participants = BTreeMap<GroupId, (PartitionMeta, Vec<Action>)>;
 
 enum AttemptResult {
     Answer(ApiResult),
@@ -73,14 +75,15 @@ impl Router {
         // Prepare the decider first: it aborts transactions that it does not know.
         let mut outcomes = Vec::new();
         if let Some((meta, actions)) = participants.get(&decider.group) {
-            outcomes.push((meta, self.propose(meta, prepare(meta, actions)).await));
+            let proposal = self.group_client.propose(meta, prepare(meta, actions));
+            outcomes.push((meta, proposal.await));
         }
         if matches!(outcomes.last(), Some((_, Some(Outcome::Prepared(_))))) {
             let others = participants
                 .values()
                 .filter(|(meta, _)| meta.group != decider.group);
             let others = others.map(|(meta, actions)| {
-                let proposal = self.propose(meta, prepare(meta, actions));
+                let proposal = self.group_client.propose(meta, prepare(meta, actions));
                 async move { (meta, proposal.await) }
             });
             outcomes.extend(join_all(others).await);
@@ -100,7 +103,7 @@ impl Router {
                 Some(Outcome::Locked(lock)) => locks.push((*meta, lock.clone())),
                 Some(Outcome::Moved | Outcome::Gone) => {
                     for transact_item in &input.transact_items {
-                        self.invalidate_map(table_of(transact_item));
+                        self.invalidate_map(transact_item.table_name().unwrap_or_default());
                     }
                 }
                 Some(_) | None => final_answer = Some(Err(unknown_outcome())),
@@ -142,49 +145,35 @@ impl Router {
         &self,
         id: &str,
         decider: &PartitionMeta,
-        participants: &BTreeMap<GroupId, (PartitionMeta, Vec<Action>)>,
+        participants: &Participants,
         commit_us: i64,
     ) -> ApiResult {
         let decide = PartitionCommand::Decide(id.to_owned(), Some(commit_us));
-        match self.propose(decider, decide).await {
+        match self.group_client.propose(decider, decide).await {
             Some(Outcome::Decided(Some(commit_us))) => {
                 let mut participants = participants.clone();
-                if self
-                    .host
-                    .world
-                    .plan
-                    .plants(PlantedBug::TransactionHalfApplied)
-                {
-                    self.abort_others(id, decider, &mut participants).await;
+                let plan = &self.host.world.plan;
+                if plan.plants(PlantedBug::TransactionHalfApplied) {
+                    // Aborts the transaction everywhere but at the decider.
+                    let others = participants
+                        .extract_if(.., |group, _| *group != decider.group)
+                        .collect();
+                    self.send_outcome(id, None, &others).await;
                 }
                 self.finish(id, commit_us, &participants).await
             }
             // Another request, blocked by the transaction's locks, has aborted the transaction.
             Some(Outcome::Decided(None)) => {
                 self.abort(id, decider, participants).await;
-                let reason = CancellationReason {
-                    code: "TransactionConflict".to_owned(),
-                    message: None,
-                    item: None,
-                };
-                Err(cancellation_error(vec![Some(reason)]))
+                Err(conflict_error())
             }
             _ => Err(unknown_outcome()),
         }
     }
 
     /// Applies a committed transaction on every partition. The client gets no success until all have applied it.
-    async fn finish(
-        &self,
-        id: &str,
-        commit_us: i64,
-        participants: &BTreeMap<GroupId, (PartitionMeta, Vec<Action>)>,
-    ) -> ApiResult {
-        let finish = participants.values().map(|(meta, _)| {
-            let finish = PartitionCommand::Finish(id.to_owned(), Some(commit_us));
-            self.propose(meta, finish)
-        });
-        for finished in join_all(finish).await {
+    async fn finish(&self, id: &str, commit_us: i64, participants: &Participants) -> ApiResult {
+        for finished in self.send_outcome(id, Some(commit_us), participants).await {
             // Even if this step failed, the transaction is committed: the next request that runs into its locks
             // completes it.
             if !matches!(finished.ok_or_else(unknown_outcome)?, Outcome::Done) {
@@ -194,66 +183,40 @@ impl Router {
         Ok(TransactWriteItemsOutput::default().into())
     }
 
-    /// Planted bug: aborts the transaction everywhere but at the decider.
-    async fn abort_others(
+    /// Tells each partition when the transaction commits, or with `None` that it is aborted.
+    async fn send_outcome(
         &self,
         id: &str,
-        decider: &PartitionMeta,
-        participants: &mut BTreeMap<GroupId, (PartitionMeta, Vec<Action>)>,
-    ) {
-        let others = participants
-            .values()
-            .filter(|(meta, _)| meta.group != decider.group);
-        let finish = others.map(|(meta, _)| {
-            let finish = PartitionCommand::Finish(id.to_owned(), None);
-            self.propose(meta, finish)
+        commit_us: Option<i64>,
+        participants: &Participants,
+    ) -> Vec<Option<Outcome>> {
+        let finish = participants.values().map(|(meta, _)| {
+            let finish = PartitionCommand::Finish(id.to_owned(), commit_us);
+            self.group_client.propose(meta, finish)
         });
-        join_all(finish).await;
-        participants.retain(|group, _| *group == decider.group);
+        join_all(finish).await
     }
 
     /// Asks the decider to abort the transaction and, if it confirms, releases the transaction's locks.
-    async fn abort(
-        &self,
-        id: &str,
-        decider: &PartitionMeta,
-        participants: &BTreeMap<GroupId, (PartitionMeta, Vec<Action>)>,
-    ) {
+    async fn abort(&self, id: &str, decider: &PartitionMeta, participants: &Participants) {
         let decide = PartitionCommand::Decide(id.to_owned(), None);
-        let decided = self.propose(decider, decide).await;
-        if !matches!(decided, Some(Outcome::Decided(None))) {
-            return;
+        let decided = self.group_client.propose(decider, decide).await;
+        if matches!(decided, Some(Outcome::Decided(None))) {
+            self.send_outcome(id, None, participants).await;
         }
-        let finish = participants.values().map(|(meta, _)| {
-            let finish = PartitionCommand::Finish(id.to_owned(), None);
-            self.propose(meta, finish)
-        });
-        join_all(finish).await;
-    }
-
-    async fn propose(&self, meta: &PartitionMeta, command: PartitionCommand) -> Option<Outcome> {
-        let command = Command::Partition(command);
-        let proposal = self
-            .group_client
-            .propose(meta.group, &meta.replicas, command);
-        proposal.await
     }
 
     /// Groups the actions by partition. Also returns the decider, which is the first action's partition.
     async fn group_by_partition(
         &self,
         input: &TransactWriteItemsInput,
-    ) -> Result<
-        (
-            BTreeMap<GroupId, (PartitionMeta, Vec<Action>)>,
-            PartitionMeta,
-        ),
-        ServiceError,
-    > {
-        let mut participants: BTreeMap<GroupId, (PartitionMeta, Vec<Action>)> = BTreeMap::new();
+    ) -> Result<(Participants, PartitionMeta), ServiceError> {
+        let mut participants = Participants::new();
         let mut decider = None;
         for (index, transact_item) in input.transact_items.iter().enumerate() {
-            let route = self.route(table_of(transact_item)).await?;
+            let route = self
+                .route(transact_item.table_name().unwrap_or_default())
+                .await?;
             let write = to_write_request(transact_item).ok_or_else(unknown_outcome)?;
             let (meta, _) = route.locate(write.item_or_key())?;
             decider.get_or_insert_with(|| meta.clone());
@@ -288,28 +251,8 @@ impl Router {
             }
             previous_read = Some(read);
         }
-        let conflict = CancellationReason {
-            code: "TransactionConflict".to_owned(),
-            message: None,
-            item: None,
-        };
-        Err(cancellation_error(vec![Some(conflict)]))
+        Err(conflict_error())
     }
-}
-
-fn table_of(transact_item: &TransactWriteItem) -> &str {
-    let put = transact_item.put.as_ref().map(|it| it.table_name.as_str());
-    let update = transact_item
-        .update
-        .as_ref()
-        .map(|it| it.table_name.as_str());
-    let delete = transact_item
-        .delete
-        .as_ref()
-        .map(|it| it.table_name.as_str());
-    let check = transact_item.condition_check.as_ref();
-    let check = check.map(|it| it.table_name.as_str());
-    put.or(update).or(delete).or(check).unwrap_or_default()
 }
 
 /// Converts an action to the equivalent single-item request.
@@ -363,21 +306,25 @@ fn merge_reasons(
     }
 }
 
-fn cancellation_error(reasons: Vec<Option<CancellationReason>>) -> ServiceError {
-    let no_failure = || CancellationReason {
-        code: "None".to_owned(),
+fn reason(code: &str) -> CancellationReason {
+    CancellationReason {
+        code: code.to_owned(),
         message: None,
         item: None,
-    };
-    let reasons: Vec<_> = reasons
-        .into_iter()
-        .map(|reason| reason.unwrap_or_else(no_failure))
-        .collect();
+    }
+}
+
+fn conflict_error() -> ServiceError {
+    cancellation_error(vec![Some(reason("TransactionConflict"))])
+}
+
+fn cancellation_error(reasons: Vec<Option<CancellationReason>>) -> ServiceError {
+    let or_no_failure = |it: Option<_>| it.unwrap_or_else(|| reason("None"));
     let mut error = ServiceError::new(
         ErrorCode::TransactionCanceledException,
         "Transaction cancelled, please refer cancellation reasons for specific reasons",
     );
-    error.cancellation_reasons = reasons;
+    error.cancellation_reasons = reasons.into_iter().map(or_no_failure).collect();
     error
 }
 

@@ -5,7 +5,7 @@ use std::rc::Rc;
 use super::{Storage, early_evaluation_bugs};
 use crate::bugs::PlantedBug;
 use crate::machine::{Command, StateMachine};
-use crate::message::{Answer, CONTROL_PLANE_GROUP, GroupId, Outcome, Rpc};
+use crate::message::{Answer, CONTROL_PLANE_GROUP, GroupId, Rpc};
 use crate::partition::PartitionCommand;
 use crate::runtime;
 
@@ -24,16 +24,11 @@ pub(super) async fn handle(storage: Rc<Storage>, rpc: Rpc) -> Answer {
         }
         Rpc::Read(group, read, is_consistent_read) => {
             let plan = &storage.host.world.plan;
-            if is_consistent_read && !plan.plants(PlantedBug::StaleStrongRead) {
-                let barrier = storage.read_barrier(group).await;
-                if !matches!(barrier, Answer::Applied(_)) {
-                    // A failed read can safely be retried on another node.
-                    return if matches!(barrier, Answer::Unknown) {
-                        Answer::NotLeader(None)
-                    } else {
-                        barrier
-                    };
-                }
+            if is_consistent_read
+                && !plan.plants(PlantedBug::StaleStrongRead)
+                && let Err(refusal) = storage.read_barrier(group).await
+            {
+                return refusal;
             }
             let respects_locks = is_consistent_read && !plan.plants(PlantedBug::ReadThroughALock);
             let rejects_if_closed_or_split = !plan.plants(PlantedBug::OldMapServes);
@@ -46,13 +41,8 @@ pub(super) async fn handle(storage: Rc<Storage>, rpc: Rpc) -> Answer {
             }
         }
         Rpc::Control(read) => {
-            let barrier = storage.read_barrier(CONTROL_PLANE_GROUP).await;
-            if !matches!(barrier, Answer::Applied(_)) {
-                return if matches!(barrier, Answer::Unknown) {
-                    Answer::NotLeader(None)
-                } else {
-                    barrier
-                };
+            if let Err(refusal) = storage.read_barrier(CONTROL_PLANE_GROUP).await {
+                return refusal;
             }
             let outcome = storage.inspect(CONTROL_PLANE_GROUP, |replica| match &replica.machine {
                 StateMachine::Control(control) => Some(control.read(&read)),
@@ -106,13 +96,5 @@ impl Storage {
             }
         }
         answer
-    }
-
-    /// The outcome, if the command was applied.
-    pub(crate) fn outcome(answer: Answer) -> Option<Outcome> {
-        match answer {
-            Answer::Applied(outcome) => Some(outcome),
-            _ => None,
-        }
     }
 }

@@ -51,6 +51,13 @@ pub struct AdminStats {
     pub open: BTreeMap<u32, String>,
 }
 
+impl AdminStats {
+    pub(crate) fn add_violation(&mut self, promise: &'static str, subject: String) {
+        let violation = BrokenPromise { promise, subject };
+        *self.broken.entry(violation).or_default() += 1;
+    }
+}
+
 impl Workload {
     /// Spawns the admin operations at their times until the load ends.
     pub async fn run_admin_operations(self: Rc<Self>) {
@@ -156,16 +163,8 @@ impl Workload {
 
     /// Records a violation that the workload itself detected on this table.
     pub(super) fn report_violation(&self, table: &str, violation_message: &'static str) {
-        let violation = BrokenPromise {
-            promise: violation_message,
-            subject: table.to_owned(),
-        };
-        *self
-            .admin_stats
-            .borrow_mut()
-            .broken
-            .entry(violation)
-            .or_default() += 1;
+        let mut admin_stats = self.admin_stats.borrow_mut();
+        admin_stats.add_violation(violation_message, table.to_owned());
     }
 
     /// Locks the table: exclusively for a deletion, shared otherwise.
