@@ -25,4 +25,14 @@ impl ChoiceMode {
         };
         Choices { seed, ..choices }
     }
+
+    /// Its name on the command line.
+    #[doc(hidden)]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Exact => "exact",
+            Self::Typical => "typical",
+            Self::Adversarial => "adversarial",
+        }
+    }
 }

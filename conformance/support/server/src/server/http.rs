@@ -34,7 +34,7 @@ use crate::scenario::{Session, skip_to_awaited_event};
 use crate::storage::Store;
 use call::{caller, handle_operation};
 use job_faults::FaultSources;
-use reply::{Reply, json_reply};
+use reply::{Reply, control_reply, json_reply};
 
 /// The largest body of an operation, in bytes: 16 MB (WIRE-015).
 pub const BODY_BYTES_MAX: usize = lookback_reference::BODY_BYTES_MAX;
@@ -310,14 +310,7 @@ impl State {
     async fn health_reply(&self, parts: &Parts) -> Reply {
         let region = caller(parts).map_or_else(|_| "us-east-1".to_owned(), |caller| caller.region);
         let body = format!("healthy: dynamodb.{region}.amazonaws.com ").into_bytes();
-        Reply {
-            status: StatusCode::OK,
-            content_type: "text/plain",
-            allow: None,
-            body,
-            now_us: self.now_us().await,
-            fault: None,
-        }
+        Reply::new(StatusCode::OK, "text/plain", body, self.now_us().await)
     }
 
     /// Runs a handler of the clock route. Its error message becomes HTTP 400.
@@ -326,11 +319,7 @@ impl State {
         handler: impl FnOnce(&mut Model) -> Result<String, String>,
     ) -> Reply {
         let mut model = self.scheduler.lock().await;
-        let (status, body) = match handler(&mut model) {
-            Ok(body) => (StatusCode::OK, body),
-            Err(text) => (StatusCode::BAD_REQUEST, control::error_body(&text)),
-        };
-        json_reply(status, body, model.clock.now_us())
+        control_reply(handler(&mut model), model.clock.now_us())
     }
 
     /// Runs a handler of the fault injection route. Its error message becomes HTTP 400.
@@ -339,11 +328,7 @@ impl State {
         handler: impl FnOnce(&mut Plan) -> Result<String, String>,
     ) -> Reply {
         let result = handler(&mut self.faults.plan());
-        let (status, body) = match result {
-            Ok(body) => (StatusCode::OK, body),
-            Err(text) => (StatusCode::BAD_REQUEST, control::error_body(&text)),
-        };
-        json_reply(status, body, self.now_us().await)
+        control_reply(result, self.now_us().await)
     }
 
     /// The fault to inject into this call, if any.

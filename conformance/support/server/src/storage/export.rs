@@ -37,15 +37,10 @@ pub fn begin(store: &Store, new_export: &BegunExport, runtime: &Handle) -> Resul
     };
     let owner = new_export.bucket_owner.as_deref();
     let marker_key = &new_export.started;
-    check_bucket_owner(
-        store,
-        &new_export.bucket,
-        account_of_arn(&new_export.arn),
-        owner,
-    )
-    .and_then(|()| writer.check_marker_is_absent(marker_key))
-    .and_then(|()| writer.put(marker_key, |_| Ok(())).map(drop))
-    .map_err(|error| error.failure())
+    check_bucket_owner(store, writer.bucket, writer.account, owner)
+        .and_then(|()| writer.check_marker_is_absent(marker_key))
+        .and_then(|()| writer.put(marker_key, |_| Ok(())).map(drop))
+        .map_err(|error| error.failure())
 }
 
 /// Writes the data files in parallel and, if all succeed, the manifests.
@@ -73,15 +68,11 @@ pub fn write(store: &Store, due_export: &DueExport, runtime: &Handle) -> Result<
         bucket,
         runtime,
     };
-    check_bucket_owner(
-        store,
-        bucket,
-        account_of_arn(arn),
-        description.s3_bucket_owner.as_deref(),
-    )
-    .and_then(|()| writer.write_data_files(&plan, due_export))
-    .and_then(|entries| writer.write_manifests(&plan, &entries))
-    .map_err(|error| error.failure())
+    let owner = description.s3_bucket_owner.as_deref();
+    check_bucket_owner(store, bucket, writer.account, owner)
+        .and_then(|()| writer.write_data_files(&plan, due_export))
+        .and_then(|entries| writer.write_manifests(&plan, &entries))
+        .map_err(|error| error.failure())
 }
 
 pub(super) fn account_of_arn(arn: &str) -> &str {

@@ -19,7 +19,7 @@ mod advice;
 use std::io::{BufRead as _, BufReader, Read};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use axum::body::Bytes;
+use bytes::{Buf, Bytes};
 use futures::TryStreamExt;
 use lookback_formats::import::ImportSource;
 use lookback_protocol::error::ServiceError;
@@ -240,11 +240,6 @@ impl Read for ObjectReader {
                 }
             }
         }
-        let count = self.unread.len().min(buffer.len());
-        let chunk = self.unread.split_to(count);
-        if let Some(target) = buffer.get_mut(..count) {
-            target.copy_from_slice(&chunk);
-        }
-        Ok(count)
+        (&mut self.unread).reader().read(buffer)
     }
 }

@@ -4,6 +4,7 @@
 //! An empty segment becomes `%2F`, which no other segment encodes to.
 
 use object_store::path::{Path, PathPart};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
 const EMPTY_SEGMENT: &str = "%2F";
 
@@ -26,49 +27,25 @@ pub fn key(folder: Option<&str>, path: &Path) -> Option<String> {
     };
     let segments = relative.split('/').map(|segment| match segment {
         EMPTY_SEGMENT => String::new(),
-        segment => String::from_utf8_lossy(&percent_decoded(segment)).into_owned(),
+        segment => percent_decode_str(segment).decode_utf8_lossy().into_owned(),
     });
     Some(segments.collect::<Vec<_>>().join("/"))
 }
 
 /// Encodes a key for use in a URL.
 pub fn percent_encoded(key: &str) -> String {
-    let is_unescaped = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.~/".contains(&byte);
-    let mut text = String::with_capacity(key.len());
-    for byte in key.bytes() {
-        match is_unescaped(byte) {
-            true => text.push(char::from(byte)),
-            false => text.push_str(&format!("%{byte:02X}")),
-        }
-    }
-    text
+    const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC
+        .remove(b'-')
+        .remove(b'_')
+        .remove(b'.')
+        .remove(b'~')
+        .remove(b'/');
+    utf8_percent_encode(key, ESCAPED).to_string()
 }
 
 /// The bytes of a percent-encoded text.
 pub fn percent_decoded(segment: &str) -> Vec<u8> {
-    let mut bytes = Vec::with_capacity(segment.len());
-    let mut rest = segment.as_bytes();
-    loop {
-        match rest {
-            [b'%', high, low, tail @ ..]
-                if hex_digit(*high).is_some() && hex_digit(*low).is_some() =>
-            {
-                bytes.push(hex_digit(*high).unwrap_or(0) * 16 + hex_digit(*low).unwrap_or(0));
-                rest = tail;
-            }
-            [byte, tail @ ..] => {
-                bytes.push(*byte);
-                rest = tail;
-            }
-            [] => return bytes,
-        }
-    }
-}
-
-fn hex_digit(byte: u8) -> Option<u8> {
-    char::from(byte)
-        .to_digit(16)
-        .and_then(|digit| u8::try_from(digit).ok())
+    percent_decode_str(segment).collect()
 }
 
 #[cfg(test)]

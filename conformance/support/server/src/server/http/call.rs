@@ -27,12 +27,8 @@ pub(super) async fn handle_operation(state: &State, parts: &Parts, body: Body) -
         Ok(body) => body,
         Err(ReadError::TooLarge(_)) => return state.too_large_reply().await,
         Err(error @ ReadError::Broken(_)) => {
-            return state
-                .error_reply(
-                    StatusCode::BAD_REQUEST,
-                    &ServiceError::serialization(error.to_string()),
-                )
-                .await;
+            let error = ServiceError::serialization(error.to_string());
+            return state.error_reply(StatusCode::BAD_REQUEST, &error).await;
         }
     };
     let target = header_text(&parts.headers, &TARGET_HEADER);
@@ -40,14 +36,8 @@ pub(super) async fn handle_operation(state: &State, parts: &Parts, body: Body) -
     if let Some(account) = target.is_none().then(|| sts::account(parts)).flatten() {
         let assumed = sts::role::assume(&body, &state.accounts, state.now_us().await);
         let (status, body) = assumed.unwrap_or_else(|| sts::answer(&account, &body));
-        return Reply {
-            status,
-            content_type: sts::CONTENT_TYPE,
-            allow: None,
-            body: body.into_bytes(),
-            now_us: state.now_us().await,
-            fault: None,
-        };
+        let now_us = state.now_us().await;
+        return Reply::new(status, sts::CONTENT_TYPE, body.into_bytes(), now_us);
     }
     let encoding = header_text(&parts.headers, &header::CONTENT_ENCODING);
     let body = match compressed::decompress(encoding.as_deref(), body, BODY_BYTES_MAX) {
@@ -56,10 +46,7 @@ pub(super) async fn handle_operation(state: &State, parts: &Parts, body: Body) -
         Err(DecompressError::InvalidEncoding) => {
             let encoding = encoding.unwrap_or_default();
             tracing::info!(%encoding, "a body is neither valid gzip nor valid deflate: DynamoDB returns HTTP 500, too");
-            let error = ServiceError::new(ErrorCode::InternalServerError, "Internal server error");
-            return state
-                .error_reply(StatusCode::INTERNAL_SERVER_ERROR, &error)
-                .await;
+            return state.internal_error_reply().await;
         }
     };
     let caller = match caller(parts) {
@@ -79,10 +66,8 @@ pub(super) async fn execute(
 ) -> Reply {
     let name = operation::name(target.as_deref());
     let fault = state.next_fault(name, &caller, &body);
-    let signed = state
-        .session
-        .as_ref()
-        .and_then(|_| parts.headers.get("x-amz-date")?.to_str().ok());
+    let session = state.session.as_ref();
+    let signed = session.and_then(|_| parts.headers.get("x-amz-date")?.to_str().ok());
     let (fault, jump_us_max) = state.before_call(name, &body, fault, signed).await;
     let request = OperationRequest {
         caller,
@@ -90,22 +75,13 @@ pub(super) async fn execute(
         body,
         fault,
         jump_us_max,
-        stops_at_active: state
-            .session
-            .as_ref()
-            .is_some_and(|it| it.stops_at_active()),
-        shows_unready_index: state
-            .session
-            .as_ref()
-            .is_some_and(|it| !it.is_client_insisting()),
+        stops_at_active: session.is_some_and(|it| it.stops_at_active()),
+        shows_unready_index: session.is_some_and(|it| !it.is_client_insisting()),
         skips_waiting: parts.headers.contains_key(NO_WAIT_HEADER),
     };
     let Some(attempt) = request.execute(&state.scheduler, state.clock_kind).await else {
         tracing::error!("an operation failed inside the server; this is a defect of Lookback");
-        let error = ServiceError::new(ErrorCode::InternalServerError, "Internal server error");
-        return state
-            .error_reply(StatusCode::INTERNAL_SERVER_ERROR, &error)
-            .await;
+        return state.internal_error_reply().await;
     };
     // There is no response only if an injected fault kept the request from the model.
     let answer = attempt.answer.unwrap_or(Answer {
@@ -117,13 +93,10 @@ pub(super) async fn execute(
         (true, Some(host)) => endpoints::with_host(&host, answer.body),
         _ => answer.body,
     };
+    let status = StatusCode::from_u16(answer.status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
     Reply {
-        status: StatusCode::from_u16(answer.status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR),
-        content_type: CONTENT_TYPE,
-        allow: None,
-        body,
-        now_us: attempt.now_us,
         fault: request.fault.clone(),
+        ..Reply::new(status, CONTENT_TYPE, body, attempt.now_us)
     }
 }
 

@@ -11,6 +11,7 @@ use lookback_reference::{Answer, CONTENT_TYPE, answer_headers, request_id};
 
 use super::{BODY_BYTES_MAX, State};
 use crate::server::clock::machine_us;
+use crate::server::control;
 
 /// The clock offset from which an SDK may start to correct for clock skew.
 const CLOCK_SKEW_US: u64 = 60_000_000;
@@ -28,32 +29,47 @@ pub(super) struct Reply {
     pub(super) fault: Option<Fault>,
 }
 
-fn error_reply_at(status: StatusCode, error: &ServiceError, now_us: i64) -> Reply {
-    Reply {
-        status,
-        content_type: CONTENT_TYPE,
-        allow: None,
-        body: Answer::of_error(error).body,
-        now_us,
-        fault: None,
+impl Reply {
+    pub(super) fn new(
+        status: StatusCode,
+        content_type: &'static str,
+        body: Vec<u8>,
+        now_us: i64,
+    ) -> Self {
+        Self {
+            status,
+            content_type,
+            allow: None,
+            body,
+            now_us,
+            fault: None,
+        }
     }
 }
 
 /// A response of a control route.
 pub(super) fn json_reply(status: StatusCode, body: String, now_us: i64) -> Reply {
-    Reply {
-        status,
-        content_type: "application/json",
-        allow: None,
-        body: body.into_bytes(),
-        now_us,
-        fault: None,
+    Reply::new(status, "application/json", body.into_bytes(), now_us)
+}
+
+/// The response of a control route's handler. Its error message becomes HTTP 400.
+pub(super) fn control_reply(result: Result<String, String>, now_us: i64) -> Reply {
+    match result {
+        Ok(body) => json_reply(StatusCode::OK, body, now_us),
+        Err(text) => json_reply(StatusCode::BAD_REQUEST, control::error_body(&text), now_us),
     }
 }
 
 impl State {
     pub(super) async fn error_reply(&self, status: StatusCode, error: &ServiceError) -> Reply {
-        error_reply_at(status, error, self.now_us().await)
+        let body = Answer::of_error(error).body;
+        Reply::new(status, CONTENT_TYPE, body, self.now_us().await)
+    }
+
+    pub(super) async fn internal_error_reply(&self) -> Reply {
+        let error = ServiceError::new(ErrorCode::InternalServerError, "Internal server error");
+        self.error_reply(StatusCode::INTERNAL_SERVER_ERROR, &error)
+            .await
     }
 
     /// The response to a body that is too long (WIRE-015).

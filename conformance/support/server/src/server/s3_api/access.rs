@@ -4,7 +4,7 @@ use axum::http::request::Parts;
 use s3s::S3Result;
 use s3s::dto::CopySource;
 
-use super::convert::{not_implemented, to_s3_error};
+use super::convert::not_implemented;
 use super::objects::check_version;
 use super::request::{Signer, parameter};
 use crate::storage::store::gaps::Keys;
@@ -127,11 +127,8 @@ fn header<'a>(parts: &'a Parts, name: &str) -> Option<&'a str> {
 impl Access<'_> {
     async fn admit(&self, store: &Store, parts: &Parts) -> S3Result<()> {
         let Self { bucket, key, .. } = *self;
-        self.authorize(store, parts).map_err(to_s3_error)?;
-        store
-            .apply_lifecycle(bucket, None)
-            .await
-            .map_err(to_s3_error)?;
+        self.authorize(store, parts)?;
+        store.apply_lifecycle(bucket, None).await?;
         check_version(store, (bucket, key), self.version)?;
         let prefix = parameter(&parts.uri, "prefix").unwrap_or_default();
         let listed = Keys::Prefix(&prefix);

@@ -6,7 +6,6 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, Uri, header};
 use s3s::{S3Request, S3Result, s3_error};
 use serde::{Deserialize, Serialize};
 
-use super::convert::to_s3_error;
 use super::request::query;
 use super::tags::{self, OBJECT_TAGS_MAX, Tags};
 use crate::storage::Store;
@@ -91,8 +90,8 @@ impl Attributes {
     }
 
     pub async fn load(store: &Store, bucket: &str, key: &str) -> S3Result<Self> {
-        let text = store.attributes(bucket, key).await.map_err(to_s3_error)?;
-        let encryption = store.encryption(bucket, key).await.map_err(to_s3_error)?;
+        let text = store.attributes(bucket, key).await?;
+        let encryption = store.encryption(bucket, key).await?;
         let saved = match text {
             Some(text) => serde_json::from_str(&text).map_err(|error| {
                 s3_error!(
@@ -119,7 +118,7 @@ impl Attributes {
         store
             .set_attributes(bucket, key, text)
             .await
-            .map_err(to_s3_error)
+            .map_err(Into::into)
     }
 
     /// Fails unless the content can be read by a request with this digest of a customer's key.

@@ -7,18 +7,19 @@ use super::listing::{ListQuery, PAGE_MAX, Page};
 use crate::storage::keys::percent_encoded;
 use crate::storage::{ObjectInfo, StoreError};
 
-/// The S3 error for a storage error.
-pub fn to_s3_error(error: StoreError) -> S3Error {
-    let text = error.to_string();
-    let code = match error {
-        StoreError::NoSuchBucket(_) => S3ErrorCode::NoSuchBucket,
-        StoreError::NoSuchKey(_) => S3ErrorCode::NoSuchKey,
-        StoreError::BucketExists(_) => S3ErrorCode::BucketAlreadyOwnedByYou,
-        StoreError::BucketNotEmpty(_) => S3ErrorCode::BucketNotEmpty,
-        StoreError::Denied(_) => S3ErrorCode::AccessDenied,
-        StoreError::Broken(_) => S3ErrorCode::InternalError,
-    };
-    S3Error::with_message(code, text)
+#[doc(hidden)]
+impl From<StoreError> for S3Error {
+    fn from(error: StoreError) -> Self {
+        let code = match error {
+            StoreError::NoSuchBucket(_) => S3ErrorCode::NoSuchBucket,
+            StoreError::NoSuchKey(_) => S3ErrorCode::NoSuchKey,
+            StoreError::BucketExists(_) => S3ErrorCode::BucketAlreadyOwnedByYou,
+            StoreError::BucketNotEmpty(_) => S3ErrorCode::BucketNotEmpty,
+            StoreError::Denied(_) => S3ErrorCode::AccessDenied,
+            StoreError::Broken(_) => S3ErrorCode::InternalError,
+        };
+        Self::with_message(code, error.to_string())
+    }
 }
 
 /// Refuses a request that would get a wrong answer here.

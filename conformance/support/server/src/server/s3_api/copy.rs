@@ -7,7 +7,6 @@ use s3s::{S3Request, S3Result, s3_error};
 
 use super::attributes::Attributes;
 use super::conditions::{self, ReadPreconditions};
-use super::convert::to_s3_error;
 use super::digests::Digests;
 use super::objects::{Objects, as_body};
 use super::parts::{MultipartUploads, receive};
@@ -168,7 +167,7 @@ async fn open_source(
     preconditions: ReadPreconditions,
     range: Option<String>,
 ) -> S3Result<(Bytestream, Attributes)> {
-    let info = objects.store.head(bucket, key).await.map_err(to_s3_error)?;
+    let info = objects.store.head(bucket, key).await?;
     // A copy has no "not modified" response.
     preconditions
         .check_read(&info)
@@ -184,10 +183,6 @@ async fn open_source(
             info.size
         )),
     });
-    let (_, content) = objects
-        .store
-        .get(bucket, key, range.transpose()?)
-        .await
-        .map_err(to_s3_error)?;
+    let (_, content) = objects.store.get(bucket, key, range.transpose()?).await?;
     Ok((content, objects.attributes(bucket, key).await?))
 }

@@ -11,7 +11,7 @@ use s3s::{S3Request, S3Response, S3Result, s3_error};
 use super::access::action;
 use super::attributes::Attributes;
 use super::conditions::{ReadPreconditions, check_write};
-use super::convert::{NULL_VERSION_ID, etag, not_implemented, signed_size, to_s3_error};
+use super::convert::{NULL_VERSION_ID, etag, not_implemented, signed_size};
 use super::request::Signer;
 use super::tags::Tags;
 use crate::storage::store::Bytestream;
@@ -92,7 +92,7 @@ impl Objects {
         match self.store.head(bucket, key).await {
             Ok(info) => Ok(Some(info)),
             Err(StoreError::NoSuchKey(_)) => Ok(None),
-            Err(error) => Err(to_s3_error(error)),
+            Err(error) => Err(error.into()),
         }
     }
 
@@ -115,11 +115,10 @@ impl Objects {
             }
         }
         upload.encryption.clone_from(&attributes.encryption);
-        let replaced = self
+        let etag = self
             .store
             .complete_upload(bucket, key, upload, make_etag)
-            .await;
-        let etag = replaced.map_err(to_s3_error)?;
+            .await?;
         attributes.save(&self.store, bucket, key).await?;
         Ok(etag)
     }
@@ -129,8 +128,7 @@ impl Objects {
         request: S3Request<HeadObjectInput>,
     ) -> S3Result<S3Response<HeadObjectOutput>> {
         let input = request.input;
-        let info = self.store.head(&input.bucket, &input.key).await;
-        let info = info.map_err(to_s3_error)?;
+        let info = self.store.head(&input.bucket, &input.key).await?;
         preconditions!(input).check_read(&info)?;
         let attributes = self.attributes(&input.bucket, &input.key).await?;
         let range = input.range.map(|it| it.check(info.size)).transpose()?;
@@ -154,17 +152,13 @@ impl Objects {
     ) -> S3Result<S3Response<GetObjectOutput>> {
         let input = request.input;
         let (bucket, key, range) = (input.bucket, input.key, input.range);
-        let info = self.store.head(&bucket, &key).await.map_err(to_s3_error)?;
+        let info = self.store.head(&bucket, &key).await?;
         preconditions!(input).check_read(&info)?;
         let attributes = self.attributes(&bucket, &key).await?;
         attributes.check_readable(input.sse_customer_key_md5.as_deref())?;
         let byte_range = range.map(|range| range.check(info.size)).transpose()?;
         let range = byte_range.clone().map(GetRange::Bounded);
-        let (_, bytes) = self
-            .store
-            .get(&bucket, &key, range)
-            .await
-            .map_err(to_s3_error)?;
+        let (_, bytes) = self.store.get(&bucket, &key, range).await?;
         let length = byte_range
             .as_ref()
             .map_or(info.size, |byte_range| byte_range.end - byte_range.start);
@@ -211,11 +205,10 @@ impl Objects {
             let current = self.head_if_exists(bucket, key).await?;
             check_write(current.as_ref(), if_match.as_ref(), None)?;
         }
-        let deleted = match names_version {
-            true => self.store.delete_version(bucket, key).await,
-            false => self.store.delete(bucket, key).await,
-        };
-        deleted.map_err(to_s3_error)
+        match names_version {
+            true => Ok(self.store.delete_version(bucket, key).await?),
+            false => Ok(self.store.delete(bucket, key).await?),
+        }
     }
 
     pub async fn delete_objects(
@@ -224,7 +217,7 @@ impl Objects {
     ) -> S3Result<S3Response<DeleteObjectsOutput>> {
         let account = request.extensions.get().map_or("", |Signer(it)| it);
         let DeleteObjectsInput { bucket, delete, .. } = request.input;
-        self.store.bucket(&bucket).map_err(to_s3_error)?;
+        self.store.bucket(&bucket)?;
         for object in &delete.objects {
             check_version(
                 &self.store,
@@ -250,7 +243,7 @@ impl Objects {
                     self.delete((&bucket, &object.key), names_version, if_match)
                         .await
                 }
-                Err(denial) => Err(to_s3_error(denial)),
+                Err(denial) => Err(denial.into()),
             };
             if let Err(error) = result {
                 errors.push(Error {

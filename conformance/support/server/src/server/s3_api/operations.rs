@@ -9,7 +9,7 @@ use s3s::dto::*;
 use s3s::{S3, S3Request, S3Response, S3Result, s3_error};
 
 use super::attributes::Attributes;
-use super::convert::{self, to_s3_error};
+use super::convert::{self, list_query, list_query_v2};
 use super::copy::{copy_object, copy_part};
 use super::digests::{Digests, Trailers};
 use super::listing::{ListQuery, Page, page};
@@ -43,9 +43,8 @@ impl Operations {
         }
     }
 
-    async fn page(&self, bucket: &str, query: &ListQuery<'_>) -> S3Result<Page> {
-        let objects = self.store.list(bucket, query.prefix).await;
-        Ok(page(objects.map_err(to_s3_error)?, query))
+    async fn page(&self, bucket: &str, query: ListQuery<'_>) -> S3Result<Page> {
+        Ok(page(self.store.list(bucket, query.prefix).await?, &query))
     }
 }
 
@@ -129,7 +128,7 @@ impl S3 for Operations {
         let allows_recreation = region.is_none_or(|SignedRegion(region)| region == US_EAST_1);
         match self.store.create_bucket(name, signer) {
             Err(StoreError::BucketExists(_)) => {
-                let bucket = self.store.bucket(name).map_err(to_s3_error)?;
+                let bucket = self.store.bucket(name)?;
                 if !is_owned_by(&bucket, signer) {
                     return Err(s3_error!(BucketAlreadyExists));
                 }
@@ -138,7 +137,7 @@ impl S3 for Operations {
                 }
             }
             created => {
-                created.map_err(to_s3_error)?;
+                created?;
                 let initial = request.extensions.get::<Settings>().cloned();
                 self.settings.with(name, |settings| {
                     *settings = initial.unwrap_or_default();
@@ -179,10 +178,7 @@ impl S3 for Operations {
         &self,
         request: S3Request<GetBucketAclInput>,
     ) -> S3Result<S3Response<GetBucketAclOutput>> {
-        let bucket = self
-            .store
-            .bucket(&request.input.bucket)
-            .map_err(to_s3_error)?;
+        let bucket = self.store.bucket(&request.input.bucket)?;
         if self.settings.with(&request.input.bucket, |it| it.has_acl)? {
             return Err(convert::not_implemented(
                 "Lookback does not keep the ACL that this bucket was given",
@@ -215,10 +211,7 @@ impl S3 for Operations {
         &self,
         request: S3Request<DeleteBucketInput>,
     ) -> S3Result<S3Response<DeleteBucketOutput>> {
-        self.store
-            .delete_bucket(&request.input.bucket)
-            .await
-            .map_err(to_s3_error)?;
+        self.store.delete_bucket(&request.input.bucket).await?;
         self.settings.remove(&request.input.bucket);
         Ok(S3Response::new(DeleteBucketOutput::default()))
     }
@@ -377,9 +370,7 @@ impl S3 for Operations {
         request: S3Request<ListObjectVersionsInput>,
     ) -> S3Result<S3Response<ListObjectVersionsOutput>> {
         let input = convert::unversioned_input(request.input);
-        let page = self
-            .page(&input.bucket, &convert::list_query(&input))
-            .await?;
+        let page = self.page(&input.bucket, list_query(&input)).await?;
         let output = convert::list_output(input, page);
         Ok(S3Response::new(convert::versioned_output(output)))
     }
@@ -388,26 +379,18 @@ impl S3 for Operations {
         &self,
         request: S3Request<ListObjectsInput>,
     ) -> S3Result<S3Response<ListObjectsOutput>> {
-        let page = self
-            .page(&request.input.bucket, &convert::list_query(&request.input))
-            .await?;
-        Ok(S3Response::new(convert::list_output(request.input, page)))
+        let input = request.input;
+        let page = self.page(&input.bucket, list_query(&input)).await?;
+        Ok(S3Response::new(convert::list_output(input, page)))
     }
 
     async fn list_objects_v2(
         &self,
         request: S3Request<ListObjectsV2Input>,
     ) -> S3Result<S3Response<ListObjectsV2Output>> {
-        let page = self
-            .page(
-                &request.input.bucket,
-                &convert::list_query_v2(&request.input),
-            )
-            .await?;
-        Ok(S3Response::new(convert::list_output_v2(
-            request.input,
-            page,
-        )))
+        let input = request.input;
+        let page = self.page(&input.bucket, list_query_v2(&input)).await?;
+        Ok(S3Response::new(convert::list_output_v2(input, page)))
     }
 
     async fn create_multipart_upload(
@@ -416,7 +399,7 @@ impl S3 for Operations {
     ) -> S3Result<S3Response<CreateMultipartUploadOutput>> {
         let attributes = Attributes::from_request(&request)?;
         let CreateMultipartUploadInput { bucket, key, .. } = request.input;
-        self.store.bucket(&bucket).map_err(to_s3_error)?;
+        self.store.bucket(&bucket)?;
         let upload_id = Some(self.uploads.begin(&bucket, &key, attributes));
         let (bucket, key) = (Some(bucket), Some(key));
         Ok(S3Response::new(CreateMultipartUploadOutput {

@@ -10,7 +10,6 @@ use s3s::dto::{Checksum, CompletedPart};
 use s3s::{S3Result, s3_error};
 
 use super::attributes::Attributes;
-use super::convert::to_s3_error;
 use super::digests::Digests;
 use crate::storage::{Store, StoreError, Upload};
 
@@ -108,10 +107,9 @@ impl MultipartUploads {
             digest = md5;
             String::new()
         };
-        let stored = scratch
+        scratch
             .complete_upload(PARTS_BUCKET, &name, received.upload, etag)
-            .await;
-        stored.map_err(to_s3_error)?;
+            .await?;
         self.with_uploads(|open| {
             if let Some(upload) = open.uploads.get_mut(id) {
                 upload.parts.insert(number, (digest, received.size_bytes));
@@ -138,15 +136,14 @@ impl MultipartUploads {
             .filter_map(|number| upload.parts.get(number))
             .map(|(md5, _)| *md5.as_bytes())
             .collect();
-        let mut assembled = store.upload(bucket, key).map_err(to_s3_error)?;
+        let mut assembled = store.upload(bucket, key)?;
         for number in numbers {
             let name = part_key(id, number);
-            let result = self.scratch(store).get(PARTS_BUCKET, &name, None).await;
-            let (_, mut chunks) = result.map_err(to_s3_error)?;
-            while let Some(chunk) = chunks.try_next().await.map_err(to_s3_error)? {
+            let (_, mut chunks) = self.scratch(store).get(PARTS_BUCKET, &name, None).await?;
+            while let Some(chunk) = chunks.try_next().await? {
                 if let Err(error) = assembled.write(&chunk).await {
                     assembled.abort().await;
-                    return Err(to_s3_error(StoreError::of_write(bucket, key, error)));
+                    return Err(StoreError::of_write(bucket, key, error).into());
                 }
             }
         }
@@ -228,7 +225,7 @@ pub async fn receive(
     body: &mut (impl Stream<Item = Result<Bytes, s3s::StdError>> + Unpin),
     mut digests: Digests,
 ) -> S3Result<ReceivedObject> {
-    let mut upload = store.upload(bucket, key).map_err(to_s3_error)?;
+    let mut upload = store.upload(bucket, key)?;
     let mut size_bytes = 0;
     while let Some(chunk) = body.next().await {
         let written = match chunk {
@@ -241,7 +238,7 @@ pub async fn receive(
         };
         if let Err(error) = written {
             upload.abort().await;
-            return Err(to_s3_error(StoreError::of_write(bucket, key, error)));
+            return Err(StoreError::of_write(bucket, key, error).into());
         }
     }
     match digests.finish() {

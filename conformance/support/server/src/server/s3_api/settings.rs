@@ -10,7 +10,6 @@ use lookback_reference::Caller;
 use s3s::dto::*;
 use s3s::{S3Error, S3ErrorCode, S3Result};
 
-use super::convert::to_s3_error;
 use super::request::query;
 use super::tags::{self, BUCKET_TAGS_MAX, Tags};
 use super::{effects, policy};
@@ -96,7 +95,7 @@ impl BucketSettings {
 
     /// Calls `work` with the settings of a bucket. Fails if the bucket does not exist.
     pub fn with<T>(&self, bucket: &str, work: impl FnOnce(&mut Settings) -> T) -> S3Result<T> {
-        self.store.bucket(bucket).map_err(to_s3_error)?;
+        self.store.bucket(bucket)?;
         let mut buckets = self.buckets();
         let settings = buckets.entry(bucket.to_owned()).or_default();
         let result = work(settings);
