@@ -1,7 +1,6 @@
 //! `lookback verify-export`: verifies exports on disk or in S3.
 
 use std::convert::Infallible;
-use std::io::IsTerminal;
 use std::num::NonZero;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -9,9 +8,7 @@ use std::thread::available_parallelism;
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use indicatif::{
-    FormattedDuration, HumanBytes, ProgressBar, ProgressDrawTarget, ProgressState, ProgressStyle,
-};
+use indicatif::{FormattedDuration, HumanBytes, ProgressBar, ProgressState, ProgressStyle};
 use lookback_client::environment::Environment;
 use lookback_command::{CommandError, Shard, counted, print, print_diagnostic};
 use lookback_formats::laws::KeyNames;
@@ -437,12 +434,7 @@ fn progress_bar(
     has_tables: bool,
     scanned: impl Fn() -> Option<String> + Clone + Send + Sync + 'static,
 ) -> ProgressBar {
-    let target = if std::io::stderr().is_terminal() {
-        ProgressDrawTarget::stderr()
-    } else {
-        ProgressDrawTarget::hidden()
-    };
-    let bar = ProgressBar::with_draw_target(Some(0), target);
+    let bar = ProgressBar::new(0);
     let style = ProgressStyle::with_template(match has_tables {
         false => "{bar:30} {bytes}/{total_bytes}, {bytes_per_sec}, {elapsed}, {eta} left {msg}",
         true => "{spinner} {items}{bytes}/{total_bytes} of files read, {elapsed} {msg}",

@@ -192,9 +192,7 @@ impl Expectations {
 
     /// Serialises the file in a canonical form, so that diffs are readable.
     pub fn text(&self) -> String {
-        let mut text = serde_json::to_string_pretty(self).unwrap_or_default();
-        text.push('\n');
-        text
+        serde_json::to_string_pretty(self).unwrap_or_default() + "\n"
     }
 
     /// Records the results of a run. Existing cases that were not run keep their entry. A hand-written reason is kept while its

@@ -104,6 +104,33 @@ pub fn unescaped(segment: &str) -> String {
     segment.replace("~1", "/").replace("~0", "~")
 }
 
+/// The pointer to the field or element `name` of the value at `pointer`.
+pub fn child(pointer: &str, name: &str) -> String {
+    format!("{pointer}/{}", name.replace('~', "~0").replace('/', "~1"))
+}
+
+/// The field of an object that has only one, such as an operator or a typed value.
+pub fn only_field(value: &Value) -> Option<(&str, &Value)> {
+    let fields = value.as_object().filter(|it| it.len() == 1)?;
+    fields.iter().next().map(|(name, inner)| (&**name, inner))
+}
+
+/// A field may also be named by a variable, as the tables in a response to BatchGetItem are.
+pub fn is_operator(name: &str) -> bool {
+    name.starts_with('$') && !name.starts_with("${")
+}
+
+/// The name and the argument, if the pattern is an operator.
+pub fn operator(pattern: &Value) -> Option<(&str, &Value)> {
+    only_field(pattern).filter(|(name, _)| is_operator(name))
+}
+
+/// The text and the count of the variable `repeat:TEXT:COUNT`.
+pub fn repetition(name: &str) -> Option<(&str, usize)> {
+    let (text, count) = name.strip_prefix("repeat:")?.rsplit_once(':')?;
+    Some((text, count.parse().ok()?))
+}
+
 /// An error within a value: the JSON pointer, and what is wrong there.
 type Checked = Result<(), (String, String)>;
 

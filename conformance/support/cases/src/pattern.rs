@@ -29,20 +29,5 @@ pub fn matches(pattern: &Value, actual: Option<&Value>) -> bool {
     findings(pattern, actual).is_empty()
 }
 
-/// A field may also be named by a variable, as the tables in a response to BatchGetItem are.
-fn is_operator(name: &str) -> bool {
-    name.starts_with('$') && !name.starts_with("${")
-}
-
-/// The name and the argument, if the pattern is an operator.
-fn operator(pattern: &Value) -> Option<(&str, &Value)> {
-    let fields = pattern.as_object().filter(|fields| fields.len() == 1)?;
-    fields
-        .iter()
-        .next()
-        .filter(|(name, _)| is_operator(name))
-        .map(|(name, value)| (name.as_str(), value))
-}
-
 #[cfg(test)]
 mod tests;

@@ -96,10 +96,8 @@ pub fn wanted(finding: &Finding) -> String {
 }
 
 fn pattern_words(pattern: &Shown) -> String {
-    let fields = pattern.value().and_then(|it| it.as_object().cloned());
-    let mut fields = fields.filter(|it| it.len() == 1).into_iter().flatten();
-    match fields.next() {
-        Some((name, argument)) if name.starts_with('$') => operator(&name, &Shown::of(&argument)),
+    match pattern.value().as_ref().and_then(crate::json::only_field) {
+        Some((name, argument)) if name.starts_with('$') => operator(name, &Shown::of(argument)),
         _ => pattern.json.clone(),
     }
 }

@@ -46,12 +46,7 @@ pub fn check_report_paths<'p>(
                 path.display()
             )));
         }
-        ensure_writable(path).map_err(|error| {
-            CommandError(format!(
-                "cannot write {}: {error}; give another file",
-                path.display()
-            ))
-        })?;
+        ensure_writable(path).map_err(|error| CommandError::unwritable(path, error))?;
     }
     Ok(())
 }

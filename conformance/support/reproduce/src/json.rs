@@ -1,33 +1,11 @@
 //! The JSON in steps: its pointers, operators and strings.
 
-pub use lookback_cases::json::Json;
 use lookback_cases::json::unescaped;
+pub use lookback_cases::json::{Json, child, is_operator, only_field, operator, repetition};
 use serde_json::{Map, Value};
 
 pub fn segments(pointer: &str) -> Vec<String> {
     pointer.split('/').skip(1).map(unescaped).collect()
-}
-
-pub fn child(pointer: &str, name: &str) -> String {
-    format!("{pointer}/{}", name.replace('~', "~0").replace('/', "~1"))
-}
-
-/// The field of an object that has only one, such as an operator or a typed value.
-pub fn only_field(value: &Value) -> Option<(&str, &Value)> {
-    let (name, inner) = value
-        .as_object()
-        .filter(|it| it.len() == 1)?
-        .iter()
-        .next()?;
-    Some((name, inner))
-}
-
-pub fn is_operator(name: &str) -> bool {
-    name.starts_with('$') && !name.starts_with("${")
-}
-
-pub fn operator(value: &Value) -> Option<(&str, &Value)> {
-    only_field(value).filter(|(name, _)| is_operator(name))
 }
 
 /// Something that has texts, and so perhaps variables.
@@ -83,10 +61,4 @@ pub fn as_text(value: &Value) -> String {
 /// A text in which a case sees no variable.
 pub fn escaped(text: &str) -> String {
     text.replace("${", "${repeat:$:1}{")
-}
-
-/// The text and the count of the variable `repeat:TEXT:COUNT`.
-pub fn repetition(name: &str) -> Option<(&str, usize)> {
-    let (text, count) = name.strip_prefix("repeat:")?.rsplit_once(':')?;
-    Some((text, count.parse().ok()?))
 }

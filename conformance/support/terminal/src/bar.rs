@@ -1,9 +1,8 @@
 //! Progress on standard error: a bar in a terminal, a line at intervals in a log.
 
-use std::io::IsTerminal;
 use std::time::Duration;
 
-use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use indicatif::{ProgressBar, ProgressStyle};
 use tokio::task::JoinHandle;
 
 /// The time between two lines in a log.
@@ -20,12 +19,8 @@ pub struct Bar {
 impl Bar {
     /// Starts the display of a count up to `total`.
     pub fn new(total: u64, unit: &'static str, message: &'static str) -> Self {
-        let target = if std::io::stderr().is_terminal() {
-            ProgressDrawTarget::stderr()
-        } else {
-            ProgressDrawTarget::hidden()
-        };
-        let progress_bar = ProgressBar::with_draw_target(Some(total), target)
+        // The library hides the bar if standard error is not a terminal.
+        let progress_bar = ProgressBar::new(total)
             .with_prefix(unit)
             .with_message(message);
         if let Ok(style) =

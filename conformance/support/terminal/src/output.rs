@@ -57,12 +57,7 @@ pub fn write(path: &Path, text: &str) -> Result<(), CommandError> {
     folder
         .map_or(Ok(()), fs::create_dir_all)
         .and_then(|()| crate::replace(path, text.as_bytes()).map(drop))
-        .map_err(|error| {
-            CommandError(format!(
-                "cannot write {}: {error}; give another file",
-                path.display()
-            ))
-        })
+        .map_err(|error| CommandError::unwritable(path, error))
 }
 
 /// Replaces the part of `text` between two markers; `None` if they are missing.

@@ -1,5 +1,6 @@
 //! Translates the expectation that ends a poll into a jq condition. Paths and conditions are [templates](super::shell).
 
+use lookback_cases::json::{elements, operator, unescaped};
 use serde_json::Value;
 
 use super::shell::Variables;
@@ -10,11 +11,7 @@ pub fn path(pointer: &str, variables: &Variables) -> String {
     let parts = pointer.split('/').skip(1);
     parts.fold(".".to_owned(), |path, part| match part.parse::<usize>() {
         Ok(index) => format!("{path}[{index}]"),
-        Err(_) => field(
-            &path,
-            &part.replace("~1", "/").replace("~0", "~"),
-            variables,
-        ),
+        Err(_) => field(&path, &unescaped(part), variables),
     })
 }
 
@@ -65,13 +62,11 @@ fn alternative(expectation: &Expectation, is_error: bool, variables: &Variables)
 
 fn for_pattern(pattern: &Value, at: &str, variables: &Variables) -> String {
     match pattern {
+        Value::Object(fields) if fields.is_empty() => format!("{at} != null"),
         Value::Object(fields) => {
-            match fields.iter().next() {
-                None => format!("{at} != null"),
-                Some((name, argument)) if fields.len() == 1 && is_operator(name) => {
-                    for_operator(name, argument, at, variables)
-                }
-                Some(_) => all_of(fields.iter().map(|(name, inner)| {
+            match operator(pattern) {
+                Some((name, argument)) => for_operator(name, argument, at, variables),
+                None => all_of(fields.iter().map(|(name, inner)| {
                     for_pattern(inner, &field(at, name, variables), variables)
                 })),
             }
@@ -91,12 +86,8 @@ fn for_pattern(pattern: &Value, at: &str, variables: &Variables) -> String {
     }
 }
 
-fn is_operator(name: &str) -> bool {
-    name.starts_with('$') && !name.starts_with("${")
-}
-
 fn for_operator(name: &str, argument: &Value, at: &str, variables: &Variables) -> String {
-    let list = argument.as_array().map(Vec::as_slice).unwrap_or_default();
+    let list = elements(argument);
     let here = |pattern: &Value| for_pattern(pattern, at, variables);
     let in_list =
         |pattern: &Value| format!("any({at}[]?; {})", for_pattern(pattern, ".", variables));

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use lookback_cases::json::repetition;
 use serde_json::Value;
 
 pub use lookback_command::quote;
@@ -43,7 +44,7 @@ impl Variables {
     }
 
     fn kind(&self, name: &str) -> Kind {
-        match parse_repeat(name) {
+        match repetition(name) {
             Some((text, _)) => literal_kind(text),
             None if name == "now" => Kind::Number,
             None => self.kinds.get(name).copied().unwrap_or(Kind::Plain),
@@ -213,7 +214,7 @@ fn resolve(piece: Piece<'_>) -> Part {
     if let Some(unique) = name.strip_prefix("unique:") {
         return Part::Literal(unique.replace([':', '\0'], "-"));
     }
-    match parse_repeat(name) {
+    match repetition(name) {
         Some((text, count)) if text.len().saturating_mul(count) <= INLINE_BYTES_MAX => {
             Part::Literal(text.repeat(count))
         }
@@ -221,15 +222,9 @@ fn resolve(piece: Piece<'_>) -> Part {
     }
 }
 
-/// Parses `repeat:TEXT:COUNT`.
-fn parse_repeat(name: &str) -> Option<(&str, usize)> {
-    let (text, count) = name.strip_prefix("repeat:")?.rsplit_once(':')?;
-    Some((text, count.parse().ok()?))
-}
-
 /// The shell expression that yields the value of a binding.
 fn expansion(name: &str) -> String {
-    match parse_repeat(name) {
+    match repetition(name) {
         Some((text, count)) => format!("$(repeated {} {count})", quote(&text.replace('\0', ""))),
         None if name == "now" => "$(now)".to_owned(),
         None => format!("${{{}}}", variable(name)),

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use lookback_cases::json::only_field;
 use serde_json::Value;
 
 use super::shell::{Kind, Variables, quote, text_word, variable, word};
@@ -308,12 +309,8 @@ impl Script {
 
     /// The shell word for a computed value, and its kind.
     fn computed(&self, value: &Value) -> (String, Kind) {
-        let call = value
-            .as_object()
-            .filter(|fields| fields.len() == 1)
-            .and_then(|fields| fields.iter().next());
-        let Some((name, Value::Array(arguments))) = call.filter(|(name, _)| name.starts_with('$'))
-        else {
+        let call = only_field(value).filter(|(name, _)| name.starts_with('$'));
+        let Some((name, Value::Array(arguments))) = call else {
             let text = self.variables.value_word(value);
             return (text, self.variables.kind_of(value));
         };
@@ -324,7 +321,7 @@ impl Script {
         } else {
             Kind::Text
         };
-        let (function, kind) = match name.as_str() {
+        let (function, kind) = match name {
             "$add" => ("add", Kind::Number),
             "$replace" => ("replace", text_kind),
             "$last" => ("after_last", text_kind),

@@ -8,10 +8,11 @@ use lookback_client::ledger::Ledger;
 use lookback_client::pagination::{Cursors, EndlessListing, cursor};
 use lookback_client::retry::{Backoff, after_lost_connection, is_read};
 use lookback_client::wait::{Wait, is_active};
-use lookback_traffic::program::{FIRST_TABLE, Program, ProgramStep, Reading, SECOND_TABLE};
+use lookback_traffic::program::{Body, FIRST_TABLE, Program, ProgramStep, Reading, SECOND_TABLE};
 use serde_json::{Map, Value, json};
 
 use super::batch;
+use lookback_cases::json::Json;
 use lookback_cases::run::Answer;
 use lookback_cases::target::{RawAnswer, Request, Target, Unreachable};
 
@@ -105,9 +106,7 @@ impl Side {
         for (name, table) in [FIRST_TABLE, SECOND_TABLE].into_iter().zip(&program.tables) {
             let outcome = self.send("CreateTable", table.to_string()).await;
             if let Outcome::Answer(answer) = &outcome {
-                let arn = answer
-                    .at("/TableDescription/TableArn")
-                    .and_then(Value::as_str);
+                let arn = answer.text("/TableDescription/TableArn");
                 let stored_arn = self.arns.entry(name).or_default();
                 *stored_arn = arn.unwrap_or("arn:none").to_owned();
                 if answer.is_ok() {
@@ -258,20 +257,13 @@ impl Side {
     /// Polls until an accepted change of tags is listed. If it never is, the program's next listing shows that.
     async fn wait_until_tags_show(&self, step: &ProgramStep) {
         let change: Value = serde_json::from_str(&step.text()).unwrap_or_default();
-        let elements = |name: &str| {
-            change
-                .get(name)
-                .and_then(Value::as_array)
-                .into_iter()
-                .flatten()
-        };
         let request = json!({ "ResourceArn": change.get("ResourceArn") }).to_string();
         let mut wait = Wait::new(self.wait_max).with_virtual_limit(TAG_VIRTUAL_WAIT);
         while let Outcome::Answer(answer) = self.send("ListTagsOfResource", request.clone()).await {
-            let tags = answer.at("/Tags").and_then(Value::as_array);
-            let listed = || tags.into_iter().flatten();
-            let is_shown = elements("Tags").all(|tag| listed().any(|it| it == tag))
-                && !elements("TagKeys").any(|key| listed().any(|it| it.get("Key") == Some(key)));
+            let listed = answer.list("Tags");
+            let is_listed = |key| listed.iter().any(|it| it.get("Key") == Some(key));
+            let is_shown = change.list("Tags").iter().all(|tag| listed.contains(tag))
+                && !change.list("TagKeys").iter().any(is_listed);
             let is_pending = answer.is_throttle() || (answer.is_ok() && !is_shown);
             if !is_pending {
                 return;
@@ -359,11 +351,8 @@ pub fn raw(outcome: &Outcome) -> Option<&RawAnswer> {
 
 fn table_name(step: &ProgramStep) -> &str {
     match &step.body {
-        lookback_traffic::program::Body::Json(body) => body
-            .get("TableName")
-            .and_then(Value::as_str)
-            .unwrap_or(FIRST_TABLE),
-        lookback_traffic::program::Body::Raw(_) => FIRST_TABLE,
+        Body::Json(body) => body.text("TableName").unwrap_or(FIRST_TABLE),
+        Body::Raw(_) => FIRST_TABLE,
     }
 }
 

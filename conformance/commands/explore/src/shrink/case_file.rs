@@ -1,5 +1,6 @@
 //! Converts an item program into a test case file (docs/cases.md) that records responses without asserting them.
 
+use lookback_cases::json::Json;
 use lookback_traffic::program::{Body, ProgramStep, Reading};
 use serde_json::{Map, Value, json};
 
@@ -45,17 +46,9 @@ pub fn text(shrunk: &Shrunk, target: &str, command: &str) -> String {
             .zip(["t", "u"])
             .map(|(table, name)| (name.to_owned(), table_spec(table)))
             .collect();
-        insert(&mut case, "tables", specs.into());
+        case.set("tables", specs);
     }
-    let mut text = serde_json::to_string_pretty(&case).unwrap_or_default();
-    text.push('\n');
-    text
-}
-
-fn insert(case: &mut Value, name: &str, value: Value) {
-    if let Some(members) = case.as_object_mut() {
-        members.insert(name.to_owned(), value);
-    }
+    serde_json::to_string_pretty(&case).unwrap_or_default() + "\n"
 }
 
 pub(crate) fn call_step(step: &ProgramStep) -> Value {
@@ -82,25 +75,16 @@ fn table_spec(table: &Value) -> Value {
     other_parameters.remove("TableName");
     let schema = other_parameters.remove("KeySchema").unwrap_or_default();
     let name_with_type = |name: &str| {
-        let definitions = table.get("AttributeDefinitions").and_then(Value::as_array);
-        let mut definitions = definitions.into_iter().flatten();
-        let found = definitions.find(|definition| {
-            definition.get("AttributeName").and_then(Value::as_str) == Some(name)
-        });
-        let kind = found.and_then(|definition| definition.get("AttributeType")?.as_str());
+        let mut definitions = table.list("AttributeDefinitions").iter();
+        let found = definitions.find(|definition| definition.is("AttributeName", name));
+        let kind = found.and_then(|definition| definition.text("AttributeType"));
         format!("{name}:{}", kind.unwrap_or("S"))
-    };
-    let key = |index: usize| {
-        schema
-            .get(index)
-            .and_then(|key| key.get("AttributeName")?.as_str())
-            .map(name_with_type)
     };
     // `settle: false` skips the wait until backups of the new table can be taken.
     let mut table_spec = json!({ "settle": false, "with": other_parameters });
     for (index, name) in ["hash", "range"].into_iter().enumerate() {
-        if let Some(key) = key(index) {
-            insert(&mut table_spec, name, key.into());
+        if let Some(key) = schema.get(index).and_then(|it| it.text("AttributeName")) {
+            table_spec.set(name, name_with_type(key));
         }
     }
     table_spec

@@ -28,13 +28,8 @@ pub fn repeat_command(args: &SoakArgs, load: &LoadSettings, contract: &Contract)
     } else if args.at.endpoint.is_some() || args.start_cmd.is_some() {
         option("access-key", args.at.access_key_for_rerun().cloned());
         option("region", unless_default(&args.at.region, REGION));
-    } else {
-        let choices = match load.choices {
-            ChoiceMode::Exact => None,
-            ChoiceMode::Typical => Some("typical".to_owned()),
-            ChoiceMode::Adversarial => Some("adversarial".to_owned()),
-        };
-        option("choices", choices);
+    } else if load.choices != ChoiceMode::Exact {
+        option("choices", Some(load.choices.name().to_owned()));
     }
     option("seed", Some(load.seed.to_string()));
     option("clients", Some(load.clients.to_string()));

@@ -8,7 +8,6 @@ use lookback_cases::target::{Target, clock};
 use lookback_client::ConnectOptions;
 use lookback_command::CommandError;
 use lookback_launch::started::{Instance, Launcher};
-use lookback_reference_server::ChoiceMode;
 use lookback_reference_server::server::clock::ClockKind;
 use lookback_reference_server::server::{Config, Running, Server};
 use lookback_service::owned::{OwnedRun, check_clock};
@@ -57,7 +56,7 @@ impl SoakTarget {
         let mut name = at.endpoint.clone().unwrap_or_else(|| "aws".to_owned());
         if !args.aws.aws && args.start_cmd.is_none() && at.endpoint.is_none() {
             at.endpoint = Some(server.insert(start_embedded_server(load).await?).url());
-            name = format!("reference ({})", mode_name(load.choices));
+            name = format!("reference ({})", load.choices.name());
         }
         let setup = match launcher.clone() {
             Some(launcher) => {
@@ -159,12 +158,4 @@ async fn start_embedded_server(load: &LoadSettings) -> Result<Running, CommandEr
     };
     let server = Server::start(config).await;
     server.map_err(|error| CommandError(error.to_string()))
-}
-
-fn mode_name(choices: ChoiceMode) -> &'static str {
-    match choices {
-        ChoiceMode::Exact => "exact",
-        ChoiceMode::Typical => "typical",
-        ChoiceMode::Adversarial => "adversarial",
-    }
 }

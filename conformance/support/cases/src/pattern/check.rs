@@ -3,9 +3,8 @@
 use regex::Regex;
 use serde_json::Value;
 
-use super::operator;
 use super::operators::NAMES;
-use crate::json::check_each;
+use crate::json::{check_each, is_operator, operator};
 
 /// Checks that every `$` operator in `pattern` exists and has a valid argument.
 ///
@@ -17,7 +16,7 @@ pub fn check(pattern: &Value) -> Result<(), (String, String)> {
             .map_err(|(at, message)| (format!("/{name}{at}"), message));
     }
     let mut names = pattern.as_object().into_iter().flat_map(|it| it.keys());
-    if let Some(name) = names.find(|name| super::is_operator(name)) {
+    if let Some(name) = names.find(|name| is_operator(name)) {
         let message = format!("the operator {name} must be the only field of its object");
         return Err((format!("/{name}"), message));
     }

@@ -8,6 +8,7 @@ use lookback_protocol::number::Number;
 use serde_json::{Map, Value, json};
 
 use super::difference::shown;
+use crate::json::only_field;
 
 /// The canonical form of an attribute value.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -161,11 +162,7 @@ pub(crate) fn canonical_key(names: &[String], item: &Value) -> Option<Canonical>
 }
 
 pub(crate) fn canonical(value: &Value) -> Canonical {
-    let only_field = value
-        .as_object()
-        .filter(|fields| fields.len() == 1)
-        .and_then(|fields| fields.iter().next());
-    let parsed = only_field.and_then(|(descriptor, inner)| match (descriptor.as_str(), inner) {
+    let parsed = only_field(value).and_then(|(descriptor, inner)| match (descriptor, inner) {
         ("S", Value::String(text)) => Some(Canonical::Text(text.clone())),
         ("N", Value::String(text)) => Number::parse(text).ok().map(Canonical::Number),
         ("B", Value::String(text)) => STANDARD.decode(text).ok().map(Canonical::Bytes),

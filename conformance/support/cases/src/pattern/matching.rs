@@ -2,8 +2,9 @@
 
 use serde_json::Value;
 
-use super::{operator, operators};
+use super::operators;
 use crate::finding::{Finding, Got, Shown, Wanted};
+use crate::json::{child, operator};
 
 /// Appends the differences between `pattern` and `actual`, which is at the pointer `at`, to `found`.
 pub(super) fn compare(pattern: &Value, actual: Option<&Value>, at: &str, found: &mut Vec<Finding>) {
@@ -13,7 +14,7 @@ pub(super) fn compare(pattern: &Value, actual: Option<&Value>, at: &str, found: 
     match (pattern, actual) {
         (Value::Object(expected), Some(Value::Object(fields))) => {
             for (name, pattern) in expected {
-                compare(pattern, fields.get(name), &child_pointer(at, name), found);
+                compare(pattern, fields.get(name), &child(at, name), found);
             }
         }
         (Value::Array(expected), Some(value @ Value::Array(values))) => {
@@ -45,9 +46,4 @@ pub(super) fn scalars_equal(left: &Value, right: &Value) -> bool {
         }
         _ => left == right,
     }
-}
-
-/// The pointer to the field `name` of the value at `at`.
-pub(super) fn child_pointer(at: &str, name: &str) -> String {
-    format!("{at}/{}", name.replace('~', "~0").replace('/', "~1"))
 }

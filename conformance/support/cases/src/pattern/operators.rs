@@ -3,10 +3,10 @@
 use regex::Regex;
 use serde_json::Value;
 
-use super::matching::{child_pointer, compare as compare_pattern};
+use super::matching::compare as compare_pattern;
 use super::{item, matches, pairing};
 use crate::finding::{Finding, Got, Shown, Wanted};
-use crate::json::elements;
+use crate::json::{child, elements};
 
 /// The names of the operators, except `$item`.
 pub(super) const NAMES: [&str; 15] = [
@@ -116,10 +116,10 @@ fn compare_exactly(argument: &Value, value: &Value, at: &str, found: &mut Vec<Fi
         return found.push(Finding::at(at, wanted, Got::of(Some(value))));
     };
     for (name, pattern) in expected {
-        compare_pattern(pattern, fields.get(name), &child_pointer(at, name), found);
+        compare_pattern(pattern, fields.get(name), &child(at, name), found);
     }
     for (name, value) in fields.iter().filter(|it| !expected.contains_key(it.0)) {
-        let at = child_pointer(at, name);
+        let at = child(at, name);
         found.push(Finding::at(&at, Wanted::NoSuchMember, Got::of(Some(value))));
     }
 }

@@ -102,12 +102,7 @@ impl Recorder {
     ) -> Result<Arc<Self>, CommandError> {
         let file =
             encode_line(path, &header).and_then(|line| lookback_command::replace(path, &line));
-        let file = file.map_err(|error| {
-            CommandError(format!(
-                "cannot write {}: {error}; give another file",
-                path.display()
-            ))
-        })?;
+        let file = file.map_err(|error| CommandError::unwritable(path, error))?;
         Ok(Arc::new(Self {
             path: path.to_owned(),
             prefix: header.prefix,

@@ -41,7 +41,8 @@ pub fn command(args: &CheckArgs) -> String {
         "region",
         Some(args.at.region.as_str()).filter(|region| args.aws.aws || *region != REGION),
     );
-    option("choices", args.choices.and_then(choice_mode_name));
+    let choices = args.choices.filter(|it| *it != ChoiceMode::Exact);
+    option("choices", choices.map(ChoiceMode::name));
     option("seed", args.seed.map(|seed| seed.to_string()).as_deref());
     option("corpus", args.corpus.as_ref().map(path).as_deref());
     option(
@@ -63,18 +64,10 @@ pub fn command(args: &CheckArgs) -> String {
     for name in &args.lacks {
         option("lacks", Some(name));
     }
-    if args.persistent {
-        arguments.push("--persistent".to_owned());
-    }
-    if args.clean_stops {
-        arguments.push("--clean-stops".to_owned());
-    }
-    if args.strict {
-        arguments.push("--strict".to_owned());
-    }
-    if args.in_process {
-        arguments.push("--in-process".to_owned());
-    }
+    arguments.extend(args.persistent.then(|| "--persistent".to_owned()));
+    arguments.extend(args.clean_stops.then(|| "--clean-stops".to_owned()));
+    arguments.extend(args.strict.then(|| "--strict".to_owned()));
+    arguments.extend(args.in_process.then(|| "--in-process".to_owned()));
     arguments.join(" ") + &args.aws.rerun_options()
 }
 
@@ -123,15 +116,5 @@ pub fn add_case_file_options(command: &str, case_files: &[CaseFile], report: &mu
                 case.repeat = format!("{command} --case-file {file} --filter {}", quote(&case.id));
             }
         }
-    }
-}
-
-/// The value of `--choices`, which sets how the reference model behaves where the documentation leaves it open; `None` for
-/// the default.
-fn choice_mode_name(choice: ChoiceMode) -> Option<&'static str> {
-    match choice {
-        ChoiceMode::Exact => None,
-        ChoiceMode::Typical => Some("typical"),
-        ChoiceMode::Adversarial => Some("adversarial"),
     }
 }

@@ -1,5 +1,6 @@
 //! Renders a response as indented JSON, and highlights the values that differ from the expected ones.
 
+use lookback_cases::json::child;
 use maud::{Markup, html};
 use serde_json::Value;
 
@@ -28,7 +29,7 @@ fn render_value(value: &Value, pointer: &str, marked_pointers: &[&str], depth: u
                 "{\n"
                 @for (index, (name, value)) in fields.iter().enumerate() {
                     (indent) (Value::from(name.as_str()).to_string()) ": "
-                    (render_value(value, &child_pointer(pointer, name), marked_pointers, depth + 1))
+                    (render_value(value, &child(pointer, name), marked_pointers, depth + 1))
                     @if index + 1 < fields.len() { "," } "\n"
                 }
                 (closing_indent) "}"
@@ -36,7 +37,7 @@ fn render_value(value: &Value, pointer: &str, marked_pointers: &[&str], depth: u
             Value::Array(fields) if !fields.is_empty() => {
                 "[\n"
                 @for (index, value) in fields.iter().enumerate() {
-                    (indent) (render_value(value, &child_pointer(pointer, &index.to_string()), marked_pointers, depth + 1))
+                    (indent) (render_value(value, &child(pointer, &index.to_string()), marked_pointers, depth + 1))
                     @if index + 1 < fields.len() { "," } "\n"
                 }
                 (closing_indent) "]"
@@ -45,11 +46,6 @@ fn render_value(value: &Value, pointer: &str, marked_pointers: &[&str], depth: u
         }
     };
     html! { @if !pointer.is_empty() && marked_pointers.contains(&pointer) { mark { (content) } } @else { (content) } }
-}
-
-/// Appends a field name or an array index to a JSON pointer.
-fn child_pointer(pointer: &str, name: &str) -> String {
-    format!("{pointer}/{}", name.replace('~', "~0").replace('/', "~1"))
 }
 
 #[cfg(test)]

@@ -102,11 +102,10 @@ fn fits(value: &Value, shape: &Shape) -> bool {
 }
 
 fn is_attribute_value(value: &Value) -> bool {
-    let fields = Vec::from_iter(value.as_object().into_iter().flatten());
-    let [(kind, content)] = fields[..] else {
+    let Some(field) = lookback_cases::json::only_field(value) else {
         return false;
     };
-    match (kind.as_str(), content) {
+    match field {
         ("S" | "N" | "B", Value::String(_)) | ("BOOL" | "NULL", Value::Bool(_)) => true,
         ("SS" | "NS" | "BS", Value::Array(all)) => all.iter().all(Value::is_string),
         ("L", Value::Array(all)) => all.iter().all(is_attribute_value),

@@ -17,6 +17,7 @@ use super::message::EquivalentMessages;
 use super::parts::{Part, wrong_parts};
 use crate::run::side::{Outcome, Side};
 use lookback_cases::baseline::{CheckId, Results};
+use lookback_cases::json::Json;
 use lookback_cases::target::Unreachable;
 
 // Former names, kept for compatibility.
@@ -170,9 +171,8 @@ pub(crate) fn read_backs(step: &ProgramStep) -> Vec<ProgramStep> {
     let updates: Vec<&Value> = match step.operation.as_str() {
         "UpdateItem" => vec![body],
         "TransactWriteItems" => {
-            let actions = body.get("TransactItems").and_then(Value::as_array);
-            let updates = actions.into_iter().flatten();
-            updates.filter_map(|action| action.get("Update")).collect()
+            let actions = body.list("TransactItems").iter();
+            actions.filter_map(|action| action.get("Update")).collect()
         }
         _ => Vec::new(),
     };

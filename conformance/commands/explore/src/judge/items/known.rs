@@ -159,9 +159,7 @@ impl KnownCauses {
 
     /// The text of the file.
     pub fn text(&self) -> String {
-        let mut text = serde_json::to_string_pretty(self).unwrap_or_default();
-        text.push('\n');
-        text
+        serde_json::to_string_pretty(self).unwrap_or_default() + "\n"
     }
 
     /// Records a run. `counts` maps an index into [`Self::causes`] to its number of occurrences.

@@ -3,6 +3,7 @@
 //!
 //! That includes item counts and sizes, the result of ListTables, and the capacity that a Scan consumes.
 
+use lookback_cases::json::Json;
 use lookback_protocol::number::Number;
 use lookback_traffic::program::{Body, Program, ProgramStep};
 use serde_json::{Value, json};
@@ -59,7 +60,7 @@ fn sort_page(program: &Program, step: &ProgramStep, json: &mut Value) {
     let Body::Json(request) = &step.body else {
         return;
     };
-    let index = request.get("IndexName").and_then(Value::as_str);
+    let index = request.text("IndexName");
     if step.operation == "Query" && index.is_none() {
         return;
     }
@@ -72,19 +73,17 @@ fn sort_page(program: &Program, step: &ProgramStep, json: &mut Value) {
             .iter()
             .map(|item| item.get(&sort_key).cloned().unwrap_or_default())
             .collect();
-        insert(json, "(order of the index)", sort_key_values.into());
+        json.set("(order of the index)", sort_key_values);
     }
     sort(json.get_mut("Items"));
-    if let ("Scan", Some(members)) = (step.operation.as_str(), json.as_object_mut()) {
+    if step.operation == "Scan" {
         // What a Scan costs depends on the number of partitions (AWS record 17.8 in `corpus/records`).
-        members.remove("ConsumedCapacity");
+        json.unset("ConsumedCapacity");
     }
-    if (request.get("Limit").is_some() || request.get("TotalSegments").is_some())
-        && let Some(members) = json.as_object_mut()
-    {
+    if request.get("Limit").is_some() || request.get("TotalSegments").is_some() {
         // The consumed capacity and the last key depend on the page boundaries.
-        members.remove("ConsumedCapacity");
-        members.remove("LastEvaluatedKey");
+        json.unset("ConsumedCapacity");
+        json.unset("LastEvaluatedKey");
     }
 }
 
@@ -95,18 +94,9 @@ pub(crate) fn index_sort_key(program: &Program, request: &Value, index: &str) ->
         .iter()
         .find(|table| table.get("TableName") == Some(name))?;
     let indexes = ["LocalSecondaryIndexes", "GlobalSecondaryIndexes"];
-    let mut indexes = indexes
-        .iter()
-        .filter_map(|kind| table.get(kind)?.as_array())
-        .flatten();
-    let found = indexes
-        .find(|definition| definition.get("IndexName").and_then(Value::as_str) == Some(index))?;
-    Some(
-        found
-            .pointer("/KeySchema/1/AttributeName")?
-            .as_str()?
-            .to_owned(),
-    )
+    let mut indexes = indexes.iter().flat_map(|kind| table.list(kind));
+    let found = indexes.find(|definition| definition.is("IndexName", index))?;
+    found.text("/KeySchema/1/AttributeName").map(str::to_owned)
 }
 
 fn sort_lists(json: &mut Value, names: &[&str]) {
@@ -189,11 +179,5 @@ fn mask_table_description(value: &mut Value) {
             }
         }
         _ => {}
-    }
-}
-
-fn insert(json: &mut Value, name: &str, value: Value) {
-    if let Some(members) = json.as_object_mut() {
-        members.insert(name.to_owned(), value);
     }
 }

@@ -4,6 +4,7 @@
 
 use lookback_cases::baseline::is_selective;
 use lookback_cases::finding::Tier;
+use lookback_cases::json::Json;
 use lookback_gate::baseline::table::{Damage, Row};
 use lookback_traffic::program::{Program, ProgramStep};
 use serde_json::Value;
@@ -84,13 +85,8 @@ pub(crate) fn wrong_parts(
         // Each build has table names of its own.
         serde_json::from_str(&side.unnamed(&json.to_string())).unwrap_or(json)
     };
-    let keys = program
-        .tables
-        .iter()
-        .filter_map(|it| it.get("KeySchema")?.as_array());
-    let keys = keys
-        .flatten()
-        .filter_map(|it| it.get("AttributeName")?.as_str());
+    let keys = program.tables.iter().flat_map(|it| it.list("KeySchema"));
+    let keys = keys.filter_map(|it| it.text("AttributeName"));
     let mut walk = Walk {
         names: keys.chain(NAMES).collect(),
         operation: &step.operation,
