@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::str::FromStr;
 use std::time::Duration;
 
+use lookback_account::shared_bucket::split_bucket_location;
 use lookback_command::Shard;
 use lookback_verifier::place::S3;
 use object_store::aws::AwsCredentialProvider;
@@ -50,24 +51,8 @@ impl FromStr for Bucket {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let text = text
-            .strip_prefix("s3://")
-            .unwrap_or(text)
-            .trim_end_matches('/');
-        let is_plain = |part: &str| {
-            !matches!(part, "" | "." | "..")
-                && part
-                    .chars()
-                    .all(|it| it.is_ascii_alphanumeric() || "-_.=".contains(it))
-        };
-        if !text.split('/').all(is_plain) {
-            return Err("give BUCKET or BUCKET/PREFIX, of letters, digits and - _ . =");
-        }
-        let (name, prefix) = text
-            .split_once('/')
-            .map_or((text, String::new()), |(name, prefix)| {
-                (name, format!("{prefix}/"))
-            });
+        let (name, prefix) = split_bucket_location(text)
+            .ok_or("give BUCKET or BUCKET/PREFIX, of letters, digits and - _ . =")?;
         Ok(Self {
             name: name.to_owned(),
             prefix,

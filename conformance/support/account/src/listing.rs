@@ -28,6 +28,18 @@ pub(super) struct Inventory {
     pub unseen: Vec<String>,
 }
 
+impl Inventory {
+    /// Adds a resource that is wanted, and counts one that is kept.
+    fn add(&mut self, disposition: Disposition, resource: Resource) {
+        match disposition {
+            Disposition::Wanted => self.resources.push(resource),
+            Disposition::Young => self.young += 1,
+            Disposition::Held => self.held += 1,
+            Disposition::Foreign => {}
+        }
+    }
+}
+
 /// Lists the selected resources, in the run's region, and in the second region and account that cases use.
 ///
 /// Errors: the run's own region cannot be listed or, with `--bucket`, its exports or the folders in that bucket.
@@ -133,12 +145,7 @@ async fn list_buckets(
         names => names?,
     };
     for name in names {
-        match filter.classify(&name) {
-            Disposition::Wanted => inventory.resources.push(Resource::Bucket(name)),
-            Disposition::Young => inventory.young += 1,
-            Disposition::Held => inventory.held += 1,
-            Disposition::Foreign => {}
-        }
+        inventory.add(filter.classify(&name), Resource::Bucket(name));
     }
     Ok(())
 }
@@ -156,14 +163,8 @@ async fn list_tables_and_backups(
             .await,
     )? {
         let Some(name) = name.as_str() else { continue };
-        match filter.classify(name) {
-            Disposition::Wanted => inventory
-                .resources
-                .push(Resource::Table(caller, name.to_owned())),
-            Disposition::Young => inventory.young += 1,
-            Disposition::Held => inventory.held += 1,
-            Disposition::Foreign => {}
-        }
+        let table = Resource::Table(caller, name.to_owned());
+        inventory.add(filter.classify(name), table);
     }
     let all_backups = json!({ "Limit": 100, "BackupType": "ALL" });
     for backup in offered(
@@ -175,15 +176,10 @@ async fn list_tables_and_backups(
         let (Some(table), Some(arn)) = (text("TableName"), text("BackupArn")) else {
             continue;
         };
-        let is_system = text("BackupType") == Some("SYSTEM");
-        match filter.classify(table) {
-            Disposition::Wanted if is_system => inventory.system += 1,
-            Disposition::Wanted => inventory
-                .resources
-                .push(Resource::Backup(caller, arn.to_owned())),
-            Disposition::Young if !is_system => inventory.young += 1,
-            Disposition::Held if !is_system => inventory.held += 1,
-            _ => {}
+        let disposition = filter.classify(table);
+        match text("BackupType") {
+            Some("SYSTEM") => inventory.system += usize::from(disposition == Disposition::Wanted),
+            _ => inventory.add(disposition, Resource::Backup(caller, arn.to_owned())),
         }
     }
     Ok(())

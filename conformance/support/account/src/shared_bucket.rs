@@ -37,34 +37,33 @@ impl FromStr for BucketLocation {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let text = text
-            .strip_prefix("s3://")
-            .unwrap_or(text)
-            .trim_end_matches('/');
-        let (name, root) = text
-            .split_once('/')
-            .map_or((text, String::new()), |(name, root)| {
-                (name, format!("{root}/"))
-            });
-        let is_valid_segment = |part: &str| {
-            !matches!(part, "" | "." | "..")
-                && part
-                    .chars()
-                    .all(|it| it.is_ascii_alphanumeric() || "._=-".contains(it))
-        };
-        if !text.split('/').all(is_valid_segment)
-            || !(3..=63).contains(&name.len())
-            || root.len() > ROOT_BYTES_MAX
-        {
-            return Err(format!(
+        match split_bucket_location(text) {
+            Some((name, root))
+                if (3..=63).contains(&name.len()) && root.len() <= ROOT_BYTES_MAX =>
+            {
+                let name = name.to_owned();
+                Ok(Self { name, root })
+            }
+            _ => Err(format!(
                 "give NAME or NAME/PREFIX in letters, digits and . _ = -, with a prefix of at most {ROOT_BYTES_MAX} characters"
-            ));
+            )),
         }
-        Ok(Self {
-            name: name.to_owned(),
-            root,
-        })
     }
+}
+
+/// The name and the prefix in `NAME`, `NAME/PREFIX` or `s3://NAME/PREFIX`, if all their segments are plain. The prefix is
+/// empty, or ends with a slash.
+#[doc(hidden)]
+pub fn split_bucket_location(text: &str) -> Option<(&str, String)> {
+    let text = text.strip_prefix("s3://").unwrap_or(text);
+    let text = text.trim_end_matches('/');
+    let is_allowed = |it: char| it.is_ascii_alphanumeric() || "._=-".contains(it);
+    let is_plain = |part: &str| !matches!(part, "" | "." | "..") && part.chars().all(is_allowed);
+    let is_valid = text.split('/').all(is_plain);
+    is_valid.then(|| match text.split_once('/') {
+        Some((name, prefix)) => (name, format!("{prefix}/")),
+        None => (text, String::new()),
+    })
 }
 
 impl fmt::Display for BucketLocation {

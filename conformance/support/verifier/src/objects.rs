@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, Read};
 
-use bytes::Bytes;
+use bytes::{Buf, Bytes};
 use futures::{StreamExt, TryStreamExt};
 use lookback_client::s3::without_xml;
 use object_store::path::Path;
-use object_store::{Error, GetResultPayload, ObjectStoreExt};
+use object_store::{Error, GetResultPayload, ListResult, ObjectStoreExt};
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 
@@ -118,12 +118,15 @@ impl Objects {
     /// # Errors
     /// The listing fails or does not end.
     pub fn folders(&self, folder: &str) -> Result<Vec<String>, CommandError> {
+        let folders = self.list_directly(folder)?.common_prefixes;
+        Ok(folders.iter().map(Path::to_string).collect())
+    }
+
+    fn list_directly(&self, folder: &str) -> Result<ListResult, CommandError> {
         let prefix = self.path(folder)?;
         let listed = self.place.store.list_with_delimiter(Some(&prefix));
         let listed = self.runtime.block_on(listed);
-        let listed = listed.map_err(|error| self.read_error(folder, &error))?;
-        let folders = listed.common_prefixes.into_iter();
-        Ok(folders.map(|path| path.to_string()).collect())
+        listed.map_err(|error| self.read_error(folder, &error))
     }
 
     /// The symbolic links in a folder on disk that lead nowhere. Listings leave them out.
@@ -143,18 +146,10 @@ impl Objects {
 
     /// The folders and the files directly in a folder.
     pub(crate) fn children(&self, folder: &str) -> Result<Vec<String>, CommandError> {
-        let prefix = self.path(folder)?;
-        let listed = self
-            .runtime
-            .block_on(self.place.store.list_with_delimiter(Some(&prefix)));
-        let listed = listed.map_err(|error| self.read_error(folder, &error))?;
+        let listed = self.list_directly(folder)?;
         let files = listed.objects.into_iter().map(|it| it.location);
-        Ok(listed
-            .common_prefixes
-            .into_iter()
-            .chain(files)
-            .map(|it| it.to_string())
-            .collect())
+        let paths = listed.common_prefixes.into_iter().chain(files);
+        Ok(paths.map(|it| it.to_string()).collect())
     }
 
     /// Opens an object for streaming. Returns `None` if it does not exist.
@@ -215,12 +210,7 @@ impl Read for Object {
                         None => return Ok(0),
                     }
                 }
-                let count = rest.len().min(buffer.len());
-                let chunk = rest.split_to(count);
-                if let Some(target) = buffer.get_mut(..count) {
-                    target.copy_from_slice(&chunk);
-                }
-                Ok(count)
+                rest.reader().read(buffer)
             }
         }
     }

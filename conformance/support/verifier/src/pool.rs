@@ -61,6 +61,7 @@ enum Task {
     Open(usize),
 }
 
+#[derive(Default)]
 struct State {
     file_count: usize,
     /// The index of the next file to open.
@@ -93,11 +94,7 @@ pub fn run<W: FileProcessor>(
         processor,
         state: Mutex::new(State {
             file_count,
-            next_file: 0,
-            lines: VecDeque::new(),
-            inflaters: Vec::new(),
-            inflating_threads: 0,
-            first_error: None,
+            ..State::default()
         }),
         task_available: Condvar::new(),
     };
