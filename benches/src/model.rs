@@ -7,7 +7,6 @@ use lookback_reference::{Answer, Caller, Service, Settings};
 
 use crate::request::{
     TABLE, create_backup, create_table, delete_backup, delete_table, get_item, put_item, restore,
-    restore_to,
 };
 
 /// The initial time: 2025-01-01, in microseconds since the Unix epoch.
@@ -107,19 +106,7 @@ impl Model {
     /// # Errors
     /// The model rejected a request.
     pub fn restore(&mut self, arn: &str, target: &str) -> Result<Response, ServiceError> {
-        self.restore_fully(restore(arn, target))
-    }
-
-    /// Restores the table as of a point in time into a new table, and finishes the background copying of items.
-    ///
-    /// # Errors
-    /// The model rejected a request.
-    pub fn restore_to(&mut self, instant_us: i64, target: &str) -> Result<Response, ServiceError> {
-        self.restore_fully(restore_to(instant_us, target))
-    }
-
-    fn restore_fully(&mut self, request: Request) -> Result<Response, ServiceError> {
-        let response = self.apply(request)?;
+        let response = self.apply(restore(arn, target))?;
         while self.service.work_ahead() {}
         Ok(response)
     }

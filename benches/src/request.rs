@@ -1,18 +1,16 @@
 //! The requests that are measured, and a pseudo-random sequence of item numbers for them.
 
+use lookback_protocol::wire::Request;
 use lookback_protocol::wire::backup::{CreateBackupInput, DeleteBackupInput};
 use lookback_protocol::wire::continuous_backups::{
     PointInTimeRecoverySpecification, UpdateContinuousBackupsInput,
 };
 use lookback_protocol::wire::item::{GetItemInput, PutItemInput};
 use lookback_protocol::wire::query::ScanInput;
-use lookback_protocol::wire::restore::{
-    RestoreTableFromBackupInput, RestoreTableToPointInTimeInput,
-};
+use lookback_protocol::wire::restore::RestoreTableFromBackupInput;
 use lookback_protocol::wire::table::{
     AttributeDefinition, CreateTableInput, DeleteTableInput, KeySchemaElement,
 };
-use lookback_protocol::wire::{Request, Timestamp};
 
 use crate::item::{HASH_ATTRIBUTE, item, key};
 
@@ -98,16 +96,6 @@ pub fn set_recovery_of(table: &str, period_days: Option<i32>) -> Request {
             point_in_time_recovery_enabled: period_days.is_some(),
             recovery_period_in_days: period_days,
         },
-    })
-}
-
-/// RestoreTableToPointInTime into a new table.
-pub fn restore_to(instant_us: i64, target: &str) -> Request {
-    Request::from(RestoreTableToPointInTimeInput {
-        source_table_name: Some(TABLE.to_owned()),
-        target_table_name: target.to_owned(),
-        restore_date_time: Some(Timestamp(instant_us)),
-        ..RestoreTableToPointInTimeInput::default()
     })
 }
 

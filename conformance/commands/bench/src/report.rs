@@ -125,9 +125,7 @@ pub struct Duration {
 impl Report {
     /// Serialises the report, as `--json` writes it.
     pub fn json(&self) -> String {
-        let mut text = serde_json::to_string_pretty(self).unwrap_or_default();
-        text.push('\n');
-        text
+        serde_json::to_string_pretty(self).unwrap_or_default() + "\n"
     }
 
     /// The report as a self-contained HTML page.

@@ -30,79 +30,48 @@ pub struct Workload {
     requests: usize,
     /// Whether the table has point-in-time recovery on.
     pub recovers: bool,
-    /// Builds a request body from the table name and the request's number.
-    body: fn(&mut Rand64, &str, usize) -> Value,
+    body: Body,
+}
+
+/// Builds a request body from the table name and the request's number.
+type Body = fn(&mut Rand64, &str, usize) -> Value;
+
+impl Workload {
+    /// A workload on a table without point-in-time recovery.
+    const fn new(name: &'static str, operation: &'static str, requests: usize, body: Body) -> Self {
+        Self {
+            name,
+            operation,
+            requests,
+            recovers: false,
+            body,
+        }
+    }
 }
 
 /// The workloads on single items and partitions, in report order.
 pub const ALL: [Workload; 7] = [
+    Workload::new("PutItem", "PutItem", 4096, put),
     Workload {
-        name: "PutItem",
-        operation: "PutItem",
-        requests: 4096,
-        recovers: false,
-        body: put,
-    },
-    Workload {
-        name: "PutItem, recovery on",
-        operation: "PutItem",
-        requests: 4096,
         recovers: true,
-        body: put,
+        ..Workload::new("PutItem, recovery on", "PutItem", 4096, put)
     },
-    Workload {
-        name: "GetItem",
-        operation: "GetItem",
-        requests: 4096,
-        recovers: false,
-        body: get,
-    },
-    Workload {
-        name: "UpdateItem",
-        operation: "UpdateItem",
-        requests: 4096,
-        recovers: false,
-        body: update,
-    },
-    Workload {
-        name: "Query, 25 items",
-        operation: "Query",
-        requests: 1024,
-        recovers: false,
-        body: query,
-    },
-    Workload {
-        name: "TransactWriteItems, 10 puts",
-        operation: "TransactWriteItems",
-        requests: 512,
-        recovers: false,
-        body: transact,
-    },
-    Workload {
-        name: "BatchWriteItem, 25 puts",
-        operation: "BatchWriteItem",
-        requests: 256,
-        recovers: false,
-        body: batch,
-    },
+    Workload::new("GetItem", "GetItem", 4096, get),
+    Workload::new("UpdateItem", "UpdateItem", 4096, update),
+    Workload::new("Query, 25 items", "Query", 1024, query),
+    Workload::new(
+        "TransactWriteItems, 10 puts",
+        "TransactWriteItems",
+        512,
+        transact,
+    ),
+    Workload::new("BatchWriteItem, 25 puts", "BatchWriteItem", 256, batch),
 ];
 
 /// The workloads that are slow where the work follows the size of the table, and not that of the page.
 const PAGES: [Workload; 2] = [
-    Workload {
-        name: INDEX_QUERY,
-        operation: "Query",
-        requests: 1024,
-        recovers: false,
-        body: query_index,
-    },
-    Workload {
-        name: "Scan, 25 items",
-        operation: "Scan",
-        requests: 1024,
-        recovers: false,
-        body: scan,
-    },
+    Workload::new(INDEX_QUERY, "Query", 1024, query_index),
+    Workload::new("Scan, 25 items", "Scan", 1024, scan),
 ];
 const INDEX_QUERY: &str = "Query of an index, 25 items";
 
