@@ -31,7 +31,7 @@ async fn no_path_is_blamed_for_a_write_that_had_to_be_rejected() {
         }
         None
     };
-    let run = explore(service(ignores_conditions), confirming(600))
+    let run = explore(service(ignores_conditions), confirming(900))
         .await
         .recovery;
     assert!(!run.findings.is_empty(), "{run}");

@@ -74,11 +74,13 @@ pub fn run_in_this_process() {
         "{USED}status {status}\n{bill}took {took_s} s and {} calls",
         calls.len()
     );
-    // What the report says to leave out for its cost.
+    // What the report says that recovery programs leave out for its cost. The plan prices the capacity of item programs.
+    let of_item_program = Regex::new(r#""TableName":"lb-\w+-0-"#).unwrap();
     let is_billed = |it: &&&(String, serde_json::Value)| {
         let body = it.1.to_string();
         line.starts_with("explore")
             && !it.0.contains("Item")
+            && !of_item_program.is_match(&body)
             && ["\"KMS\"", "\"PROVISIONED\"", "\"Enabled\":true,\"SSE"]
                 .iter()
                 .any(|it| body.contains(it))

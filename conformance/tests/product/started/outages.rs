@@ -76,9 +76,10 @@ fn assert_found_and_repeated(command: &str, options: &str, texts: [&str; 2]) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_service_that_does_not_start_again_fails_explore_and_its_saved_case() {
-    let ((command, _disk), folder) = (durable("").await, tempfile::tempdir().unwrap());
-    // Lookback restarts it once before anything is stored.
-    let command = worn_out(&command, &folder, 2);
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("{port}").display().to_string();
+    let (command, _disk) = durable(&format!("batch-creates={file}")).await;
+    let command = format!("[ ! -e {file} ] || {{ echo store is corrupt; exit 1; }}; {command}");
     assert_found_and_repeated(
         &command,
         "--persistent --steps 60",

@@ -157,6 +157,13 @@ async fn answer(front: Arc<Front>, mut head: Parts, mut body: Bytes) -> Response
         println!("cannot bear {operation}");
         std::process::exit(7);
     }
+    let mut files = front
+        .traits
+        .split(' ')
+        .filter_map(|it| it.strip_prefix("batch-creates="));
+    if let Some(file) = files.next().filter(|_| operation == "BatchWriteItem") {
+        std::fs::write(file, "").unwrap();
+    }
     let mut input: Value = serde_json::from_slice(&body).unwrap_or_default();
     assert!(
         !front.traits.contains(&format!("panics-on={operation};")),

@@ -33,6 +33,7 @@ impl Execution {
         // One harm is one finding, whichever step has met it.
         if let Some(harm) = own.and_then(|it| it.harm()) {
             (finding.cause, finding.path) = (harm.words(), None);
+            finding.is_of_live_table &= !harm.is_outage();
             finding.clause = harm.clause().unwrap_or_default().to_owned();
             finding.tier = own.and_then(|it| it.tier()).unwrap_or(finding.tier);
             finding.detail = own

@@ -45,6 +45,8 @@ pub struct Detours {
     reported: BTreeSet<(String, Option<String>)>,
     /// Why a write that the case lists was not sent.
     pub unsupported: Option<String>,
+    /// Whether the service has refused to store an item of a random program, so that it may rightly reject an update of that.
+    lacks_item: bool,
     /// Whether the service has rejected a consistent Scan or Query, and accepted it without that field.
     omits_consistent_read: bool,
     /// Whether a request has met a table that calls itself busy, and whether one has waited for it in vain.
@@ -86,11 +88,14 @@ pub async fn past_write(session: &mut Session<'_>, step: &Action, stop: Stop) ->
         Stop::Fail(findings) if findings.0.iter().any(is_defect) => {
             note_misanswered(session);
             let error = findings.error().and_then(|it| it.error.clone());
-            if session.detours.reported.insert((call.call.clone(), error)) {
+            let may_follow = session.detours.lacks_item
+                && has_effect
+                && !["PutItem", "BatchWriteItem"].contains(&&*call.call);
+            if !may_follow && session.detours.reported.insert((call.call.clone(), error)) {
                 session.record_mismatch(findings);
             }
-            if has_effect {
-                write_plainly(session, call).await?;
+            if has_effect && write_plainly(session, call).await? == Some(false) {
+                session.detours.lacks_item = session.env.program.takes_detours;
             }
         }
         stop => return Err(stop),
