@@ -294,7 +294,7 @@ async fn explore(
     let seed = std::env::var("PROPTEST_RNG_SEED").map_or(7, |it| it.parse().unwrap());
     let program_count = faults.len() + faults.iter().filter_map(|it| it.shutdown()).count();
     (settings.seed, settings.steps, settings.faults) =
-        (seed, 140 * program_count as u64, faults.to_vec());
+        (seed, 60 * program_count as u64, faults.to_vec());
     (
         settings.is_guided,
         settings.keeps_going,

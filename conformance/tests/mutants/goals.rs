@@ -120,9 +120,9 @@ async fn check(defect: &Mutant, goal: &str, clause: &str, title: &str) {
         let mut plan = Plan::of_turn(
             seed,
             if goal.group() == Group::Requests {
-                2
+                8
             } else {
-                5
+                9
             },
             true,
             &[],

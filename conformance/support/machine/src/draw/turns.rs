@@ -11,6 +11,8 @@ use crate::{Feature, Known};
 /// Restarts take seconds, and a defect may end a program, so it is short.
 const LENGTH: usize = 60;
 const FIRST_LENGTH: usize = 8;
+/// So many programs take the hard keys, values and writes through each path, which finds lost data soonest.
+const FIRST_PROGRAMS: u64 = 8;
 
 /// The other ways to ask for the same thing. Every other program with faults does without them, and without hard values, so that
 /// a defect in those does not end it before its faults.
@@ -47,24 +49,28 @@ impl Aim {
 }
 
 impl Plan {
-    /// The plan of a run's program. A short one of each group of faults comes first. Then two of three aim at goals, or without
-    /// faults one of three.
+    /// The plan of a run's program. It begins with a short one for each group of faults, or else with [`FIRST_PROGRAMS`]. Then four of
+    /// six aim at goals, or without faults two of six.
     #[doc(hidden)]
     pub fn of_turn(seed: u64, turn: u64, has_small_data: bool, faults: &[Fault]) -> Self {
         let (plan, of_faults) = (
             |number| Self::new(seed, number, has_small_data),
             Group::of_faults(faults),
         );
-        let Some(later) = turn.checked_sub(of_faults.len() as u64) else {
-            return plan(turn).aimed(&of_faults, turn, 0);
+        let (first_count, share) = match of_faults.len() as u64 {
+            0 => (FIRST_PROGRAMS, 2),
+            count => (count, 4),
         };
-        let (third, others) = (later / 3, later - later / 3);
-        let (is_aimed, number) = match later % 3 {
-            2 => (faults.is_empty(), third),
-            _ => (!faults.is_empty(), others),
+        let Some(later) = turn.checked_sub(first_count) else {
+            return if faults.is_empty() {
+                plan(turn)
+            } else {
+                plan(turn).aimed(&of_faults, turn, 0)
+            };
         };
-        if !is_aimed {
-            return plan(number);
+        let number = later / 6 * share + (later % 6).min(share);
+        if later % 6 >= share {
+            return plan(turn - number - of_faults.len() as u64);
         }
         // These two have more goals than the others.
         let large = [Group::Requests, Group::Refusals];

@@ -89,7 +89,7 @@ fn a_service_has_no_goal_for_what_it_lacks() {
 #[test]
 fn no_two_capacities_of_a_request_are_equal() {
     let mut count = 0;
-    for turn in [2, 8, 14] {
+    for turn in [8, 14, 20] {
         for step in Plan::of_turn(7, turn, true, &[]).script().program.steps {
             let units = std::cell::RefCell::new(Vec::new());
             anywhere(step.request().map_or(&Value::Null, |it| it.1), &|it| {
