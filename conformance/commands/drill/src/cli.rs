@@ -188,17 +188,9 @@ async fn connect(args: &DrillArgs) -> Result<(Arc<dyn Target>, Options), Command
             connection.secret_key.clone(),
             connection.session_token.clone(),
         ));
-        return Ok((
-            Arc::new(
-                connection
-                    .connect(
-                        connection.endpoint.as_deref().unwrap_or_default(),
-                        "endpoint",
-                    )
-                    .await?,
-            ),
-            options,
-        ));
+        let url = connection.endpoint.as_deref().unwrap_or_default();
+        let endpoint = connection.connect(url, "endpoint").await?;
+        return Ok((Arc::new(endpoint), options));
     }
     let aws = AwsArgs {
         profile_name: args.profile_name.clone(),
@@ -253,7 +245,7 @@ async fn execute(
         tokio::select! {
             () = drill.clean_up(&mut report) => {}
             () = second_signal => {
-                report.checks.push(Check::new("clean-up", Status::Error, "interrupted"));
+                report.add_check("clean-up", Status::Error, "interrupted");
             }
         }
     }

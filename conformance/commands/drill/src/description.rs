@@ -9,10 +9,15 @@ pub const FEATURES_UNKNOWN: &str = "lookback:features-unknown";
 
 /// The global and local indexes of a table's description.
 pub fn indexes(table: &Value) -> impl Iterator<Item = &Value> {
-    table
-        .list("/GlobalSecondaryIndexes")
-        .iter()
-        .chain(table.list("/LocalSecondaryIndexes"))
+    global_indexes(table).chain(table.list("/LocalSecondaryIndexes"))
+}
+
+pub fn global_indexes(table: &Value) -> impl Iterator<Item = &Value> {
+    table.list("/GlobalSecondaryIndexes").iter()
+}
+
+pub fn find_global_index<'t>(table: &'t Value, name: &str) -> Option<&'t Value> {
+    global_indexes(table).find(|index| index.text("/IndexName") == name)
 }
 
 /// The vector indexes of a table's description. The drill compares their definitions, but cannot read them.

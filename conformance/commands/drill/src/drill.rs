@@ -8,7 +8,7 @@ use lookback_command::CommandError;
 
 use crate::json::JsonPointerExt;
 use crate::plan::{Ending, Plan};
-use crate::record::{Check, Report, Status};
+use crate::record::{Report, Status};
 use crate::restore::{Progress, Work, heartbeat};
 use crate::verdict::{self, Limits};
 use crate::{cleanup, compare, restore, validation};
@@ -45,15 +45,12 @@ impl Drill {
         self.work.stop().await;
         // The request for the copy may still be on its way.
         if plan.checkpoint.get().timing.requested_s > 0.0 {
-            let service = &plan.copy_service;
-            service.target.ledger().note_possible(service.copy());
+            plan.copy_service.note_possible_copy();
         }
         if let Err(error) = result {
             // A failure that was found before the error is final too. The error may be that the file cannot be written.
             drop(self.save(&mut report));
-            report
-                .checks
-                .push(Check::new("drill", Status::Error, error.0));
+            report.add_check("drill", Status::Error, error.0);
         }
         report.left = plan.services().flat_map(cleanup::labels).collect();
         report
@@ -67,9 +64,7 @@ impl Drill {
             Some(Ending::Judged) => return Ok(()),
             Some(Ending::Obstructed(why)) => {
                 let detail = format!("the drill cannot go on: {why}");
-                report
-                    .checks
-                    .push(Check::new("resume", Status::Unproved, detail));
+                report.add_check("resume", Status::Unproved, detail);
                 return Ok(());
             }
             None => {}
@@ -176,28 +171,21 @@ impl Drill {
         {
             cleanup.left.push(format!("the file of --resume: {error}"));
         }
-        let (status, detail) = match versioned.first() {
-            _ if !cleanup.left.is_empty() => {
-                (Status::Error, "something could not be deleted".to_owned())
-            }
-            _ if plan.may_be_in_wrong_account => (
-                Status::Passed,
-                format!(
-                    "nothing is left in this account, but the drill has not found its source or its copy here. If it began with \
-                     other credentials, run `lookback sweep --prefix {}` with those",
-                    plan.name()
-                ),
-            ),
-            Some(caveat) => (
-                Status::Passed,
-                format!("the copy and the files are deleted, but {caveat}"),
-            ),
-            None => (
-                Status::Passed,
-                "everything that the drill created is deleted".to_owned(),
-            ),
+        let status = match cleanup.left.is_empty() {
+            true => Status::Passed,
+            false => Status::Error,
         };
-        report.checks.push(Check::new("clean-up", status, detail));
+        let detail = match versioned.first() {
+            _ if status == Status::Error => "something could not be deleted".to_owned(),
+            _ if plan.may_be_in_wrong_account => format!(
+                "nothing is left in this account, but the drill has not found its source or its copy here. If it began with \
+                 other credentials, run `lookback sweep --prefix {}` with those",
+                plan.name()
+            ),
+            Some(caveat) => format!("the copy and the files are deleted, but {caveat}"),
+            None => "everything that the drill created is deleted".to_owned(),
+        };
+        report.add_check("clean-up", status, detail);
         report.left = cleanup.left;
     }
 }

@@ -17,9 +17,7 @@ const JOB_LIFETIME_S: f64 = 30.0 * 86_400.0;
 /// The description of a job, or `None` if there is no such job.
 pub async fn describe(service: &Service, id: &str) -> Result<Option<Value>, CommandError> {
     let request = json!({ "RestoreJobId": id });
-    service
-        .find("DescribeRestoreJob", request, "ResourceNotFoundException")
-        .await
+    service.find("DescribeRestoreJob", request).await
 }
 
 fn is_unfinished(job: &Value) -> bool {

@@ -7,7 +7,11 @@ pub trait JsonPointerExt {
     fn at(&self, pointer: &str) -> &Value;
 
     fn text(&self, pointer: &str) -> &str {
-        self.at(pointer).as_str().unwrap_or_default()
+        self.text_or(pointer, "")
+    }
+
+    fn text_or<'a>(&'a self, pointer: &str, default: &'a str) -> &'a str {
+        self.at(pointer).as_str().unwrap_or(default)
     }
 
     fn list(&self, pointer: &str) -> &[Value] {

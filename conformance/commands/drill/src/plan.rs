@@ -392,6 +392,12 @@ impl Plan {
         self.source_description.get(FEATURES_UNKNOWN).is_none()
     }
 
+    /// The description of the live table, or else the one that the backup records.
+    pub(crate) fn newest_description(&self) -> &Value {
+        let live = self.live_description.as_ref();
+        live.unwrap_or(&self.source_description)
+    }
+
     /// Why the estimate may be far too low, if the capacity of the copy is not known.
     #[doc(hidden)]
     pub fn doubt_about_cost(&self) -> Option<&str> {

@@ -345,4 +345,8 @@ impl Report {
     pub(crate) fn check(&self, name: &str) -> Option<&Check> {
         self.checks.iter().find(|check| check.name == name)
     }
+
+    pub(crate) fn add_check(&mut self, name: &str, status: Status, detail: impl Into<String>) {
+        self.checks.push(Check::new(name, status, detail));
+    }
 }

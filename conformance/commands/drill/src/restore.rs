@@ -130,24 +130,19 @@ async fn start(plan: &Plan) -> Result<(), CommandError> {
     if let Some(key) = plan.copy_key() {
         request = with_member(request, "SSESpecificationOverride", key.specification());
     }
-    let (operation, request) = match plan.backup_arn() {
-        Some(arn) => (
-            "RestoreTableFromBackup",
-            with_member(request, "BackupArn", arn),
-        ),
+    let operation = match plan.backup_arn() {
+        Some(arn) => {
+            request = with_member(request, "BackupArn", arn);
+            "RestoreTableFromBackup"
+        }
         None => {
-            let request = match service.is_beside(&plan.service) {
-                true => with_member(request, "SourceTableName", plan.table.as_str()),
-                false => with_member(
-                    request,
-                    "SourceTableArn",
-                    plan.source_description.text("/TableArn"),
-                ),
+            let (member, source) = match service.is_beside(&plan.service) {
+                true => ("SourceTableName", plan.table.as_str()),
+                false => ("SourceTableArn", plan.source_description.text("/TableArn")),
             };
-            (
-                "RestoreTableToPointInTime",
-                with_member(request, "RestoreDateTime", seconds(plan.instant_us)),
-            )
+            request = with_member(request, member, source);
+            request = with_member(request, "RestoreDateTime", seconds(plan.instant_us));
+            "RestoreTableToPointInTime"
         }
     };
     service
@@ -174,7 +169,7 @@ async fn start(plan: &Plan) -> Result<(), CommandError> {
                 .is_ok_and(|it| !it.is_ok() && !is_over_quota(it))
                 && service.table_or_soon(plan.name()).await?.is_some()
             {
-                service.target.ledger().note_possible(service.copy());
+                service.note_possible_copy();
                 return Ok(Some(()));
             }
             Ok(settle(plan, operation, answer)?.map(drop))

@@ -125,8 +125,20 @@ impl Service {
 
     /// Whether a request for the copy has succeeded, or may have.
     pub fn may_have_copy(&self) -> bool {
-        let copy = self.copy();
-        self.target.ledger().remaining().any(|it| *it == copy)
+        self.may_have(&self.copy())
+    }
+
+    pub fn may_have(&self, resource: &Resource) -> bool {
+        self.target.ledger().remaining().any(|it| it == resource)
+    }
+
+    /// Enters the copy in the ledger, so that the clean-up looks for it.
+    pub fn note_possible_copy(&self) {
+        self.target.ledger().note_possible(self.copy());
+    }
+
+    pub fn adopt(&self, resource: Resource) {
+        self.target.ledger().adopt(resource);
     }
 
     /// Sends a request if it is allowed, and returns the response, even an error response.
@@ -160,13 +172,12 @@ impl Service {
         require_success(operation, self.send(operation, &body).await?)
     }
 
-    /// As [`Self::call`], but the error `not_found_code` gives `None`.
-    pub async fn find(
-        &self,
-        operation: &str,
-        body: Value,
-        not_found_code: &str,
-    ) -> Result<Option<Value>, CommandError> {
+    /// As [`Self::call`], but the error for a missing resource or policy gives `None`.
+    pub async fn find(&self, operation: &str, body: Value) -> Result<Option<Value>, CommandError> {
+        let not_found_code = match operation {
+            "GetResourcePolicy" => "PolicyNotFoundException",
+            _ => "ResourceNotFoundException",
+        };
         let answer = self.send(operation, &body).await?;
         (answer.error() != Some(not_found_code))
             .then(|| require_success(operation, answer))
@@ -175,13 +186,8 @@ impl Service {
 
     /// A table's description, or `None` if it does not exist.
     pub async fn table(&self, name: &str) -> Result<Option<Value>, CommandError> {
-        let found = self
-            .find(
-                "DescribeTable",
-                json!({ "TableName": name }),
-                "ResourceNotFoundException",
-            )
-            .await?;
+        let request = json!({ "TableName": name });
+        let found = self.find("DescribeTable", request).await?;
         Ok(found.map(|found| found.at("/Table").clone()))
     }
 
@@ -235,8 +241,7 @@ impl Service {
     /// The response to GetResourcePolicy, or `None` if the table has no policy.
     pub async fn policy(&self, arn: &str) -> Result<Option<Value>, CommandError> {
         let request = json!({ "ResourceArn": arn });
-        self.find("GetResourcePolicy", request, "PolicyNotFoundException")
-            .await
+        self.find("GetResourcePolicy", request).await
     }
 
     /// Sends a request to S3, and repeats it after transient failures.

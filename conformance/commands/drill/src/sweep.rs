@@ -139,9 +139,7 @@ impl Sweep {
         let (mut candidates, mut spared) = (Vec::new(), BTreeSet::new());
         for (name, resources) in drills {
             let service = Service::new(target.clone(), &name, self.wait_max);
-            resources
-                .into_iter()
-                .for_each(|it| service.target.ledger().adopt(it));
+            resources.into_iter().for_each(|it| service.adopt(it));
             match names::classify(&self.filter, &name) {
                 Disposition::Foreign => {}
                 Disposition::Young => report.young += cleanup::labels(&service).len(),

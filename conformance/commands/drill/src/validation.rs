@@ -17,21 +17,14 @@ pub async fn send(service: &Service, job: &str, report: &Report) -> Option<Check
         Status::Failed => "FAILED",
         _ => return None,
     };
-    let (status, detail) = match put(service, job, result, &report.headline()).await {
-        Ok(false) => (
-            Status::Passed,
-            format!(
-                "AWS Backup has accepted the result {result}, but the job {job} does not show it yet"
-            ),
+    let sent = put(service, job, result, &report.headline()).await;
+    let status = sent.as_ref().map_or(Status::Error, |_| Status::Passed);
+    let detail = match sent {
+        Ok(false) => format!(
+            "AWS Backup has accepted the result {result}, but the job {job} does not show it yet"
         ),
-        Ok(true) => (
-            Status::Passed,
-            format!("AWS Backup has the result {result} for the job {job}"),
-        ),
-        Err(error) => (
-            Status::Error,
-            format!("AWS Backup has not confirmed the result {result}: {error}"),
-        ),
+        Ok(true) => format!("AWS Backup has the result {result} for the job {job}"),
+        Err(error) => format!("AWS Backup has not confirmed the result {result}: {error}"),
     };
     Some(Check::new("validation", status, detail))
 }

@@ -33,7 +33,7 @@ use crate::json::seconds;
 use crate::options::{Bucket, Origin};
 use crate::plan::export_periods::ExportPeriods;
 use crate::plan::{ComparedWith, Plan, Point};
-use crate::record::{Check, Data, Report, Status};
+use crate::record::{Data, Report, Status};
 use crate::restore::{Work, exports};
 use crate::verifier::{VerifierInputs, verifier_inputs};
 
@@ -64,16 +64,8 @@ pub async fn compare(
         }
         ComparedWith::GivenExport(location) => (location.clone(), "the given export"),
         ComparedWith::Live(rate) => {
-            let description = plan
-                .live_description
-                .as_ref()
-                .unwrap_or(&plan.source_description);
-            let mut live = TableScan::of(
-                service.target.clone(),
-                &plan.table,
-                description,
-                plan.options.segments,
-            )?;
+            let (target, segments) = (service.target.clone(), plan.options.segments);
+            let mut live = TableScan::of(target, &plan.table, plan.newest_description(), segments)?;
             live.units_per_s = Some(*rate);
             tables.push(live.clone());
             (live.location(), Data::LIVE)
@@ -108,11 +100,8 @@ pub async fn compare(
         .first()
         .is_some_and(|finding| finding.object == copy.location())
     {
-        report.checks.push(Check::new(
-            "data",
-            Status::Failed,
-            "a Scan of the copy returns a key twice",
-        ));
+        let detail = "a Scan of the copy returns a key twice";
+        report.add_check("data", Status::Failed, detail);
         return Ok(());
     }
     let mut data = unclassified_result(
@@ -208,9 +197,7 @@ async fn scan_without_comparing(
         "the copy has {}, but the table no longer exists in this account; --export names an export to compare with",
         counted(items.load(Ordering::Relaxed), "item")
     );
-    report
-        .checks
-        .push(Check::new("data", Status::Unproved, detail));
+    report.add_check("data", Status::Unproved, detail);
     Ok(())
 }
 
@@ -278,29 +265,21 @@ async fn classify_differences(
     // Each export covers the period between `base_us`, which all of them share, and one sample time.
     let mut started_exports = Vec::new();
     for sample_us in periods.sample_times_us {
-        started_exports.push((
-            sample_us,
-            exports::start_incremental(work, bucket, periods.base_us, sample_us).await?,
-        ));
+        let arn = exports::start_incremental(work, bucket, periods.base_us, sample_us).await?;
+        started_exports.push((sample_us, arn));
     }
-    data.band = Some(
-        [
-            *periods.tolerance_window_us.start(),
-            *periods.tolerance_window_us.end(),
-        ]
-        .map(ManifestTime),
-    );
-    let mut restore_window = RestoreWindow {
+    let (from_us, to_us) = periods.tolerance_window_us.clone().into_inner();
+    data.band = Some([from_us, to_us].map(ManifestTime));
+    let mut samples = Vec::new();
+    for (sample_us, arn) in started_exports {
+        let location = exports::wait_for_location(plan, bucket, &arn).await?;
+        samples.push((sample_us, location));
+    }
+    let restore_window = RestoreWindow {
         instants_us: periods.tolerance_window_us,
         base_us: periods.base_us,
-        samples: Vec::new(),
+        samples,
     };
-    for (sample_us, arn) in started_exports {
-        restore_window.samples.push((
-            sample_us,
-            exports::wait_for_location(plan, bucket, &arn).await?,
-        ));
-    }
     let copied_point = plan.point.as_ref().filter(|it| it.is_band_too_long);
     let refinements = Refinements {
         proving_us: Some(copied_point.map_or(periods.proving_window_us, Point::proving_us)),

@@ -112,22 +112,14 @@ impl ItemSample {
                 problems.insert("Query returns items that its key condition excludes");
             }
         }
-        Ok((!items.is_empty()).then(|| match problems.is_empty() {
-            true => Check::new(
-                "lookups",
-                Status::Passed,
-                format!(
-                    "GetItem and Query find a sample of {}{}",
-                    counted(items.len(), "item"),
-                    if has_seen_order { ", in order" } else { "" }
-                ),
-            ),
-            false => Check::new(
-                "lookups",
-                Status::Failed,
-                Vec::from_iter(problems).join("; "),
-            ),
-        }))
+        let in_order = if has_seen_order { ", in order" } else { "" };
+        let sample = counted(items.len(), "item");
+        let passed = format!("GetItem and Query find a sample of {sample}{in_order}");
+        let (status, detail) = match problems.is_empty() {
+            true => (Status::Passed, passed),
+            false => (Status::Failed, Vec::from_iter(problems).join("; ")),
+        };
+        Ok((!items.is_empty()).then(|| Check::new("lookups", status, detail)))
     }
 
     /// Queries the partition of `key`, and returns the first page of items, starting at that key.

@@ -132,28 +132,23 @@ pub fn check(
         }
     }
     doubts.extend(doubts_about_indexes(copy, names_then, &expected));
-    let (status, detail) = match problems.is_empty() {
-        false => (Status::Failed, problems.join("; ")),
-        true if !doubts.is_empty() => (Status::Unproved, doubts.join("; ")),
-        true if source.get(FEATURES_UNKNOWN).is_some() => (
-            Status::Passed,
-            "the copy has the key of the source; the backup does not record its indexes".to_owned(),
-        ),
-        true if names_then.is_some() => (
-            Status::Passed,
-            "the copy has the key of the source, and the indexes that the recovery point names"
-                .to_owned(),
-        ),
-        true if then == SettingsThen::Later => (
-            Status::Passed,
-            "the copy has the key and the indexes of the source as it is today".to_owned(),
-        ),
-        true => (
-            Status::Passed,
-            "the copy has the key and the indexes of the source".to_owned(),
-        ),
+    if !problems.is_empty() {
+        return Check::new("schema", Status::Failed, problems.join("; "));
+    }
+    if !doubts.is_empty() {
+        return Check::new("schema", Status::Unproved, doubts.join("; "));
+    }
+    let extent = if source.get(FEATURES_UNKNOWN).is_some() {
+        "of the source; the backup does not record its indexes"
+    } else if names_then.is_some() {
+        "of the source, and the indexes that the recovery point names"
+    } else if then == SettingsThen::Later {
+        "and the indexes of the source as it is today"
+    } else {
+        "and the indexes of the source"
     };
-    Check::new("schema", status, detail)
+    let detail = format!("the copy has the key {extent}");
+    Check::new("schema", Status::Passed, detail)
 }
 
 #[cfg(test)]

@@ -134,10 +134,7 @@ async fn compare_setting(
     }
     let difference = commands::SettingDifference {
         region: plan.copy_service.region(),
-        source_table: plan
-            .live_description
-            .as_ref()
-            .unwrap_or(&plan.source_description),
+        source_table: plan.newest_description(),
         copy_table,
         source_value: &source,
         copy_value: &copy,

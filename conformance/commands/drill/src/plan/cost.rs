@@ -19,12 +19,8 @@ pub fn line_items(plan: &Plan) -> Vec<(String, f64)> {
     let size_gb = |part| gigabytes(capacity::bytes(source, part));
     let table_gb = size_gb(source);
     let indexes_gb: f64 = description::indexes(source).map(size_gb).sum();
-    let restored_gb = table_gb
-        + indexes_gb
-        + description::vectors(source)
-            .iter()
-            .map(size_gb)
-            .sum::<f64>();
+    let vectors_gb: f64 = description::vectors(source).iter().map(size_gb).sum();
+    let restored_gb = table_gb + indexes_gb + vectors_gb;
     let hours = WAITING_HOURS + capacity::read_time_s(plan) / 3_600.0;
     let mut line_items = Vec::new();
     if plan.options.copy.is_none() {

@@ -11,8 +11,8 @@ use serde_json::{Value, json};
 
 use super::Obstacle;
 use super::capacity::{READ_UNITS, WRITE_UNITS};
-use crate::description::{FEATURES_UNKNOWN, indexes};
-use crate::json::{JsonPointerExt, with_member};
+use crate::description::{FEATURES_UNKNOWN, find_global_index, indexes};
+use crate::json::JsonPointerExt;
 use crate::options::Options;
 use crate::service::Service;
 
@@ -52,13 +52,7 @@ async fn describe(
 ) -> Result<Option<Value>, CommandError> {
     let request =
         json!({ "BackupVaultName": vault.at("/BackupVaultName"), "RecoveryPointArn": arn });
-    service
-        .find(
-            "DescribeRecoveryPoint",
-            request,
-            "ResourceNotFoundException",
-        )
-        .await
+    service.find("DescribeRecoveryPoint", request).await
 }
 
 /// A point's ARN does not name its vault, so each vault of its region and account is asked. Any other would deny the request
@@ -219,20 +213,15 @@ impl Point {
         });
         // The point has neither the size nor the capacity of an index, so each counts as much as the table, or as it has today.
         let index = |name: &String| {
-            let is_it = |it: &&Value| it.text("/IndexName") == name;
+            let mut local = today.list("/LocalSecondaryIndexes").iter();
+            let is_local = local.any(|it| it.text("/IndexName") == name);
             let [read, write] = units;
-            match today.list("/GlobalSecondaryIndexes").iter().find(is_it) {
+            match find_global_index(today, name) {
                 Some(index) if read > 0 => provisioned([
                     read.max(index.count(READ_UNITS)),
                     write.max(index.count(WRITE_UNITS)),
                 ]),
-                _ if today
-                    .list("/LocalSecondaryIndexes")
-                    .iter()
-                    .any(|it| is_it(&it)) =>
-                {
-                    json!({})
-                }
+                _ if is_local => json!({}),
                 _ => provisioned(units),
             }
         };
@@ -240,18 +229,13 @@ impl Point {
             0 => today.count("/TableSizeBytes"),
             bytes => bytes,
         };
-        let copy = with_member(provisioned(units), "TableSizeBytes", bytes);
-        let copy = with_member(copy, "VectorIndexes", today.at("/VectorIndexes").clone());
-        let copy = with_member(
-            copy,
-            "OnDemandThroughput",
-            today.at("/OnDemandThroughput").clone(),
-        );
-        with_member(
-            copy,
-            "GlobalSecondaryIndexes",
-            Value::from_iter(names.iter().map(index)),
-        )
+        json!({
+            "ProvisionedThroughput": provisioned(units).at("/ProvisionedThroughput"),
+            "TableSizeBytes": bytes,
+            "VectorIndexes": today.at("/VectorIndexes"),
+            "OnDemandThroughput": today.at("/OnDemandThroughput"),
+            "GlobalSecondaryIndexes": Value::from_iter(names.iter().map(index)),
+        })
     }
 
     /// Whether this table is the point's source, and not a namesake in another account or of a later time.

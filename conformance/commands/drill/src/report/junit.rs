@@ -40,18 +40,15 @@ impl Report {
             checks.add_test_case(case);
         }
         let mut settings = TestSuite::new("settings");
+        let skipped = |name: &str, why: String| case(name, TestCaseStatus::skipped(), &why);
         settings.add_test_cases(self.settings.iter().map(|it| match &it.state {
             SettingState::Same => case(&it.name, TestCaseStatus::success(), "same"),
-            SettingState::Differs { commands, .. } => case(
-                &it.name,
-                TestCaseStatus::skipped(),
-                &format!("not restored: {}", commands.join("; ")),
-            ),
-            SettingState::NotCompared { reason } => case(
-                &it.name,
-                TestCaseStatus::skipped(),
-                &format!("not compared: {reason}"),
-            ),
+            SettingState::Differs { commands, .. } => {
+                skipped(&it.name, format!("not restored: {}", commands.join("; ")))
+            }
+            SettingState::NotCompared { reason } => {
+                skipped(&it.name, format!("not compared: {reason}"))
+            }
         }));
         let mut document = quick_junit::Report::new(format!("lookback drill {}", self.table));
         document.add_test_suites([checks, settings]);

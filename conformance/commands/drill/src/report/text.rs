@@ -6,7 +6,9 @@ use lookback_verifier::lookup::Difference;
 use serde_json::Value;
 
 use crate::layout::{duration, row};
-use crate::record::{Authority, Band, Check, Data, Report, SettingState, Status, kind_label};
+use crate::record::{
+    Authority, Band, Check, Data, Report, Setting, SettingState, Status, kind_label,
+};
 
 const VALUE_CHARACTERS_MAX: usize = 120;
 /// The checks that come after the findings.
@@ -73,91 +75,64 @@ impl Report {
             .iter()
             .filter(|check| check.status == verdict)
             .map(|check| check.name.as_str());
+        let (table, data) = (&self.table, self.data.as_ref());
         // Differing keys that the exports cannot classify (`undecided`), or that later writes may explain (`drifted`).
-        let unproved = self.data.as_ref().map_or(0, Data::unproved);
+        let unproved = data.map_or(0, Data::unproved);
         let mut summary = match verdict {
             Status::Passed if let Some(shard) = &self.shard => {
                 format!(
-                    "shard {shard} of {} holds {}; the table restores only if every shard passes (--join)",
-                    self.table,
-                    counted(self.data.as_ref().map_or(0, Data::keys), "key")
+                    "shard {shard} of {table} holds {}; the table restores only if every shard passes (--join)",
+                    counted(data.map_or(0, Data::keys), "key")
                 )
             }
             Status::Passed if unproved > 0 => format!(
-                "{} restores, with {} unproved and tolerated",
-                self.table,
+                "{table} restores, with {} unproved and tolerated",
                 counted(unproved, "key")
             ),
-            Status::Passed if let Some(data) = self.data.as_ref().filter(|it| it.items == 0) => {
+            Status::Passed if let Some(data) = data.filter(|it| it.items == 0) => {
                 match data.is_live_comparison() || data.within_band > 0 {
-                    true => format!("{} restores, but the copy is empty", self.table),
-                    false => format!("{} restores, but was empty at that instant", self.table),
+                    true => format!("{table} restores, but the copy is empty"),
+                    false => format!("{table} restores, but was empty at that instant"),
                 }
             }
             Status::Passed
-                if let Some(data) = self
-                    .data
-                    .as_ref()
-                    .filter(|it| self.is_copy_given && it.within_band > 0) =>
+                if let Some(data) = data.filter(|it| self.is_copy_given && it.within_band > 0) =>
             {
                 let keys = counted(data.within_band, "key");
-                format!(
-                    "{} restores, with {keys} as of another instant of the band",
-                    self.table
-                )
+                format!("{table} restores, with {keys} as of another instant of the band")
             }
-            Status::Passed => format!("{} restores", self.table),
+            Status::Passed => format!("{table} restores"),
             Status::Unproved if self.check("resume").is_some() && self.check("age").is_none() => {
-                format!(
-                    "the resumed drill cannot go on, and has not proved that {} restores",
-                    self.table
-                )
+                format!("the resumed drill cannot go on, and has not proved that {table} restores")
             }
             Status::Unproved if self.check("age").is_some() => format!(
-                "the drill was resumed too late to prove that {} restores; run it again",
-                self.table
+                "the drill was resumed too late to prove that {table} restores; run it again"
             ),
             Status::Unproved
                 if let Some(shard) = &self.shard
-                    && self.data.as_ref().is_some_and(Data::is_of_empty_shard) =>
+                    && data.is_some_and(Data::is_of_empty_shard) =>
             {
                 format!(
-                    "shard {shard} of {} holds no key; only --join with the other shards can pass",
-                    self.table
+                    "shard {shard} of {table} holds no key; only --join with the other shards can pass"
                 )
             }
             Status::Unproved if names.clone().eq(["time"]) => {
-                format!(
-                    "{} restores, but is not proved to do so in time",
-                    self.table
-                )
+                format!("{table} restores, but is not proved to do so in time")
             }
             Status::Unproved if names.clone().eq(["schema"]) => {
-                format!(
-                    "{} restores, but is not proved to have all its indexes",
-                    self.table
-                )
+                format!("{table} restores, but is not proved to have all its indexes")
             }
-            Status::Unproved
-                if self
-                    .data
-                    .as_ref()
-                    .is_some_and(|it| it.items == 0 && unproved > 0) =>
-            {
-                format!(
-                    "the copy of {} is empty, and is not proved right",
-                    self.table
-                )
+            Status::Unproved if data.is_some_and(|it| it.items == 0 && unproved > 0) => {
+                format!("the copy of {table} is empty, and is not proved right")
             }
             Status::Unproved if self.is_complete && names.clone().all(|it| it != "data") => {
                 format!(
-                    "{} restores, but these checks are unproved: {}",
-                    self.table,
+                    "{table} restores, but these checks are unproved: {}",
                     names.collect::<Vec<_>>().join(", ")
                 )
             }
             Status::Unproved => {
-                format!("{} restores, but its data is not proved right", self.table)
+                format!("{table} restores, but its data is not proved right")
             }
             Status::Error if names.clone().eq(["validation"]) => {
                 "the drill has its result, but AWS Backup has not confirmed it".to_owned()
@@ -165,30 +140,17 @@ impl Report {
             Status::Error => "the drill did not finish".to_owned(),
             Status::Failed => names.collect::<Vec<_>>().join(", "),
         };
-        if verdict == Status::Passed
-            && self
-                .data
-                .as_ref()
-                .is_some_and(|data| data.is_live_comparison())
-        {
+        if verdict == Status::Passed && data.is_some_and(Data::is_live_comparison) {
             summary += " (compared with its present items; only --bucket proves the instant)";
         }
         if verdict == Status::Passed && self.check("schema").is_none() {
             summary += " (its schema was not compared)";
         }
-        match self
-            .settings
-            .iter()
-            .filter(|it| matches!(it.state, SettingState::Differs { .. }))
-            .count()
-        {
-            0 => format!("{}: {summary}", verdict.label()),
-            count => format!(
-                "{}: {summary}; {} to put back",
-                verdict.label(),
-                counted(count, "setting")
-            ),
+        let differs = |it: &&Setting| matches!(it.state, SettingState::Differs { .. });
+        if let count @ 1.. = self.settings.iter().filter(differs).count() {
+            summary += &format!("; {} to put back", counted(count, "setting"));
         }
+        format!("{}: {summary}", verdict.label())
     }
 
     /// Formats the example differences: their classification ("wrong", "undecided" or "drift"), a line for each, and a last

@@ -7,7 +7,7 @@ use super::work::{EXPORT, Work};
 use crate::json::{JsonPointerExt, seconds, with_member};
 use crate::options::Bucket;
 use crate::plan::{Plan, RecoveryWindow};
-use crate::service::{Service, require_success, unless_over_quota};
+use crate::service::{require_success, unless_over_quota};
 
 /// Waits until an instant can be exported, and returns the point-in-time recovery window as it then is.
 pub async fn wait_until_exportable(
@@ -28,13 +28,8 @@ pub async fn wait_until_exportable(
 /// Starts a full export as of the restored instant, and returns its ARN.
 pub async fn start_full(work: &Work, bucket: &Bucket) -> Result<String, CommandError> {
     wait_until_exportable(work, work.plan.instant_us).await?;
-    start(
-        work,
-        bucket,
-        0,
-        json!({ "ExportTime": seconds(work.plan.instant_us) }),
-    )
-    .await
+    let members = json!({ "ExportTime": seconds(work.plan.instant_us) });
+    start(work, bucket, 0, members).await
 }
 
 /// Starts an incremental export of the period between two instants, either of which may be the earlier. Returns its ARN.
@@ -49,13 +44,9 @@ pub async fn start_incremental(
         "ExportToTime": seconds(base_us.max(sample_us)),
         "ExportViewType": "NEW_AND_OLD_IMAGES",
     });
-    start(
-        work,
-        bucket,
-        sample_us,
-        json!({ "ExportType": "INCREMENTAL_EXPORT", "IncrementalExportSpecification": period }),
-    )
-    .await
+    let members =
+        json!({ "ExportType": "INCREMENTAL_EXPORT", "IncrementalExportSpecification": period });
+    start(work, bucket, sample_us, members).await
 }
 
 /// Starts an export and returns its ARN. `token_suffix` makes its ClientToken unique within the drill; `time_members` are the
@@ -109,26 +100,19 @@ async fn start(
     Ok(arn)
 }
 
-/// Waits until an export has completed or failed, and returns its description.
-async fn wait_until_finished(service: &Service, arn: &str) -> Result<Value, CommandError> {
-    service
-        .poll("an export", async || {
-            let response = service
-                .call("DescribeExport", json!({ "ExportArn": arn }))
-                .await?;
-            let export = response.at("/ExportDescription");
-            Ok((export.text("/ExportStatus") != "IN_PROGRESS").then(|| export.clone()))
-        })
-        .await
-}
-
 /// Waits until an export has completed, and returns the location of its manifest.
 pub async fn wait_for_location(
     plan: &Plan,
     bucket: &Bucket,
     arn: &str,
 ) -> Result<String, CommandError> {
-    let export = wait_until_finished(&plan.service, arn).await?;
+    let finished = async || {
+        let request = json!({ "ExportArn": arn });
+        let response = plan.service.call("DescribeExport", request).await?;
+        let export = response.at("/ExportDescription");
+        Ok((export.text("/ExportStatus") != "IN_PROGRESS").then(|| export.clone()))
+    };
+    let export = plan.service.poll("an export", finished).await?;
     if export.text("/ExportStatus") == "FAILED" {
         plan.checkpoint
             .save(|state| state.round = state.round.wrapping_add(1))?;

@@ -40,14 +40,8 @@ pub async fn check(work: &Work) -> Result<(), CommandError> {
 /// Fails if the copy, which does not exist yet, may not be deleted. A policy is applied before the table is looked for.
 async fn try_deletion(service: &Service) -> Result<(), String> {
     let mut ledger = service.target.ledger().clone();
-    match ledger
-        .remove(
-            service.target.as_ref(),
-            &service.copy(),
-            &Backoff::default(),
-        )
-        .await
-    {
+    let (target, copy) = (service.target.as_ref(), service.copy());
+    match ledger.remove(target, &copy, &Backoff::default()).await {
         Outcome::Refused(why) if why.contains("AccessDenied") => Err(why),
         _ => Ok(()),
     }
@@ -63,12 +57,8 @@ async fn try_bucket(work: &Work, bucket: &Bucket) -> Result<(), String> {
             )
         })
     };
-    let has_files = service
-        .target
-        .ledger()
-        .remaining()
-        .any(|it| *it == folder.resource());
-    service.target.ledger().adopt(folder.resource());
+    let has_files = service.may_have(&folder.resource());
+    service.adopt(folder.resource());
     // S3 deletes a missing object too. Asking for that first leaves no file where deletions are denied.
     let written = match delete().await {
         Ok(_) => work.write_file(bucket, PROBE, String::new()).await.map_err(|error| format!(

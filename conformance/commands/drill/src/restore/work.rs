@@ -100,10 +100,7 @@ impl Work {
     pub fn new(plan: Plan) -> Self {
         if plan.has_predecessor {
             if plan.checkpoint.is_resumed && plan.options.copy.is_none() {
-                plan.copy_service
-                    .target
-                    .ledger()
-                    .note_possible(plan.copy_service.copy());
+                plan.copy_service.note_possible_copy();
             }
             let mut ledger = plan.service.target.ledger();
             if let Some(bucket) = &plan.options.bucket {
@@ -160,10 +157,7 @@ impl Work {
             Arc::clone(&self.has_unknown_export),
         );
         let lock = lock.lock_owned().await;
-        service
-            .target
-            .ledger()
-            .adopt(self.plan.folder(bucket).resource());
+        service.adopt(self.plan.folder(bucket).resource());
         let result = tokio::spawn(request(service, lock)).await;
         result.map_err(|error| CommandError(error.to_string()))?
     }
@@ -211,10 +205,7 @@ impl Work {
                 .iter()
                 .find_map(|it| it.at("/ExportDescription/ExportArn")?.as_str());
             if let Some(arn) = arn {
-                service
-                    .target
-                    .ledger()
-                    .adopt(Resource::RunningExport(arn.to_owned()));
+                service.adopt(Resource::RunningExport(arn.to_owned()));
             }
             answer
         })

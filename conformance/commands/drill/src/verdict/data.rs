@@ -12,18 +12,18 @@ use crate::record::{Check, Data, Report, Status};
 
 /// The `data` check: passed, failed or unproved, with an explanation.
 pub fn judge(record: &Report, data: &Data, limits: &Limits) -> Check {
-    let check = judge_differences(record, data, limits);
-    match &data.doubt {
-        Some(doubt) => Check::new(
-            "data",
-            check.status.max(Status::Unproved),
-            format!("{}, but {doubt}", check.detail),
+    let (status, detail) = judge_differences(record, data, limits);
+    let (status, detail) = match &data.doubt {
+        Some(doubt) => (
+            status.max(Status::Unproved),
+            format!("{detail}, but {doubt}"),
         ),
-        None => check,
-    }
+        None => (status, detail),
+    };
+    Check::new("data", status, detail)
 }
 
-fn judge_differences(record: &Report, data: &Data, limits: &Limits) -> Check {
+fn judge_differences(record: &Report, data: &Data, limits: &Limits) -> (Status, String) {
     let shard = record.shard.as_deref();
     let scope = shard.map_or(String::new(), |shard| format!(" in shard {shard}"));
     let (items, reference) = (counted(data.items, "item"), &data.compared_with);
@@ -32,11 +32,9 @@ fn judge_differences(record: &Report, data: &Data, limits: &Limits) -> Check {
         None => format!("the copy ({items})"),
     };
     if data.items == 0 && data.difference_counts.is_empty() && !scope.is_empty() {
-        return Check::new(
-            "data",
-            Status::Unproved,
-            format!("the copy is empty, and no key lies{scope}; run the drill without --shard"),
-        );
+        let detail =
+            format!("the copy is empty, and no key lies{scope}; run the drill without --shard");
+        return (Status::Unproved, detail);
     }
     // A restore that ignores the requested time returns exactly the live table.
     let is_instant_named = record.is_instant_requested || record.backup.is_some();
@@ -51,23 +49,17 @@ fn judge_differences(record: &Report, data: &Data, limits: &Limits) -> Check {
         let detail = format!(
             "shard {shard} holds no key of the copy ({items}) or of {reference}, so nothing was compared{hint}"
         );
-        return Check::new("data", status, detail);
+        return (status, detail);
     }
     if is_instant_unproved && data.difference_counts.is_empty() {
-        return Check::new(
-            "data",
-            Status::Unproved,
-            format!(
-                "{copy} equals {reference}{scope}, which does not show its state at the instant; {advice}"
-            ),
+        let detail = format!(
+            "{copy} equals {reference}{scope}, which does not show its state at the instant; {advice}"
         );
+        return (Status::Unproved, detail);
     }
     if data.difference_counts.is_empty() {
-        return Check::new(
-            "data",
-            Status::Passed,
-            format!("{copy} equals {reference}{scope}"),
-        );
+        let detail = format!("{copy} equals {reference}{scope}");
+        return (Status::Passed, detail);
     }
     let classes = [
         (
@@ -115,13 +107,7 @@ fn judge_differences(record: &Report, data: &Data, limits: &Limits) -> Check {
         ),
         _ => (Status::Unproved, String::new()),
     };
-    Check::new(
-        "data",
-        status,
-        format!(
-            "{copy} differs from {reference}{scope} ({}): {}{tolerance}",
-            data.counts_text(),
-            classes.join("; ")
-        ),
-    )
+    let (counts, classes) = (data.counts_text(), classes.join("; "));
+    let detail = format!("{copy} differs from {reference}{scope} ({counts}): {classes}{tolerance}");
+    (status, detail)
 }

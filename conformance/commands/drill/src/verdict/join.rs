@@ -208,9 +208,7 @@ fn merge(parts: &BTreeMap<u64, Part>, limits: Limits) -> Option<Report> {
             "{keys} unproved in all, more than --tolerate {}",
             limits.tolerated
         );
-        joined
-            .checks
-            .push(Check::new("data", Status::Unproved, detail));
+        joined.add_check("data", Status::Unproved, detail);
     }
     // A shard without a time may have been the slowest.
     let longest = |time: fn(&Report) -> Option<f64>| {

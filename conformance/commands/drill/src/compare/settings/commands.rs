@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use super::SettingKind;
 use super::values::{TABLE_ARN_PLACEHOLDER, capacity};
+use crate::description::find_global_index;
 use crate::json::{JsonPointerExt, with_member};
 
 /// A setting that differs between the source table and its restored copy.
@@ -17,11 +18,6 @@ pub struct SettingDifference<'c> {
     pub source_value: &'c Value,
     /// The setting's value on the copy.
     pub copy_value: &'c Value,
-}
-
-/// A JSON value as a quoted shell argument.
-fn json_argument(value: &Value) -> String {
-    quote(&value.to_string())
 }
 
 fn members(value: &Value) -> impl Iterator<Item = (&String, &Value)> {
@@ -67,34 +63,20 @@ impl SettingDifference<'_> {
         match kind {
             _ if source_value.is_null() => Vec::new(),
             SettingKind::TimeToLive => {
-                let specification =
-                    json_argument(&json!({ "Enabled": true, "AttributeName": source_value }));
-                vec![self.command_by_name(
-                    "update-time-to-live",
-                    &format!("--time-to-live-specification {specification}"),
-                )]
+                let value = json!({ "Enabled": true, "AttributeName": source_value });
+                let option = json_option("time-to-live-specification", &value);
+                vec![self.command_by_name("update-time-to-live", &option)]
             }
             SettingKind::Tags => {
                 let tags = members(source_value)
                     .map(|(key, value)| json!({ "Key": key, "Value": value }))
                     .collect();
-                vec![
-                    self.command_by_arn(
-                        "tag-resource",
-                        &format!("--tags {}", json_argument(&tags)),
-                    ),
-                ]
+                vec![self.command_by_arn("tag-resource", &json_option("tags", &tags))]
             }
             SettingKind::PointInTimeRecovery => {
-                let specification = json_argument(&with_member(
-                    source_value.clone(),
-                    "PointInTimeRecoveryEnabled",
-                    true,
-                ));
-                vec![self.command_by_name(
-                    "update-continuous-backups",
-                    &format!("--point-in-time-recovery-specification {specification}"),
-                )]
+                let value = with_member(source_value.clone(), "PointInTimeRecoveryEnabled", true);
+                let option = json_option("point-in-time-recovery-specification", &value);
+                vec![self.command_by_name("update-continuous-backups", &option)]
             }
             SettingKind::ResourcePolicy => {
                 let parts: Vec<String> = source_value
@@ -102,82 +84,58 @@ impl SettingDifference<'_> {
                     .split(TABLE_ARN_PLACEHOLDER)
                     .map(quote)
                     .collect();
-                vec![self.command_by_arn(
-                    "put-resource-policy",
-                    &format!(
-                        "--policy {}",
-                        parts.join(&format!("\"{TABLE_ARN_PLACEHOLDER}\""))
-                    ),
-                )]
+                let policy = parts.join(&format!("\"{TABLE_ARN_PLACEHOLDER}\""));
+                vec![self.command_by_arn("put-resource-policy", &format!("--policy {policy}"))]
             }
             SettingKind::KinesisDestinations => members(source_value)
                 .map(|(arn, precision)| self.enable_kinesis_destination(arn, precision))
                 .collect(),
             SettingKind::ContributorInsights => self.enable_contributor_insights(),
-            SettingKind::Stream => self.update_table(&format!(
-                "--stream-specification {}",
-                json_argument(&json!({ "StreamEnabled": true, "StreamViewType": source_value }))
+            SettingKind::Stream => self.update_table(&json_option(
+                "stream-specification",
+                &json!({ "StreamEnabled": true, "StreamViewType": source_value }),
             )),
             SettingKind::DeletionProtection => self.update_table("--deletion-protection-enabled"),
             SettingKind::TableClass => {
                 self.update_table(&format!("--table-class {}", quote(source_value.text(""))))
             }
-            SettingKind::Encryption => self.update_table(&format!(
-                "--sse-specification {}",
-                json_argument(
-                    &json!({ "Enabled": true, "SSEType": "KMS", "KMSMasterKeyId": source_value })
-                )
+            SettingKind::Encryption => self.update_table(&json_option(
+                "sse-specification",
+                &json!({ "Enabled": true, "SSEType": "KMS", "KMSMasterKeyId": source_value }),
             )),
             // The value is the string "PAY_PER_REQUEST" for an on-demand table, and an object for a provisioned one.
             SettingKind::Capacity if source_value.is_string() => {
                 self.update_table("--billing-mode PAY_PER_REQUEST")
             }
             SettingKind::Capacity => self.set_provisioned_capacity(),
-            SettingKind::OnDemandLimits => self.update_table(&format!(
-                "--on-demand-throughput {}",
-                json_argument(source_value)
-            )),
+            SettingKind::OnDemandLimits => {
+                self.update_table(&json_option("on-demand-throughput", source_value))
+            }
             SettingKind::WarmThroughput => {
                 let rates = members(source_value).map(|(name, rate)| {
-                    (
-                        name,
-                        rate.count("")
-                            .max(self.copy_value.count(&format!("/{name}"))),
-                    )
+                    let of_copy = self.copy_value.count(&format!("/{name}"));
+                    (name, rate.count("").max(of_copy))
                 });
-                self.update_table(&format!(
-                    "--warm-throughput {}",
-                    json_argument(&rates.collect())
-                ))
+                self.update_table(&json_option("warm-throughput", &rates.collect()))
             }
             SettingKind::Indexes => self
                 .missing_from_copy()
                 .filter_map(|name| find_global_index(self.source_table, name.text("")))
                 .flat_map(|index| self.create_index(index))
                 .collect(),
-            SettingKind::Replicas => {
-                let creations = self
-                    .missing_from_copy()
-                    .map(|region| json_argument(&json!([{ "Create": { "RegionName": region } }])));
-                creations
-                    .flat_map(|creation| {
-                        self.update_table(&format!("--replica-updates {creation}"))
-                    })
-                    .collect()
-            }
+            SettingKind::Replicas => self
+                .missing_from_copy()
+                .map(|region| json!([{ "Create": { "RegionName": region } }]))
+                .flat_map(|updates| self.update_table(&json_option("replica-updates", &updates)))
+                .collect(),
         }
     }
 
     fn enable_kinesis_destination(&self, arn: &str, precision: &Value) -> String {
-        let configuration =
-            json_argument(&json!({ "ApproximateCreationDateTimePrecision": precision }));
-        self.command_by_name(
-            "enable-kinesis-streaming-destination",
-            &format!(
-                "--stream-arn {} --enable-kinesis-streaming-configuration {configuration}",
-                quote(arn)
-            ),
-        )
+        let configuration = json!({ "ApproximateCreationDateTimePrecision": precision });
+        let option = json_option("enable-kinesis-streaming-configuration", &configuration);
+        let arguments = format!("--stream-arn {} {option}", quote(arn));
+        self.command_by_name("enable-kinesis-streaming-destination", &arguments)
     }
 
     fn enable_contributor_insights(&self) -> Vec<String> {
@@ -210,9 +168,9 @@ impl SettingDifference<'_> {
                 .then(|| "--billing-mode PROVISIONED".to_owned()),
         );
         if self.source_value.at("/table") != self.copy_value.at("/table") {
-            options.push(format!(
-                "--provisioned-throughput {}",
-                json_argument(self.source_value.at("/table"))
+            options.push(json_option(
+                "provisioned-throughput",
+                self.source_value.at("/table"),
             ));
         }
         let changed = members(self.source_value.at("/indexes")).filter(|(name, source_value)| {
@@ -221,9 +179,9 @@ impl SettingDifference<'_> {
         });
         let updates: Vec<Value> = changed.map(|(name, source_value)| json!({ "Update": { "IndexName": name, "ProvisionedThroughput": source_value } })).collect();
         if !updates.is_empty() {
-            options.push(format!(
-                "--global-secondary-index-updates {}",
-                json_argument(&updates.into())
+            options.push(json_option(
+                "global-secondary-index-updates",
+                &updates.into(),
             ));
         }
         if options.is_empty() {
@@ -254,11 +212,10 @@ impl SettingDifference<'_> {
             .filter(is_key)
             .cloned()
             .collect();
-        let mut commands = self.update_table(&format!(
-            "--attribute-definitions {} --global-secondary-index-updates {}",
-            json_argument(&definitions),
-            json_argument(&json!([{ "Create": creation }]))
-        ));
+        let definitions = json_option("attribute-definitions", &definitions);
+        let updates = json!([{ "Create": creation }]);
+        let updates = json_option("global-secondary-index-updates", &updates);
+        let mut commands = self.update_table(&format!("{definitions} {updates}"));
         // The table is ACTIVE long before the index, and no waiter knows indexes (TABLE-011).
         let statuses = self.command_by_name(
             "describe-table",
@@ -271,9 +228,7 @@ impl SettingDifference<'_> {
     }
 }
 
-fn find_global_index<'t>(table: &'t Value, name: &str) -> Option<&'t Value> {
-    table
-        .list("/GlobalSecondaryIndexes")
-        .iter()
-        .find(|index| index.text("/IndexName") == name)
+/// An option of the AWS CLI whose value is JSON.
+fn json_option(name: &str, value: &Value) -> String {
+    format!("--{name} {}", quote(&value.to_string()))
 }

@@ -7,6 +7,7 @@ use lookback_command::CommandError;
 use serde_json::{Map, Value, json};
 
 use super::SettingKind;
+use crate::description::global_indexes;
 use crate::json::{JsonPointerExt, with_member};
 use crate::restore::heartbeat;
 use crate::service::Service;
@@ -33,16 +34,8 @@ fn set_or_null<'n>(names: impl Iterator<Item = &'n str>) -> Value {
 
 /// Copies the throughput fields `names` from `parent`, omitting absent and zero ones. Null if none remains.
 fn rates(parent: &Value, names: [&str; 2]) -> Value {
-    object_or_null(names.map(|name| {
-        (
-            name,
-            parent
-                .get(name)
-                .and_then(Value::as_u64)
-                .filter(|rate| *rate > 0)
-                .into(),
-        )
-    }))
+    let rate = |name: &str| parent.get(name)?.as_u64().filter(|rate| *rate > 0);
+    object_or_null(names.map(|name| (name, rate(name).into())))
 }
 
 /// The provisioned capacity of a table or an index.
@@ -69,10 +62,7 @@ fn stream(specification: &Value) -> Value {
 /// Reads a setting from the table description in a backup. `None` if backups do not record that setting.
 /// [`read`] also uses this for the settings that a live table's description holds in the same form.
 pub fn from_backup_description(kind: SettingKind, table: &Value) -> Option<Value> {
-    let indexes = table
-        .list("/GlobalSecondaryIndexes")
-        .iter()
-        .filter(|index| index.text("/IndexStatus") != "DELETING");
+    let indexes = global_indexes(table).filter(|index| index.text("/IndexStatus") != "DELETING");
     Some(match kind {
         SettingKind::TimeToLive => time_to_live(table),
         SettingKind::Stream => stream(table.at("/StreamDescription")),
@@ -143,26 +133,15 @@ pub async fn read(
                 .iter()
                 .filter(|it| is_on(it.text("/DestinationStatus")));
             object_or_null(active.map(|it| {
-                (
-                    it.text("/StreamArn"),
-                    it.at("/ApproximateCreationDateTimePrecision")
-                        .as_str()
-                        .unwrap_or("MILLISECOND")
-                        .into(),
-                )
+                let precision = it.text_or("/ApproximateCreationDateTimePrecision", "MILLISECOND");
+                (it.text("/StreamArn"), precision.into())
             }))
         }
         SettingKind::ContributorInsights => {
             let mut indexes = Vec::new();
-            for name in table
-                .list("/GlobalSecondaryIndexes")
-                .iter()
-                .map(|index| index.text("/IndexName"))
-            {
-                indexes.push((
-                    name,
-                    insights(service, with_member(by_name.clone(), "IndexName", name)).await?,
-                ));
+            for name in global_indexes(table).map(|index| index.text("/IndexName")) {
+                let request = with_member(by_name.clone(), "IndexName", name);
+                indexes.push((name, insights(service, request).await?));
             }
             object_or_null([
                 ("table", insights(service, by_name).await?),
@@ -170,9 +149,7 @@ pub async fn read(
             ])
         }
         SettingKind::TableClass => table
-            .at("/TableClassSummary/TableClass")
-            .as_str()
-            .unwrap_or("STANDARD")
+            .text_or("/TableClassSummary/TableClass", "STANDARD")
             .into(),
         SettingKind::WarmThroughput => rates(
             table.at("/WarmThroughput"),
@@ -197,10 +174,7 @@ pub async fn read(
 /// The Contributor Insights mode of a table or index, or null if it is off.
 async fn insights(service: &Service, request: Value) -> Result<Value, CommandError> {
     let response = service.call("DescribeContributorInsights", request).await?;
-    let mode = response
-        .at("/ContributorInsightsMode")
-        .as_str()
-        .unwrap_or("ACCESSED_AND_THROTTLED_KEYS");
+    let mode = response.text_or("/ContributorInsightsMode", "ACCESSED_AND_THROTTLED_KEYS");
     Ok(is_on(response.text("/ContributorInsightsStatus"))
         .then_some(mode)
         .into())
