@@ -27,7 +27,7 @@ mod wait;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicI64, AtomicU64, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use lookback_gate::evidence::Coverage;
 use lookback_protocol::time::MINUTE_US;
@@ -39,6 +39,7 @@ use tokio::task::JoinSet;
 
 use crate::caller::Caller;
 use crate::run::Options;
+use crate::tasks::lock;
 use lookback_client::Answer;
 use lookback_client::Request;
 
@@ -125,18 +126,14 @@ impl Notes {
 pub struct Bands(Mutex<BTreeSet<i64>>);
 
 impl Bands {
-    fn lock(&self) -> MutexGuard<'_, BTreeSet<i64>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Adds the window of a backup that was requested at `created_us`.
     fn add(&self, created_us: i64) {
-        self.lock().insert(created_us + BACKUP_READ_WINDOW_US);
+        lock(&self.0).insert(created_us + BACKUP_READ_WINDOW_US);
     }
 
     /// The first end of a backup's time window after `now_us`.
     pub fn next_edge_us(&self, now_us: i64) -> Option<i64> {
-        self.lock().range(now_us + 1..).next().copied()
+        lock(&self.0).range(now_us + 1..).next().copied()
     }
 }
 
@@ -174,27 +171,21 @@ impl Driver {
         }
     }
 
-    /// Sets the options, and notes the capabilities that they declare missing.
-    pub(crate) fn with_options(self, options: Options, wait_s_max: f64) -> Self {
-        self.lock_notes()
+    /// Sets the options, and notes the capabilities that they declare missing. With a `fault_seed`, some recovery calls are
+    /// sent twice. The `descriptions` of the new tables, by their names, are compared with those of their copies.
+    pub(crate) fn with_options(
+        mut self,
+        options: Options,
+        wait_s_max: f64,
+        fault_seed: Option<u64>,
+        descriptions: BTreeMap<String, Value>,
+    ) -> Self {
+        lock(&self.notes)
             .lacks
             .extend(options.lacks.names().map(str::to_owned));
-        Self {
-            options,
-            wait_s_max,
-            ..self
-        }
-    }
-
-    /// Sets the descriptions of the new tables, by their names, with which those of their copies are compared.
-    pub(crate) fn with_descriptions(mut self, descriptions: BTreeMap<String, Value>) -> Self {
+        (self.options, self.wait_s_max) = (options, wait_s_max);
+        self.faults.seed = fault_seed;
         self.control.descriptions = descriptions;
-        self
-    }
-
-    /// With a seed, some recovery calls are sent twice.
-    pub(crate) fn with_faults(mut self, seed: Option<u64>) -> Self {
-        self.faults.seed = seed;
         self
     }
 
@@ -259,7 +250,7 @@ impl Driver {
 
     /// The findings so far.
     pub fn notes(&self) -> Notes {
-        self.lock_notes().clone()
+        lock(&self.notes).clone()
     }
 
     async fn execute(&self, operation: AdminOperation) {
@@ -270,7 +261,7 @@ impl Driver {
         ) else {
             return;
         };
-        let client = self.free_client_ids().pop_first().unwrap_or_default();
+        let client = lock(&self.free_client_ids).pop_first().unwrap_or_default();
         let admin = AdminClient::new(self, client);
         let result = match operation.kind {
             AdminOperationKind::Backup => back_up(&admin, name, 1).await,
@@ -297,7 +288,7 @@ impl Driver {
             },
             AdminOperationKind::DeleteTable => admin.delete(operation.table, name).await,
         };
-        self.free_client_ids().insert(client);
+        lock(&self.free_client_ids).insert(client);
         self.record_failure(result);
     }
 
@@ -308,7 +299,7 @@ impl Driver {
         // A corrupt export or a missing SYSTEM backup is a violation only if the contract guarantees that feature.
         // Unlike the checker, the run knows that no other client has disabled recovery: it owns its tables.
         let is_guaranteed = |kind| self.is_guaranteed(kind);
-        let mut notes = self.lock_notes();
+        let mut notes = lock(&self.notes);
         let counts = match &error {
             AdminError::Unsupported(name) => {
                 notes.lacks.insert(name.clone());
@@ -369,7 +360,7 @@ impl Driver {
     }
 
     pub(crate) fn record_coverage(&self, subject: &'static str, coverage: Coverage) {
-        self.lock_notes().coverage.insert(subject, coverage);
+        lock(&self.notes).coverage.insert(subject, coverage);
     }
 
     /// Prevents the run from deleting a table while the guard is held.
@@ -404,19 +395,9 @@ impl Driver {
 
     /// Fails if the target was found or declared not to support this operation or feature.
     fn require_capability(&self, operation: &str) -> Result<(), AdminError> {
-        if self.lock_notes().lacks.contains(operation) {
+        if lock(&self.notes).lacks.contains(operation) {
             return Err(AdminError::Unsupported(operation.to_owned()));
         }
         Ok(())
-    }
-
-    fn free_client_ids(&self) -> MutexGuard<'_, BTreeSet<u32>> {
-        self.free_client_ids
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn lock_notes(&self) -> MutexGuard<'_, Notes> {
-        self.notes.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -1,7 +1,7 @@
 //! Sends requests to the target, with or without recording them in the history.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use lookback_client::retry::Backoff;
@@ -12,6 +12,7 @@ use super::estimate::{ClockReading, Estimator, date_us};
 use super::recorder::{CallOutcome, Recorder};
 use super::time::Time;
 use super::unrecorded::Unrecorded;
+use crate::tasks::lock;
 use lookback_client::Answer;
 use lookback_client::{Request, Target, Unreachable};
 
@@ -155,10 +156,7 @@ impl Caller {
 
     /// Updates the clock estimate, and periodically records it.
     pub fn add_clock_reading(&self, reading: ClockReading) {
-        let mut estimator = self
-            .estimator
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut estimator = lock(&self.estimator);
         if let Some(bounds) = estimator.add(self.time.real_us(), reading) {
             self.recorder.estimate(bounds);
         }
@@ -166,10 +164,7 @@ impl Caller {
 
     /// The best estimate of the target's current time, in microseconds since the Unix epoch.
     pub fn target_now_us(&self) -> Option<i64> {
-        let mut estimator = self
-            .estimator
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut estimator = lock(&self.estimator);
         let (low_us, high_us) = estimator.bounds(self.time.real_us())?;
         Some(self.time.now_us() + low_us + (high_us - low_us) / 2)
     }

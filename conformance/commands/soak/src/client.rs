@@ -84,21 +84,13 @@ pub(crate) async fn call_all_pages(caller: &Caller, client_id: u32, call: Call) 
 async fn sleep(caller: &Caller, pause: Pause, backup_windows: &Bands, end_us: i64) {
     let time = &caller.time;
     let now_us = time.now_us();
-    let wake_time_us = |boundary_us: i64, before_us: u64| {
-        let at_us = boundary_us - i64::try_from(before_us).unwrap_or(0);
-        at_us.max(now_us)
-    };
-    match pause {
+    let (boundary_us, before_us) = match pause {
         Pause::For { us } => {
             let us = i64::try_from(us).unwrap_or(i64::MAX);
-            time.sleep_until(now_us.saturating_add(us).min(end_us))
-                .await;
+            let until_us = now_us.saturating_add(us).min(end_us);
+            return time.sleep_until(until_us).await;
         }
-        Pause::SecondEdge { before_us } => {
-            let boundary_us = next_whole_second_us(caller, now_us);
-            time.sleep_exactly_until(wake_time_us(boundary_us, before_us).min(end_us))
-                .await;
-        }
+        Pause::SecondEdge { before_us } => (None, before_us),
         // Wakes just before the end of the time window in which a backup may capture items.
         Pause::BandEdge { before_us } => {
             // On a real clock, a long wait would leave the target without load.
@@ -106,11 +98,12 @@ async fn sleep(caller: &Caller, pause: Pause, backup_windows: &Bands, end_us: i6
                 time.is_movable() || boundary_us - now_us <= WINDOW_END_WAIT_US_MAX
             };
             let boundary_us = backup_windows.next_edge_us(now_us).filter(is_near);
-            let boundary_us = boundary_us.unwrap_or_else(|| next_whole_second_us(caller, now_us));
-            time.sleep_exactly_until(wake_time_us(boundary_us, before_us).min(end_us))
-                .await;
+            (boundary_us, before_us)
         }
-    }
+    };
+    let boundary_us = boundary_us.unwrap_or_else(|| next_whole_second_us(caller, now_us));
+    let at_us = (boundary_us - i64::try_from(before_us).unwrap_or(0)).max(now_us);
+    time.sleep_exactly_until(at_us.min(end_us)).await;
 }
 
 /// The next whole second of the target's clock, in the recorder's time.

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, Write};
 use std::path::Path;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use lookback_checker::History;
 use lookback_checker::history::{
@@ -16,6 +16,7 @@ use lookback_checker::history::{
 use serde_json::value::RawValue;
 
 use super::time::Time;
+use crate::tasks::lock;
 
 // Former names, kept for compatibility.
 pub use crate::compat::Ended;
@@ -27,7 +28,7 @@ pub struct Recorder {
     inner: Mutex<Inner>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct Inner {
     history: History,
     file: Option<File>,
@@ -70,11 +71,7 @@ impl Recorder {
                 ..History::default()
             },
             file,
-            write_error: None,
-            calls: 0,
-            recovered_dataset_count: 0,
-            artefact_kinds: BTreeMap::new(),
-            ended: false,
+            ..Inner::default()
         };
         Ok(Self {
             time,
@@ -85,7 +82,7 @@ impl Recorder {
     /// Records a request that is about to be sent, and returns its id.
     pub fn call(&self, client: u32, op: &str, body: &[u8]) -> u64 {
         let input = raw(body).unwrap_or_else(|| RawValue::NULL.to_owned());
-        let mut inner = self.lock();
+        let mut inner = lock(&self.inner);
         inner.calls += 1;
         let id = inner.calls;
         let at_us = self.time.now_us();
@@ -111,7 +108,7 @@ impl Recorder {
             CallOutcome::Refused(error, body) => (raw(&body), Some(error), None),
             CallOutcome::Uncertain(reason) => (None, None, Some(reason)),
         };
-        let mut inner = self.lock();
+        let mut inner = lock(&self.inner);
         let at_us = self.time.now_us();
         inner.push(Entry::Return(Return {
             id,
@@ -126,7 +123,7 @@ impl Recorder {
 
     /// Records the items of a backup, restore or export, and assigns its id.
     pub fn artefact(&self, artefact: Artefact) {
-        let mut inner = self.lock();
+        let mut inner = lock(&self.inner);
         inner.recovered_dataset_count += 1;
         *inner
             .artefact_kinds
@@ -138,19 +135,19 @@ impl Recorder {
 
     /// Whether an artefact of this kind has held an item; `None` if there was none.
     pub(crate) fn has_items(&self, kind: &str) -> Option<bool> {
-        self.lock().artefact_kinds.get(kind).copied()
+        lock(&self.inner).artefact_kinds.get(kind).copied()
     }
 
     /// The kinds of artefacts that have held an item.
     pub(crate) fn kinds_with_items(&self) -> Vec<String> {
-        let inner = self.lock();
+        let inner = lock(&self.inner);
         let kinds = inner.artefact_kinds.iter().filter(|it| *it.1);
         kinds.map(|it| it.0.clone()).collect()
     }
 
     /// Records an injected fault.
     pub fn fault(&self, kind: &str, call: Option<u64>, note: Option<String>) {
-        let mut inner = self.lock();
+        let mut inner = lock(&self.inner);
         let at_us = self.time.now_us();
         inner.push(Entry::Fault(Fault {
             at_us,
@@ -162,7 +159,7 @@ impl Recorder {
 
     /// Records that the target's movable clock was advanced, and advances the recorder's clock equally.
     pub fn moved(&self, moved_us: i64) {
-        let mut inner = self.lock();
+        let mut inner = lock(&self.inner);
         let at_us = self.time.now_us();
         inner.push(Entry::Clock(ClockMove { at_us, moved_us }));
         self.time.jump(moved_us);
@@ -170,7 +167,7 @@ impl Recorder {
 
     /// Records bounds of the target's clock minus the recorder's.
     pub fn estimate(&self, (offset_us_min, offset_us_max): (i64, i64)) {
-        let mut inner = self.lock();
+        let mut inner = lock(&self.inner);
         let at_us = self.time.now_us();
         inner.push(Entry::Estimate(Estimate {
             at_us,
@@ -181,7 +178,7 @@ impl Recorder {
 
     /// Marks the history as complete. Later entries are ignored.
     pub fn end(&self) {
-        let mut inner = self.lock();
+        let mut inner = lock(&self.inner);
         let at_us = self.time.now_us();
         inner.push(Entry::End(End { at_us }));
         inner.ended = true;
@@ -189,7 +186,7 @@ impl Recorder {
 
     /// The number of calls, and the number of backups, restores and exports, recorded so far.
     pub fn counts(&self) -> (u64, u64) {
-        let inner = self.lock();
+        let inner = lock(&self.inner);
         (inner.calls, inner.recovered_dataset_count)
     }
 
@@ -198,15 +195,11 @@ impl Recorder {
     /// # Errors
     /// The history could not be written to its file.
     pub fn take(&self) -> io::Result<History> {
-        let mut inner = self.lock();
+        let mut inner = lock(&self.inner);
         match inner.write_error.take() {
             Some(error) => Err(error),
             None => Ok(std::mem::take(&mut inner.history)),
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Inner> {
-        self.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -215,19 +208,12 @@ impl Inner {
         if self.ended {
             return;
         }
-        self.write(&entry);
-        self.history.entries.push(entry);
-    }
-
-    fn write(&mut self, entry: &Entry) {
-        let Some(file) = self.file.as_mut().filter(|_| self.write_error.is_none()) else {
-            return;
-        };
-        let mut line = Vec::new();
-        append_line(entry, &mut line);
-        if let Err(error) = file.write_all(&line) {
-            self.write_error = Some(error);
+        if let Some(file) = self.file.as_mut().filter(|_| self.write_error.is_none()) {
+            let mut line = Vec::new();
+            append_line(&entry, &mut line);
+            self.write_error = file.write_all(&line).err();
         }
+        self.history.entries.push(entry);
     }
 }
 

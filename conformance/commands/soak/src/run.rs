@@ -135,15 +135,8 @@ pub async fn soak(
     progress: &Progress,
     stop: impl Future<Output = ()>,
 ) -> Result<Recorded, SoakError> {
-    soak_with(
-        plan,
-        &Options::default(),
-        target,
-        fault_proxy,
-        progress,
-        stop,
-    )
-    .await
+    let options = Options::default();
+    soak_with(plan, &options, target, fault_proxy, progress, stop).await
 }
 
 /// Like [`soak`], for a target that does not offer or guarantee everything.
@@ -298,18 +291,16 @@ impl Run<'_> {
         // The time windows in which backups may capture items. Clients aim writes at their ends.
         let backup_windows = Arc::new(Bands::default());
         let repeats_calls = self.proxied_caller.is_some() && !self.options.keeps_released_faults;
-        let driver = Arc::new(
-            Driver::new(
-                self.caller.with_target(self.caller.target.clone()),
-                self.traffic.clone(),
-                self.plan.clients,
-                &self.plan.prefix,
-                backup_windows.clone(),
-            )
-            .with_options(self.options.clone(), self.plan.wait_s_max)
-            .with_faults(repeats_calls.then_some(self.plan.seed))
-            .with_descriptions(descriptions),
+        let driver = Driver::new(
+            self.caller.with_target(self.caller.target.clone()),
+            self.traffic.clone(),
+            self.plan.clients,
+            &self.plan.prefix,
+            backup_windows.clone(),
         );
+        let (options, wait_s_max) = (self.options.clone(), self.plan.wait_s_max);
+        let fault_seed = repeats_calls.then_some(self.plan.seed);
+        let driver = Arc::new(driver.with_options(options, wait_s_max, fault_seed, descriptions));
         let clients = async {
             self.run_clients(&driver, &backup_windows, end_us).await;
             self.loading.store(false, Ordering::Relaxed);

@@ -1,6 +1,6 @@
 //! Waits for the tasks of a run.
 
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use tokio::task::JoinSet;
 
@@ -11,11 +11,16 @@ use crate::artefact::Notes;
 pub async fn join_all(mut tasks: JoinSet<()>, notes: &Mutex<Notes>) {
     while let Some(result) = tasks.join_next().await {
         if result.is_err_and(|error| error.is_panic()) {
-            let mut notes = notes.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut notes = lock(notes);
             let reason = "a task of Lookback has panicked".to_owned();
             *notes.oddities.entry(reason).or_default() += 1;
         }
     }
+}
+
+/// Locks a mutex, even if a task has panicked while it held the lock.
+pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]

@@ -4,10 +4,11 @@
 //! Calls hold a shared lock and moves an exclusive one, so the clock never jumps during a call.
 
 use std::collections::BTreeMap;
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicUsize, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use crate::tasks::lock;
 use tokio::sync::{RwLock, RwLockReadGuard, RwLockWriteGuard, watch};
 use tokio::time::Instant;
 
@@ -54,7 +55,7 @@ pub(crate) struct Wake<'a> {
 
 impl Drop for Wake<'_> {
     fn drop(&mut self) {
-        self.time.sleepers().wakes.remove(&self.id);
+        lock(&self.time.sleepers).wakes.remove(&self.id);
     }
 }
 
@@ -176,7 +177,7 @@ impl Time {
     }
 
     fn register_wake(&self, at_us: i64, exactly: bool) -> Wake<'_> {
-        let mut sleepers = self.sleepers();
+        let mut sleepers = lock(&self.sleepers);
         sleepers.last_id += 1;
         let id = sleepers.last_id;
         sleepers.wakes.insert(id, (at_us, exactly));
@@ -185,14 +186,10 @@ impl Time {
 
     /// The earliest wake-up time of all sleepers, and of those in [`Self::sleep_exactly_until`].
     pub fn next_wakes(&self) -> (Option<i64>, Option<i64>) {
-        let sleepers = self.sleepers();
+        let sleepers = lock(&self.sleepers);
         let earliest_us = sleepers.wakes.values().map(|(at_us, _)| *at_us).min();
         let exact_wakes = sleepers.wakes.values().filter(|(_, exactly)| *exactly);
         (earliest_us, exact_wakes.map(|(at_us, _)| *at_us).min())
-    }
-
-    fn sleepers(&self) -> MutexGuard<'_, Sleepers> {
-        self.sleepers.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

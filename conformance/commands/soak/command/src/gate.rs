@@ -11,7 +11,8 @@ use crate::args::SoakArgs;
 
 pub struct SoakGate<'a> {
     args: &'a SoakArgs,
-    gate: Gate<'a>,
+    /// The outcome of the command, and the files that it leads to.
+    pub results: Gate<'a>,
     /// The seed of the run that the options ask for.
     pub seed: u64,
     expectations: Expectations,
@@ -35,7 +36,7 @@ impl<'a> SoakGate<'a> {
         let seed = args.seed.or(expectations.as_ref().map(|it| it.seed));
         Ok(Self {
             args,
-            gate,
+            results: gate,
             seed: seed.unwrap_or_else(|| now_ms() % 1_000_000),
             expectations: expectations.unwrap_or_default(),
             seen: BTreeSet::new(),
@@ -46,36 +47,21 @@ impl<'a> SoakGate<'a> {
     /// Takes the expected violations out of a report, and keeps its results for the last lines.
     pub fn compare(&mut self, report: &mut Report) {
         if self.args.expectations.is_none() {
-            return report.compare(None, &mut self.gate);
+            return report.compare(None, &mut self.results);
         }
         report.judge_remaining_paths(self.args.search_steps);
         self.seen.extend(report.causes());
         if self.args.update_expectations {
             self.expectations = self.expectations.updated(self.seed, &self.seen);
-            self.gate
+            self.results
                 .set_update(self.expectations.text(), self.expectations.all().len());
         }
         self.seen_formerly
             .extend(report.former_causes().into_values().flatten());
-        self.gate.set_unseen(
+        self.results.set_unseen(
             self.expectations
                 .unseen(&(&self.seen | &self.seen_formerly)),
         );
-        report.compare(Some(&self.expectations.all()), &mut self.gate);
-    }
-
-    /// See [`Gate::set_incomplete`].
-    pub fn set_incomplete(&mut self, reason: &str) {
-        self.gate.set_incomplete(reason);
-    }
-
-    /// See [`Gate::set_last_lines`].
-    pub fn set_last_lines(&mut self, lines: String) {
-        self.gate.set_last_lines(lines);
-    }
-
-    /// See [`Gate::close`].
-    pub fn close(self, ended: Result<u8, CommandError>) -> Result<u8, CommandError> {
-        self.gate.close(ended)
+        report.compare(Some(&self.expectations.all()), &mut self.results);
     }
 }

@@ -34,7 +34,6 @@ use gate::SoakGate;
 use progress::with_progress;
 use record::{Started, Unrecorded};
 use saved::SavedRun;
-use target::SoakTarget;
 
 /// The subject of `--faults`.
 const FAULTS: &str = "faults";
@@ -50,13 +49,13 @@ pub async fn run(args: &SoakArgs) -> Result<u8, CommandError> {
     if args.baseline.name().is_some() {
         // The comparison writes its own JUnit report, unless it cannot be made.
         let compared = baseline::run(args, gate.seed).await;
-        return compared.or_else(|error| gate.close(Err(error)));
+        return compared.or_else(|error| gate.results.close(Err(error)));
     }
     let ended = match &args.sql {
         Some(profile) => sql::run(args, profile, &mut gate).await,
         None => run_loads(args, &mut gate).await,
     };
-    gate.close(ended)
+    gate.results.close(ended)
 }
 
 /// clap waives `requires = "sql"` beside an option that excludes --sql. The load would then run on another service than the
@@ -120,7 +119,8 @@ async fn run_loads(args: &SoakArgs, gate: &mut SoakGate<'_>) -> Result<u8, Comma
         let outcome = load.run(args, &saved_contract, Some(&path), gate).await?;
         worst_status = worse_status(worst_status, outcome.status);
         if outcome.interrupted {
-            gate.set_incomplete("the requested run was not begun");
+            gate.results
+                .set_incomplete("the requested run was not begun");
             return Ok(worst_status);
         }
     }
@@ -254,7 +254,7 @@ impl LoadSettings {
             }
             Err(Unrecorded::Clock(why)) => {
                 print_diagnostic(&format!("not judged: {why}"));
-                gate.set_incomplete(&format!("the clock: {why}"));
+                gate.results.set_incomplete(&format!("the clock: {why}"));
                 return Ok(RunOutcome {
                     status: lookback_gate::outcome::NOT_JUDGED,
                     interrupted: false,
@@ -275,7 +275,17 @@ impl LoadSettings {
             let violation = violation
                 .filter(|it| lookback_gate::story::plain::names(it.witness.headline()) == worst);
             let found = violation.map_or(&worst, |it| &it.witness.summary);
-            let saved = self.to_saved_run(soak_target, &self.profile, contract, found);
+            let saved = SavedRun {
+                seed: self.seed,
+                clients: self.clients,
+                seconds: self.seconds,
+                faults: self.faults,
+                choices: soak_target.is_embedded.then_some(self.choices),
+                profile: self.profile,
+                target: soak_target.name.clone(),
+                contract: contract.name.clone(),
+                found: found.to_owned(),
+            };
             let path = saved::save(folder, &saved, violation)?;
             print_diagnostic(&format!("saved as {}", path.display()));
         }
@@ -287,26 +297,6 @@ impl LoadSettings {
             },
             interrupted: report.recorded.interrupted || !completion.is_complete(),
         })
-    }
-
-    fn to_saved_run(
-        &self,
-        soak_target: &SoakTarget,
-        profile: &Profile,
-        contract: &Contract,
-        violation_summary: &str,
-    ) -> SavedRun {
-        SavedRun {
-            seed: self.seed,
-            clients: self.clients,
-            seconds: self.seconds,
-            faults: self.faults,
-            choices: soak_target.is_embedded.then_some(self.choices),
-            profile: profile.clone(),
-            target: soak_target.name.clone(),
-            contract: contract.name.clone(),
-            found: violation_summary.to_owned(),
-        }
     }
 }
 
@@ -330,7 +320,7 @@ fn write_reports(
         evidence.add(FAULTS, report.coverage_of_faults());
     }
     print(&report::text(report, args.verbose));
-    gate.set_last_lines(evidence.last_lines(columns()));
+    gate.results.set_last_lines(evidence.last_lines(columns()));
     if let Some((path, json)) = json {
         write_report(path, &Location::add_to_json(location, json))?;
     }

@@ -82,33 +82,22 @@ pub async fn run(
         // process (`lookback_sql::guard`) still needs in order to stop the database servers.
         std::process::exit(lookback_command::INTERRUPTED.into());
     });
-    let status = run_plan(args, profile_name, &plan, gate, async {
-        stop_receiver.await.unwrap_or_default()
-    })
-    .await;
+    let (progress, started) = (Progress::default(), Instant::now());
+    let stop = async { stop_receiver.await.unwrap_or_default() };
+    let soak_run = soak(&plan, &progress, stop);
+    let recorded = with_progress(plan.seconds, args.max_wait, &progress, soak_run).await;
+    let took_s = started.elapsed().as_secs_f64();
+    let recorded = recorded.map_err(|error| CommandError(error.to_string()));
+    let status = recorded.and_then(|recorded| {
+        let mut report = Report::judge(recorded, &plan.contract, args.search_steps);
+        report.about = describe_run(&plan, &report.stats);
+        report.command = repeat_command(args, profile_name, plan.seed);
+        report.took_s = took_s;
+        gate.compare(&mut report);
+        write_reports(args, &mut report, &json!(profile_name), None, false, gate)
+    });
     signal_task.abort();
     status
-}
-
-async fn run_plan(
-    args: &SoakArgs,
-    profile_name: &str,
-    plan: &Plan,
-    gate: &mut SoakGate<'_>,
-    stop: impl Future<Output = ()>,
-) -> Result<u8, CommandError> {
-    let progress = Progress::default();
-    let started = Instant::now();
-    let soak_run = soak(plan, &progress, stop);
-    let recorded = with_progress(plan.seconds, args.max_wait, &progress, soak_run).await;
-    let recorded = recorded.map_err(|error| CommandError(error.to_string()))?;
-    let took_s = started.elapsed().as_secs_f64();
-    let mut report = Report::judge(recorded, &plan.contract, args.search_steps);
-    report.about = describe_run(plan, &report.stats);
-    report.command = repeat_command(args, profile_name, plan.seed);
-    report.took_s = took_s;
-    gate.compare(&mut report);
-    write_reports(args, &mut report, &json!(profile_name), None, false, gate)
 }
 
 /// Replaces DynamoDB's operations by SQL in the texts of a report. The load's own keys and values have no such words.

@@ -140,17 +140,11 @@ impl Driver {
         let name = format!("lookback_{}", planned.number);
         let folder = self.folder.join(&name);
         if let Err(error) = self.shell.make_folder(&folder) {
-            self.record_failure(
-                &commands.kind,
-                &Failure::Inconclusive(format!("cannot make a folder: {error}")),
-            );
+            self.record_inconclusive(&commands.kind, &format!("cannot make a folder: {error}"));
             return Ok(false);
         }
         let Some(target_us) = self.clock.on_server_us(at_us, time) else {
-            self.record_failure(
-                &commands.kind,
-                &Failure::Inconclusive("the server's clock cannot be read".to_owned()),
-            );
+            self.record_inconclusive(&commands.kind, "the server's clock cannot be read");
             return Ok(false);
         };
         let variables = [
@@ -322,12 +316,12 @@ impl Driver {
             .artefacts
             .get(planned.kind)
             .map_or("", |commands| &commands.kind);
-        self.record_failure(
-            kind,
-            &Failure::Inconclusive(format!(
-                "{kind}: no time was left for it; raise --max-wait or lower times"
-            )),
-        );
+        let why = format!("{kind}: no time was left for it; raise --max-wait or lower times");
+        self.record_inconclusive(kind, &why);
+    }
+
+    fn record_inconclusive(&self, kind: &str, why: &str) {
+        self.record_failure(kind, &Failure::Inconclusive(why.to_owned()));
     }
 
     /// Counts a failure in `self.notes`. All failures of one step are counted under the first one's message.

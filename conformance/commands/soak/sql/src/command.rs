@@ -124,20 +124,10 @@ impl Shell {
     /// It cannot be created, or its owner cannot be changed.
     pub fn make_folder(&self, folder: &Path) -> std::io::Result<()> {
         std::fs::create_dir_all(folder)?;
-        self.change_owner(folder)
-    }
-
-    /// Makes the commands' user the owner of a path.
-    #[cfg(unix)]
-    fn change_owner(&self, path: &Path) -> std::io::Result<()> {
-        match self.owner {
-            Some((user, group)) => std::os::unix::fs::chown(path, Some(user), Some(group)),
-            None => Ok(()),
+        #[cfg(unix)]
+        if let Some((user, group)) = self.owner {
+            std::os::unix::fs::chown(folder, Some(user), Some(group))?;
         }
-    }
-
-    #[cfg(not(unix))]
-    fn change_owner(&self, _: &Path) -> std::io::Result<()> {
         Ok(())
     }
 

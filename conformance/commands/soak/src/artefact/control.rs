@@ -2,7 +2,7 @@
 //! defect of the live table.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::Mutex;
 
 use lookback_checker::history::{Artefact, IndexContents};
 use lookback_checker::trace::{IndexFlaw, TracedIndex};
@@ -15,6 +15,7 @@ use super::read::{INDEX_FIELDS, listed_indexes};
 use super::{AdminError, Cause, Driver};
 use crate::caller::request_body;
 use crate::report::LIVE_TABLE;
+use crate::tasks::lock;
 
 const ATTRIBUTES: &str = "AttributeDefinitions";
 
@@ -34,12 +35,6 @@ struct State {
     suspects: Vec<Artefact>,
     /// How the entries of live indexes were wrong, by the names of the table and the index.
     flaws: BTreeMap<(String, String), BTreeSet<IndexFlaw>>,
-}
-
-impl Control {
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
 }
 
 impl Driver {
@@ -70,8 +65,8 @@ impl Driver {
         if !is_suspect {
             return self.caller.recorder.artefact(artefact);
         }
-        self.control.state().suspects.push(artefact);
-        if self.control.state().is_quiet {
+        lock(&self.control.state).suspects.push(artefact);
+        if lock(&self.control.state).is_quiet {
             self.record_suspects().await;
         }
     }
@@ -79,8 +74,8 @@ impl Driver {
     /// Records the copies with wrong index entries, without the indexes whose live ones are wrong in the same way. The load
     /// must be over.
     pub(super) async fn record_suspects(&self) {
-        self.control.state().is_quiet = true;
-        let suspects = std::mem::take(&mut self.control.state().suspects);
+        lock(&self.control.state).is_quiet = true;
+        let suspects = std::mem::take(&mut lock(&self.control.state).suspects);
         let mut read = BTreeSet::new();
         for mut artefact in suspects {
             let request = self.create_request(&artefact.table);
@@ -91,14 +86,13 @@ impl Driver {
                     && read.insert(key.clone())
                     && let Ok(live) = self.live_flaws(&artefact.table, &request, &index).await
                 {
-                    self.control
-                        .state()
+                    lock(&self.control.state)
                         .flaws
                         .entry(key.clone())
                         .or_default()
                         .extend(live);
                 }
-                let live = self.control.state().flaws.get(&key).cloned();
+                let live = lock(&self.control.state).flaws.get(&key).cloned();
                 if own.is_empty() || !own.is_subset(&live.unwrap_or_default()) {
                     artefact.indexes.push(index);
                     continue;

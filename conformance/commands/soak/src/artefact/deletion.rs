@@ -71,18 +71,12 @@ impl AdminClient<'_> {
         drop(earlier_backup_arns);
         // The history attributes the backup to the DeleteTable call. If that call's id is unknown, the restore is skipped.
         let call = Some(delete_result?.0);
-        let on_path = |error: AdminError| error.on_path("system-backup");
-        until_available(self, backup.arn.as_deref().unwrap_or_default())
-            .await
-            .map_err(on_path)?;
-        restore(
-            self,
-            "system-backup",
-            table,
-            &AdminResponse { call, ..backup },
-        )
-        .await
-        .map_err(on_path)
+        let restored = async {
+            until_available(self, backup.arn.as_deref().unwrap_or_default()).await?;
+            let backup = AdminResponse { call, ..backup };
+            restore(self, "system-backup", table, &backup).await
+        };
+        restored.await.map_err(|it| it.on_path("system-backup"))
     }
 
     /// Waits for the SYSTEM backup of the table that was just deleted, ignoring those of earlier tables with that name.

@@ -71,6 +71,12 @@ impl From<String> for AdminError {
     }
 }
 
+impl From<&str> for AdminError {
+    fn from(message: &str) -> Self {
+        message.to_owned().into()
+    }
+}
+
 impl AdminError {
     /// The cause, if this can be a violation.
     pub fn cause(&self) -> Option<String> {

@@ -111,8 +111,7 @@ impl AdminClient<'_> {
         let name = self.bucket_name();
         let created = self.bucket_created.get_or_try_init(|| async {
             let created = buckets.create(&name).await;
-            created
-                .map_err(|error| AdminError::Inconclusive(format!("a bucket for exports: {error}")))
+            created.map_err(|error| format!("a bucket for exports: {error}"))
         });
         created.await?;
         Ok(name)
@@ -217,9 +216,7 @@ async fn fetch(
         Err(S3Error::Missing(_)) => {
             Err(corrupt_export(if_missing, &"a listed file does not exist"))
         }
-        Err(error) => Err(AdminError::Inconclusive(format!(
-            "a file of an export: {error}"
-        ))),
+        Err(error) => Err(format!("a file of an export: {error}").into()),
     }
 }
 

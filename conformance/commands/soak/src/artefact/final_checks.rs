@@ -36,9 +36,7 @@ impl Driver {
                     lost_tables.push(name.clone())
                 }
                 Err(AdminError::Unsupported(_) | AdminError::Skipped(_)) => {
-                    self.record_failure(Err(AdminError::Inconclusive(
-                        "the last Scan of a table failed".to_owned(),
-                    )))
+                    self.record_inconclusive("the last Scan of a table failed".to_owned())
                 }
                 Ok(_) if self.restart_count() > 0 && !self.options.keeps_released_faults => {
                     self.record_failure(admin.compare_live_indexes(name).await)
@@ -68,11 +66,7 @@ impl AdminClient<'_> {
         let (mut items, mut cursors) = (Vec::new(), self.scan_cursors());
         while !self.caller.time.is_stopped() {
             let (_, answer) = self.with_retries(&input.clone().into()).await?;
-            let page = serde_json::from_slice::<Page>(&answer.raw.body);
-            items.extend(
-                page.map_err(|_| "Scan: the response is not a page".to_owned())?
-                    .items,
-            );
+            items.extend(Page::of(&answer)?.items);
             let next = cursors.follow(answer.at("/LastEvaluatedKey"), 0);
             let Some(key) =
                 next.map_err(|reason| AdminError::endless_pagination("Scan", reason))?
@@ -80,8 +74,7 @@ impl AdminClient<'_> {
                 break;
             };
             let key = serde_json::from_value(key);
-            input.exclusive_start_key =
-                key.map_err(|_| "Scan: its cursor is not a key".to_owned())?;
+            input.exclusive_start_key = key.map_err(|_| "Scan: its cursor is not a key")?;
         }
         Ok(items)
     }

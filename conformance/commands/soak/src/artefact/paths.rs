@@ -18,6 +18,7 @@ use lookback_traffic::{AdminOperation, AdminOperationKind as Kind, Profile};
 
 use super::final_checks::BOUNDARY_MARGIN;
 use super::{AdminClient, AdminError, Driver};
+use crate::tasks::lock;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Path {
@@ -74,7 +75,10 @@ impl Driver {
         let Some(table) = self.traffic.names().first() else {
             return;
         };
-        let client = self.free_client_ids().first().copied().unwrap_or_default();
+        let client = lock(&self.free_client_ids)
+            .first()
+            .copied()
+            .unwrap_or_default();
         let admin = AdminClient::new(self, client);
         for (path, name, kinds, operations) in PATHS {
             let recorder = &self.caller.recorder;
@@ -148,7 +152,7 @@ impl Driver {
                 }
             }
             AdminError::Unsupported(name) => {
-                let lacks = self.lock_notes().lacks.clone();
+                let lacks = lock(&self.notes).lacks.clone();
                 // The error of an export may be about its second format.
                 let refused = lacks.iter().filter(|it| !declared.contains(&it.as_str()));
                 let is_refused = refused

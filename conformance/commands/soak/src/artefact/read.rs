@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use lookback_checker::history::{Artefact, IndexContents};
+use lookback_client::Answer;
 use lookback_client::ledger::Resource;
 use lookback_client::pagination::Cursors;
 use serde::Deserialize;
@@ -31,6 +32,12 @@ pub(super) struct Page {
     #[serde(default)]
     pub items: Vec<Box<RawValue>>,
     last_evaluated_key: Option<Value>,
+}
+
+impl Page {
+    pub fn of(answer: &Answer) -> Result<Self, &'static str> {
+        serde_json::from_slice(&answer.raw.body).map_err(|_| "Scan: the response is not a page")
+    }
 }
 
 impl Driver {
@@ -77,9 +84,7 @@ impl Driver {
             to_raw_json(index.get("Projection")),
             to_raw_json(description.get("AttributeDefinitions")),
         ) else {
-            return Err("DescribeTable: a restored index is described incompletely"
-                .to_owned()
-                .into());
+            return Err("DescribeTable: a restored index is described incompletely".into());
         };
         let (items, is_stable) = self.scan_index(table, name, global).await?;
         Ok(IndexContents {
@@ -137,9 +142,7 @@ impl Driver {
         let mut cursors = self.scan_cursors();
         while !self.caller.time.is_stopped() {
             let answer = self.request_unrecorded("Scan", &body).await?;
-            let page: Page = serde_json::from_slice(&answer.raw.body).map_err(|_| {
-                AdminError::Inconclusive("Scan: the response is not a page".to_owned())
-            })?;
+            let page = Page::of(&answer)?;
             items.extend(page.items);
             let next = cursors.follow(page.last_evaluated_key.as_ref(), items.len());
             match next.map_err(|reason| AdminError::endless_pagination("Scan", reason))? {
@@ -147,9 +150,7 @@ impl Driver {
                 None => return Ok(items),
             }
         }
-        Err(AdminError::Inconclusive(
-            "Scan: not done when the run ended".to_owned(),
-        ))
+        Err("Scan: not done when the run ended".into())
     }
 }
 

@@ -1,14 +1,13 @@
 //! Polls the target until a table or backup reaches a state.
 
-use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
-use std::sync::{MutexGuard, PoisonError};
 use std::time::Duration;
 
 use lookback_client::wait::{Wait, is_active};
 use serde_json::{Value, json};
 
 use super::{AdminError, Driver};
+use crate::tasks::lock;
 use lookback_client::Answer;
 
 const FIRST_PAUSE: Duration = Duration::from_millis(250);
@@ -46,8 +45,7 @@ impl Driver {
     ) {
         let time = &self.caller.time;
         let add_gain = |gain: i32| {
-            let gains = self.real_time_gains.lock();
-            let mut gains = gains.unwrap_or_else(PoisonError::into_inner);
+            let mut gains = lock(&self.real_time_gains);
             let sum = gains.entry(operation.to_owned()).or_default();
             *sum += gain;
             *sum
@@ -74,9 +72,7 @@ impl Driver {
     pub(super) fn check_deadline(&self, operation: &str) -> Result<(), AdminError> {
         let time = &self.caller.time;
         if time.is_stopped() || time.now_us() >= self.deadline_us.load(Ordering::Relaxed) {
-            return Err(AdminError::Inconclusive(format!(
-                "{operation}: not done in time"
-            )));
+            return Err(format!("{operation}: not done in time").into());
         }
         Ok(())
     }
@@ -93,7 +89,7 @@ impl Driver {
     /// real time on a movable clock.
     pub(super) fn system_backup_wait(&self) -> Wait {
         let missing = AdminError::NoSystemBackup.to_string();
-        let is_settled = self.lock_notes().contradictions.contains_key(&missing);
+        let is_settled = lock(&self.notes).contradictions.contains_key(&missing);
         match is_settled && self.caller.time.is_movable() {
             true => self.paced(Wait::new(Duration::ZERO).with_virtual_limit(VISIBILITY_MOVABLE.0)),
             false => self.visibility_wait(),
@@ -106,7 +102,7 @@ impl Driver {
         let left_us = self.deadline_us.load(Ordering::Relaxed) - self.caller.time.now_us();
         let left = Duration::from_micros(left_us.try_into().unwrap_or(0));
         self.paced(match self.caller.time.is_movable() {
-            true if self.stuck_polls().contains(operation) => {
+            true if lock(&self.stuck_polls).contains(operation) => {
                 let limit_s = self.wait_s_max.min(READ_TIME.1.as_secs_f64());
                 Wait::of_seconds(limit_s).with_virtual_limit(left)
             }
@@ -138,7 +134,7 @@ impl Driver {
         let wait = self.wait_for_deadline(operation);
         let found = self.poll_within(wait, operation, body, try_finish).await;
         if let Err(AdminError::Inconclusive(_)) = found {
-            self.stuck_polls().insert(operation.to_owned());
+            lock(&self.stuck_polls).insert(operation.to_owned());
         }
         found
     }
@@ -161,12 +157,6 @@ impl Driver {
             answer => read(answer.ok()?).map(Ok),
         });
         found.await?
-    }
-
-    fn stuck_polls(&self) -> MutexGuard<'_, BTreeSet<String>> {
-        self.stuck_polls
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
     }
 
     async fn poll_within<T>(

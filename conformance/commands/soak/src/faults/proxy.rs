@@ -3,13 +3,13 @@
 //! Requests without [`CALL_HEADER`] pass unchanged. Each fault is recorded in the history before it is injected.
 
 use std::net::{Ipv4Addr, SocketAddr};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use http_body_util::{BodyExt, Full};
 use hyper::body::{Bytes, Incoming};
 use hyper::service::service_fn;
-use hyper::{Request, Response};
+use hyper::{HeaderMap, Request, Response};
 use hyper_util::rt::TokioIo;
 use lookback_client::in_flight::InFlight;
 use lookback_client::transport::Transport;
@@ -20,6 +20,7 @@ use tokio::task::JoinHandle;
 use super::draw::{Delivery, choose_delivery};
 use crate::caller::CALL_HEADER;
 use crate::recorder::Recorder;
+use crate::tasks::lock;
 
 /// How long the end of a run waits for requests in flight.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
@@ -86,7 +87,7 @@ impl Proxy {
 
     /// Starts injecting faults, and records each one with `recorder`.
     pub fn record_to(&self, recorder: Arc<Recorder>) {
-        *self.state.recorder() = Some(recorder);
+        *lock(&self.state.recorder) = Some(recorder);
     }
 
     /// Waits until no request to the target is in flight, or until a timeout.
@@ -118,10 +119,6 @@ async fn serve(listener: TcpListener, state: Arc<ProxyState>) {
 }
 
 impl ProxyState {
-    fn recorder(&self) -> std::sync::MutexGuard<'_, Option<Arc<Recorder>>> {
-        self.recorder.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Forwards a request, and injects the fault chosen for it, if any.
     async fn handle(
         self: Arc<Self>,
@@ -130,7 +127,7 @@ impl ProxyState {
         let header = |name: &str| request.headers().get(name)?.to_str().ok();
         let call: Option<u64> = header(CALL_HEADER).and_then(|id| id.parse().ok());
         let is_write_call = header("x-amz-target").is_some_and(is_write);
-        let recorder = self.recorder().clone();
+        let recorder = lock(&self.recorder).clone();
         let (head, body) = request.into_parts();
         let body = http_body_util::Limited::new(body, BODY_BYTES_MAX)
             .collect()
@@ -188,39 +185,19 @@ impl ProxyState {
         (head, body): &(hyper::http::request::Parts, Bytes),
     ) -> Result<Response<Full<Bytes>>, Disconnect> {
         let _in_flight = self.in_flight.enter();
-        let answer = self.exchange(head, body.clone()).await;
-        answer.map_err(Disconnect::Upstream)
-    }
-
-    async fn exchange(
-        &self,
-        head: &hyper::http::request::Parts,
-        body: Bytes,
-    ) -> Result<Response<Full<Bytes>>, String> {
+        let failed = |error: &dyn std::fmt::Display| Disconnect::Upstream(error.to_string());
         let path = head.uri.path_and_query().map_or("/", |path| path.as_str());
         let mut request = Request::builder()
             .method(head.method.clone())
             .uri(format!("{}{path}", self.upstream))
-            .body(body)
-            .map_err(|error| error.to_string())?;
-        for (name, value) in &head.headers {
-            if !is_hop_by_hop(name.as_str()) {
-                request.headers_mut().append(name.clone(), value.clone());
-            }
-        }
-        let answer = self
-            .client
-            .fetch(request)
-            .await
-            .map_err(|error| error.to_string())?;
-        let (head, body) = answer.into_parts();
+            .body(body.clone())
+            .map_err(|error| failed(&error))?;
+        *request.headers_mut() = end_to_end(&head.headers);
+        let answer = self.client.fetch(request).await;
+        let (head, body) = answer.map_err(|error| failed(&error))?.into_parts();
         let mut answer = Response::new(Full::from(body));
         *answer.status_mut() = head.status;
-        for (name, value) in &head.headers {
-            if !is_hop_by_hop(name.as_str()) {
-                answer.headers_mut().append(name.clone(), value.clone());
-            }
-        }
+        *answer.headers_mut() = end_to_end(&head.headers);
         Ok(answer)
     }
 }
@@ -264,6 +241,11 @@ fn describe(delivery: &Delivery) -> Option<(&'static str, Option<String>)> {
         (.., Some(delay)) => Some(("duplicated", ms(delay))),
         _ => None,
     }
+}
+
+fn end_to_end(headers: &HeaderMap) -> HeaderMap {
+    let kept = headers.iter().filter(|it| !is_hop_by_hop(it.0.as_str()));
+    kept.map(|it| (it.0.clone(), it.1.clone())).collect()
 }
 
 #[cfg(test)]

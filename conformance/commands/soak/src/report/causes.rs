@@ -273,27 +273,20 @@ impl Report {
             true => Status::Expected,
             false => Status::Unexpected,
         };
+        let mut add_violation = |cause: &str, is_expected, details: &str| {
+            gate.add("violations", cause, status(is_expected), details);
+        };
         for table in &self.recorded.lost {
-            gate.add(
-                "violations",
-                &format!("{LIVE_TABLE}: lost"),
-                Status::Unexpected,
-                table,
-            );
+            add_violation(&format!("{LIVE_TABLE}: lost"), false, table);
         }
         if let Some(outage) = &self.outage {
             let details = format!("{}\n{}", outage.kind, outage.output.join("\n"));
-            gate.add(
-                "violations",
-                "service: crashed",
-                Status::Unexpected,
-                &details,
-            );
+            add_violation("service: crashed", false, &details);
         }
         for (cause, example) in causes {
             let is_expected = expected.is_some_and(|it| it.contains(&cause));
             let details = format!("{example}\n{}", self.command);
-            gate.add("violations", &cause, status(is_expected), &details);
+            add_violation(&cause, is_expected, &details);
             self.compared
                 .expected
                 .extend(is_expected.then_some((cause, example)));

@@ -30,7 +30,7 @@ impl Report {
     /// The coverage of `--faults`. The seed draws calm phases too, and a short run may have no other.
     #[doc(hidden)]
     pub fn coverage_of_faults(&self) -> Coverage {
-        let kinds = self.stats.faults.keys();
+        let mut kinds = self.stats.faults.keys();
         let of_restarts = [
             "restart-begun",
             "restarted",
@@ -38,10 +38,7 @@ impl Report {
             "restart-failed",
             "unreachable",
         ];
-        match kinds
-            .into_iter()
-            .any(|it| !of_restarts.contains(&it.as_str()))
-        {
+        match kinds.any(|it| !of_restarts.contains(&it.as_str())) {
             true => Coverage::Judged,
             false => Coverage::left_out("--seconds"),
         }

@@ -41,19 +41,10 @@ impl Report {
     /// The most harmful violation of the run in one sentence, whether or not the history shows it.
     #[doc(hidden)]
     pub fn worst(&self) -> Option<String> {
-        let of_history = || {
-            Some(
-                self.verdict
-                    .violations
-                    .first()?
-                    .witness
-                    .headline()
-                    .to_owned(),
-            )
-        };
-        self.worst_outside_history()
-            .or_else(of_history)
-            .map(|it| plain::names(&it))
+        let first = self.verdict.violations.first();
+        let of_history = first.map(|it| it.witness.headline().to_owned());
+        let worst = self.worst_outside_history().or(of_history)?;
+        Some(plain::names(&worst))
     }
 
     /// The violations of the history, each with the facts of its witness.
