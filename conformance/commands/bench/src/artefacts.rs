@@ -76,11 +76,10 @@ impl Kind {
 }
 
 /// The median duration of the attempts or, if any of them failed, the first failure.
-pub fn summarize(mut attempts: Vec<Result<f64, Failure>>) -> Duration {
+pub fn summarize(attempts: Vec<Result<f64, Failure>>) -> Duration {
     let failure = attempts
         .iter()
         .find_map(|attempt| attempt.as_ref().err().map(ToString::to_string));
-    attempts.retain(Result::is_ok);
     let mut took_ms: Vec<f64> = attempts.into_iter().flatten().collect();
     took_ms.sort_by(f64::total_cmp);
     Duration {
@@ -136,12 +135,8 @@ async fn backup(participant: &mut Participant, table: &str) -> Result<(String, f
     participant.ledger.adopt(backup_resource(&arn));
     let body = json!({"BackupArn": arn});
     let status_pointer = "/BackupDescription/BackupDetails/BackupStatus";
-    wait_for_status(
-        &mut participant.caller,
-        ("DescribeBackup", &body, status_pointer),
-        "AVAILABLE",
-    )
-    .await?;
+    let poll = ("DescribeBackup", &body, status_pointer);
+    wait_for_status(&mut participant.caller, poll, "AVAILABLE").await?;
     Ok((arn, elapsed_ms(started)))
 }
 

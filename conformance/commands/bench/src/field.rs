@@ -102,6 +102,16 @@ impl Participant {
         self.advance_clock(600).await;
     }
 
+    /// Runs a slice of load on the connections of this participant.
+    pub(crate) async fn run_load(
+        &mut self,
+        requests: &[Vec<u8>],
+        connections: usize,
+        time: Duration,
+    ) -> load::Slice {
+        load::run(&self.service, &mut self.pool, requests, connections, time).await
+    }
+
     /// Only Lookback's own server takes this request.
     async fn advance_clock(&mut self, seconds: u32) {
         let (host, body) = (

@@ -132,10 +132,7 @@ impl Gate {
 
     /// The worst verdict of any operation. A gate that has compared nothing does not pass.
     pub fn verdict(&self) -> Verdict {
-        let verdicts = self
-            .comparisons
-            .iter()
-            .map(|it| it.verdict(self.ratio_max()));
+        let verdicts = self.ranked().into_iter().map(|(verdict, _)| verdict);
         let worst = verdicts.filter(|it| *it != Verdict::LeftOut).max();
         worst.unwrap_or(Verdict::NotJudged)
     }

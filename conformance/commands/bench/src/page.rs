@@ -85,16 +85,13 @@ impl Axes {
             .iter()
             .flat_map(|point| &point.cells)
             .filter_map(|cell| cell.took_ms);
-        let range = |numbers: &mut dyn Iterator<Item = f64>| {
-            let logs = numbers.map(|number| number.max(0.01).log10());
-            logs.fold(None, |range: Option<(f64, f64)>, log| {
-                let (low, high) = range.unwrap_or((log, log));
-                Some((low.min(log), high.max(log)))
-            })
+        let range = |numbers: Vec<f64>| {
+            let logs = numbers.iter().map(|number| number.max(0.01).log10());
+            logs.clone().reduce(f64::min).zip(logs.reduce(f64::max))
         };
-        let (low, high) = range(&mut durations_ms.into_iter())?;
+        let (low, high) = range(durations_ms.collect())?;
         Some(Self {
-            size: range(&mut sizes.into_iter())?,
+            size: range(sizes.collect())?,
             ms: (low.floor(), high.ceil().max(low.floor() + 1.0)),
         })
     }

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use crate::call::Failure;
 use crate::field::Participant;
 use crate::item::INDEXED_TABLE;
-use crate::load::{self, Slice};
+use crate::load::Slice;
 use crate::ratio::{PAIRS_MIN, Ratio, median};
 use crate::report::{Cell, Row};
 use crate::wire;
@@ -190,13 +190,7 @@ async fn prepare(
     if samples.excluded.is_some() {
         return samples;
     }
-    let warm_up = load::run(
-        &participant.service,
-        &mut participant.pool,
-        &samples.requests,
-        connections,
-        WARM_UP,
-    );
+    let warm_up = participant.run_load(&samples.requests, connections, WARM_UP);
     let warm_up = warm_up.await;
     if warm_up.is_stuck {
         participant
@@ -237,14 +231,9 @@ async fn run_slice(
     connections: usize,
 ) -> Slice {
     let before_ms = participant.service.cpu_ms();
-    let slice = load::run(
-        &participant.service,
-        &mut participant.pool,
-        &samples.requests,
-        connections,
-        SLICE,
-    )
-    .await;
+    let slice = participant
+        .run_load(&samples.requests, connections, SLICE)
+        .await;
     let spent_ms = participant
         .service
         .cpu_ms()

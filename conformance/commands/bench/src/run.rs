@@ -189,11 +189,8 @@ async fn fill(
         let limit = remaining / u32::try_from(count - index + 1).unwrap_or(1);
         let mut item_count = 0;
         // Small tables ignore the time budget, because all services must serve the same items.
-        let names_and_sizes = SIZES.map(|size| (size.to_string(), size));
-        let names_and_sizes = names_and_sizes
-            .into_iter()
-            .chain([("items".to_owned(), work::ITEMS)]);
-        let mut tables: Vec<(String, usize)> = names_and_sizes.collect();
+        let mut tables = Vec::from(SIZES.map(|size| (size.to_string(), size)));
+        tables.push(("items".to_owned(), work::ITEMS));
         tables.sort_by_key(|(_, size)| *size);
         for (name, size) in tables {
             let limit = if size > work::ITEMS {

@@ -114,14 +114,9 @@ pub fn headline(report: &Report) -> String {
         .iter()
         .filter_map(|name| rows.iter().find(|row| row.work == *name))
         .collect();
-    let head = ["service".to_owned()]
-        .into_iter()
-        .chain(rows.iter().map(|row| format!("{}/s", row.work)))
-        .chain(
-            points
-                .iter()
-                .map(|point| format!("restore of {} items", format_thousands(point.size as f64))),
-        );
+    let rates = rows.iter().map(|row| format!("{}/s", row.work));
+    let sizes = points.iter().map(|it| format_thousands(it.size as f64));
+    let restores = sizes.map(|size| format!("restore of {size} items"));
     let service_row = |(index, service): (usize, &ServiceSummary)| {
         let throughput_cells = rows.iter().map(|row| {
             let cell = row.cells.get(index);
@@ -136,16 +131,12 @@ pub fn headline(report: &Report) -> String {
             })
         });
 
-        [service.name.clone()]
-            .into_iter()
-            .chain(throughput_cells)
-            .chain(restore_cells)
-            .collect()
+        labelled(&[&service.name], throughput_cells.chain(restore_cells))
     };
     let section = Section {
         title: String::new(),
         about: String::new(),
-        head: head.collect(),
+        head: labelled(&["service"], rates.chain(restores)),
         rows: report
             .services
             .iter()
@@ -202,15 +193,13 @@ fn per_workload_section(
                 _ => text,
             }
         });
-        let head = [row.work.clone(), row.connections.to_string()];
-        head.into_iter().chain(cells).collect::<Vec<_>>()
+        labelled(&[&row.work, &row.connections.to_string()], cells)
     };
     let rows = report.rows.iter().map(row);
-    let head = ["operation", "connections"].map(str::to_owned).into_iter();
     Section {
         title: title.to_owned(),
         about: about.to_owned(),
-        head: head.chain(service_names(report)).collect(),
+        head: labelled(&["operation", "connections"], service_names(report)),
         // Omit rows that are empty apart from their two label cells.
         rows: rows
             .filter(|row| row.iter().skip(2).any(|cell| !cell.is_empty()))
@@ -230,81 +219,42 @@ fn duration_section(report: &Report) -> Section {
                 .cells
                 .iter()
                 .map(|cell| format_duration(cell.took_ms, cell.failure.as_deref()));
-            [curve.work.clone(), size]
-                .into_iter()
-                .chain(cells)
-                .collect()
+            labelled(&[&curve.work, &size], cells)
         })
     });
-    let head = ["operation", "of"].map(str::to_owned).into_iter();
     Section {
         title: "Backups, restores, exports".to_owned(),
         about: "From the request until the backup is AVAILABLE, the table ACTIVE, the export COMPLETED and its files are there: \
                 the median of three."
             .to_owned(),
-        head: head.chain(service_names(report)).collect(),
+        head: labelled(&["operation", "of"], service_names(report)),
         rows: rows.collect(),
     }
 }
 
 fn startup_and_memory(report: &Report) -> Section {
     let mut rows = Vec::new();
-    if report
-        .services
-        .iter()
-        .any(|service| service.start_ms.is_some())
-    {
-        let cells = report
-            .services
-            .iter()
-            .map(|service| format_duration(service.start_ms, Some("")));
-        rows.push(
-            ["from start to first answer".to_owned()]
-                .into_iter()
-                .chain(cells)
-                .collect(),
-        );
-    }
-    if report
-        .services
-        .iter()
-        .any(|service| service.memory.is_some())
-    {
-        let empty = report.services.iter().map(|service| {
-            service
-                .memory
-                .map_or_else(String::new, |memory| format!("{:.0} MB", memory.empty_mb))
-        });
-        let filled = report.services.iter().map(|service| {
-            service.memory.map_or_else(String::new, |memory| {
-                format!(
-                    "{:.0} MB with {}",
-                    memory.filled_mb,
-                    format_thousands(memory.items as f64)
-                )
-            })
-        });
-        rows.push(
-            ["memory without items".to_owned()]
-                .into_iter()
-                .chain(empty)
-                .collect(),
-        );
-        rows.push(
-            ["memory with items of 1 KB".to_owned()]
-                .into_iter()
-                .chain(filled)
-                .collect(),
-        );
-    }
+    let mut add_row = |label: &str, cell: fn(&ServiceSummary) -> Option<String>| {
+        let cells = report.services.iter().map(cell);
+        if cells.clone().any(|it| it.is_some()) {
+            rows.push(labelled(&[label], cells.map(Option::unwrap_or_default)));
+        }
+    };
+    add_row("from start to first answer", |it| {
+        Some(format_duration(Some(it.start_ms?), None))
+    });
+    add_row("memory without items", |it| {
+        Some(format!("{:.0} MB", it.memory?.empty_mb))
+    });
+    add_row("memory with items of 1 KB", |it| {
+        let items = format_thousands(it.memory?.items as f64);
+        Some(format!("{:.0} MB with {items}", it.memory?.filled_mb))
+    });
     Section {
         title: "Start and memory".to_owned(),
         about: "The median of three starts; resident memory of all processes of a service."
             .to_owned(),
-        head: [String::new()]
-            .into_iter()
-            .chain(service_names(report))
-            .collect(),
+        head: labelled(&[""], service_names(report)),
         rows,
     }
 }
@@ -355,4 +305,10 @@ fn format_thousands(number: f64) -> String {
         text.push(digit);
     }
     text
+}
+
+/// A row that begins with its labels.
+fn labelled(labels: &[&str], cells: impl Iterator<Item = String>) -> Vec<String> {
+    let labels = labels.iter().map(|it| (*it).to_owned());
+    labels.chain(cells).collect()
 }

@@ -87,7 +87,13 @@ pub fn memory_bytes(pid: u32) -> Option<u64> {
 /// The CPU time of this process, which is the load generator.
 pub fn own_cpu_ms() -> Option<CpuMs> {
     // This excludes the services, which are child processes.
-    this_process::cpu_ms()
+    #[cfg(not(unix))]
+    return None;
+    #[cfg(unix)]
+    {
+        let time = rustix::time::clock_gettime(rustix::time::ClockId::ProcessCPUTime);
+        Some(time.tv_sec.unsigned_abs() * 1_000 + time.tv_nsec.unsigned_abs() / 1_000_000)
+    }
 }
 
 /// The total processor time of all processes on this machine.
@@ -104,21 +110,4 @@ pub fn hardware() -> String {
         counted(count, "processor"),
         std::env::consts::OS
     )
-}
-
-#[cfg(unix)]
-mod this_process {
-    use rustix::time::{ClockId, clock_gettime};
-
-    pub fn cpu_ms() -> Option<super::CpuMs> {
-        let time = clock_gettime(ClockId::ProcessCPUTime);
-        Some(time.tv_sec.unsigned_abs() * 1_000 + time.tv_nsec.unsigned_abs() / 1_000_000)
-    }
-}
-
-#[cfg(not(unix))]
-mod this_process {
-    pub fn cpu_ms() -> Option<super::CpuMs> {
-        None
-    }
 }

@@ -154,15 +154,8 @@ impl<'p> Side<'p> {
             }
             Operation::Load(_, connections) => {
                 let requests = self.prepared.get(index).and_then(|it| it.as_deref().ok());
-                let Participant { service, pool, .. } = &mut *self.participant;
-                let slice = load::run(
-                    service,
-                    pool,
-                    requests.unwrap_or_default(),
-                    connections,
-                    TURN,
-                )
-                .await;
+                let requests = requests.unwrap_or_default();
+                let slice = self.participant.run_load(requests, connections, TURN).await;
                 let time_s = match slice.is_stuck {
                     true => is_lower_bound_enough
                         .then(|| load::TIMEOUT.as_secs_f64() / connections as f64),
@@ -229,8 +222,9 @@ async fn warm_up(
         }
     };
     let requests = rounds::requests(participant, workload).await?;
-    let Participant { service, pool, .. } = participant;
-    load::run(service, pool, &requests, connections, rounds::WARM_UP).await;
+    participant
+        .run_load(&requests, connections, rounds::WARM_UP)
+        .await;
     Ok(requests)
 }
 
