@@ -98,46 +98,35 @@ pub async fn run(args: &SweepArgs) -> Result<u8, CommandError> {
 }
 
 fn summary(args: &SweepArgs, report: &CleanupReport) -> String {
-    let mut text = String::new();
-    let mut line = |content: String| {
-        text.push_str(&content);
-        text.push('\n');
-    };
-    report
-        .left
-        .iter()
-        .for_each(|leftover| line(format!("left: {leftover}")));
-    report
-        .unseen
-        .iter()
-        .for_each(|listing_error| line(listing_error.clone()));
-    report.system_backups_note().into_iter().for_each(&mut line);
+    let mut lines = Vec::from_iter(report.left.iter().map(|it| format!("left: {it}")));
+    lines.extend_from_slice(&report.unseen);
+    lines.extend(report.system_backups_note());
     let resources = |count| match count {
         1 => "1 table, backup or bucket".to_owned(),
         count => format!("{count} tables, backups and buckets"),
     };
     // `young` and `held` count the resources that were kept, for the reasons in these messages.
     if report.young > 0 {
-        line(format!(
+        lines.push(format!(
             "kept: {} of runs that started less than {} s ago (--older-than)",
             resources(report.young),
             args.older_than.as_secs()
         ));
     }
     if report.held > 0 {
-        line(format!(
+        lines.push(format!(
             "kept: {} of cases that wait, and of runs with check --resume (name such a run by \
              --resume FILE, or by --prefix to give it up)",
             resources(report.held)
         ));
     }
     if args.dry_run {
-        line("the search has ended; this was a dry run, and nothing was deleted".to_owned());
+        lines.push("the search has ended; this was a dry run, and nothing was deleted".to_owned());
     } else {
         let (deleted, left) = (report.deleted.len(), report.left.len());
-        line(format!("{deleted} deleted, {left} left"));
+        lines.push(format!("{deleted} deleted, {left} left"));
     }
-    text
+    lines.join("\n") + "\n"
 }
 
 async fn connect(args: &SweepArgs) -> Result<Arc<RateLimitedTarget>, CommandError> {

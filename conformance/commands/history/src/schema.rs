@@ -18,9 +18,7 @@ pub fn contract_schema() -> String {
 }
 
 fn text(schema: &Schema) -> String {
-    let mut text = serde_json::to_string_pretty(schema).unwrap_or_default();
-    text.push('\n');
-    text
+    serde_json::to_string_pretty(schema).unwrap_or_default() + "\n"
 }
 
 #[cfg(test)]

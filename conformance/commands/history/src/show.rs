@@ -164,15 +164,7 @@ fn shortened(text: String) -> String {
 
 /// Replaces control characters, which names in a history may contain, so that they do not reach the terminal.
 fn replace_control_chars(text: &str) -> String {
-    text.chars()
-        .map(|character| {
-            if character.is_control() {
-                '\u{fffd}'
-            } else {
-                character
-            }
-        })
-        .collect()
+    text.replace(char::is_control, "\u{fffd}")
 }
 
 /// Microseconds as seconds.

@@ -92,7 +92,7 @@ pub struct VerifyExportArgs {
     /// The names of the key attributes of the table
     ///
     /// Do not give it if the export's projection leaves out the key. Two such exports must then hold each item equally often.
-    #[arg(long, value_name = "HASH[,RANGE]", value_parser = parse_key_names)]
+    #[arg(long, value_name = "HASH[,RANGE]", value_parser = str::parse::<KeyNames>)]
     pub key: Option<KeyNames>,
     /// Write the differing items as the put and delete requests that would repair the side of --against
     #[arg(long, value_name = "FILE", requires = "against")]
@@ -188,10 +188,6 @@ fn report_file(text: &str) -> Result<PathBuf, &'static str> {
     }
 }
 
-fn parse_key_names(text: &str) -> Result<KeyNames, String> {
-    text.parse()
-}
-
 /// Verifies the export and returns the exit status: 0 intact, 1 damaged or different, 2 only partly
 /// verified.
 ///
@@ -253,6 +249,7 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
     } else {
         None
     };
+    let threads = args.threads.and_then(|it| NonZero::new(usize::from(it)));
     let options = Options {
         export: args.export.clone(),
         incrementals: args.incrementals.clone(),
@@ -260,7 +257,7 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
         key: args.key.clone(),
         differences_max: args.differences,
         findings_max: args.findings,
-        threads: thread_count(args.threads),
+        threads: threads.unwrap_or(available_parallelism().unwrap_or(NonZero::<usize>::MIN)),
         temp_dir: args.temp_dir.clone(),
         s3: S3 {
             endpoint: s3_endpoint,
@@ -403,13 +400,6 @@ async fn open_tables(
     let tables: Result<_, _> = tables.into_iter().collect();
     let tables = tables.map_err(|error| CommandError(format!("in {region}, {error}")))?;
     Ok((tables, None))
-}
-
-fn thread_count(requested: Option<u16>) -> NonZero<usize> {
-    let cores = available_parallelism().unwrap_or(NonZero::<usize>::MIN);
-    requested
-        .and_then(|requested| NonZero::new(usize::from(requested)))
-        .unwrap_or(cores)
 }
 
 /// Tells how far the Scans of this job's share of the tables have come. `None` before the first item.

@@ -198,10 +198,8 @@ impl ExpectationFile {
     }
 
     pub(crate) fn unknown_ids_warning(&self, ids: &BTreeSet<&str>) -> String {
-        let unknown = match &self.known {
-            Some(known) => known.unknown_among(ids),
-            None => return String::new(),
-        };
+        let unknown = self.known.as_ref().map(|it| it.unknown_among(ids));
+        let unknown = unknown.unwrap_or_default();
         if unknown.is_empty() {
             return String::new();
         }

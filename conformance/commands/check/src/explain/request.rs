@@ -1,5 +1,6 @@
 //! The command that sends one request: with the AWS CLI where that sends and shows it faithfully, else with curl.
 
+use lookback_cases::json::{Json, anywhere};
 use serde_json::Value;
 
 use super::shell::{Variables, quote, text_word};
@@ -48,13 +49,7 @@ pub fn command(
 }
 
 fn has_field(value: &Value, test: fn(&str, &Value) -> bool) -> bool {
-    match value {
-        Value::Object(fields) => fields
-            .iter()
-            .any(|(name, inner)| test(name, inner) || has_field(inner, test)),
-        Value::Array(values) => values.iter().any(|inner| has_field(inner, test)),
-        _ => false,
-    }
+    anywhere(value, &|it| it.fields("").any(|(name, it)| test(name, it)))
 }
 
 fn is_binary(name: &str, _: &Value) -> bool {

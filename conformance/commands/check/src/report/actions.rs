@@ -5,7 +5,7 @@ use lookback_gate::actions::{
     ANNOTATIONS_MAX, SUMMARY_BYTES_MAX, annotation, escape_workflow_command,
 };
 
-use super::changes::CaseChange;
+use super::changes::{CaseChange, worse_and_gained};
 pub use super::released::actions::{annotations, summary, summary_with_outcome};
 use super::{Judged, JudgedCase, Outcome, causes};
 use crate::expectations::Standing;
@@ -151,10 +151,9 @@ fn baseline_changes(changes: &[CaseChange], now: &Judged) -> String {
             text.push('\n');
         }
     };
-    let regressions = changes.iter().filter(|change| change.is_worse(now));
-    list("Worse since the baseline", regressions.collect());
-    let new_passes = changes.iter().filter(|change| change.is_gain());
-    list("Pass now", new_passes.collect());
+    let [regressions, new_passes] = worse_and_gained(changes, now);
+    list("Worse since the baseline", regressions);
+    list("Pass now", new_passes);
     match text.is_empty() {
         true => "No case got worse or passes now, compared with the baseline.\n\n".to_owned(),
         false => text,

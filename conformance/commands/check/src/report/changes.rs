@@ -206,34 +206,27 @@ pub fn render(before: &Judged, now: &Judged) -> String {
             }));
         }
     };
-    let (regressions, wrong_data) = changes
-        .iter()
-        .filter(|change| change.is_worse(now))
+    let [worse, gained] = worse_and_gained(&changes, now);
+    let (regressions, wrong_data) = worse
+        .into_iter()
         .partition(|change| change.from == Some(Verdict::Pass));
     section("new difference in the data", wrong_data);
     section("no longer passes", regressions);
-    section(
-        "passes now",
-        changes.iter().filter(|change| change.is_gain()).collect(),
-    );
-    let others: Vec<&CaseChange> = changes
+    section("passes now", gained);
+    let others = changes
         .iter()
-        .filter(|change| !change.is_worse(now) && !change.is_gain())
-        .collect();
-    let is_in_both_runs = |change: &&&CaseChange| change.from.is_some() && change.to.is_some();
-    let changed: Vec<&CaseChange> = others.iter().filter(is_in_both_runs).copied().collect();
-    section("another verdict", changed);
-    let count_only_in = |in_later_run: bool| {
-        others
-            .iter()
-            .filter(|change| {
-                change.to.is_some() == in_later_run && change.from.is_some() != in_later_run
-            })
-            .count()
+        .filter(|change| !change.is_worse(now) && !change.is_gain());
+    let in_runs = |runs: [bool; 2]| {
+        let others = others.clone();
+        Vec::from_iter(others.filter(|it| [it.from.is_some(), it.to.is_some()] == runs))
     };
+    section("another verdict", in_runs([true, true]));
     for (count, label) in [
-        (count_only_in(true), "new cases"),
-        (count_only_in(false), "cases that were not run this time"),
+        (in_runs([false, true]).len(), "new cases"),
+        (
+            in_runs([true, false]).len(),
+            "cases that were not run this time",
+        ),
     ] {
         if count > 0 {
             lines.push(format!("{label}: {count}"));
@@ -250,4 +243,14 @@ pub fn render(before: &Judged, now: &Judged) -> String {
     ));
     lines.push(String::new());
     lines.join("\n")
+}
+
+/// The cases that got worse, and those that pass now.
+pub(super) fn worse_and_gained<'a>(
+    changes: &'a [CaseChange],
+    now: &Judged,
+) -> [Vec<&'a CaseChange>; 2] {
+    let worse = changes.iter().filter(|change| change.is_worse(now));
+    let gained = changes.iter().filter(|change| change.is_gain());
+    [worse.collect(), gained.collect()]
 }

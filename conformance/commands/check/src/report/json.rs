@@ -57,17 +57,12 @@ pub fn render(
         causes: causes::of(&report.cases),
         found: report.found(),
     };
-    let mut text = serde_json::to_string_pretty(&document).unwrap_or_default();
-    text.push('\n');
-    text
+    serde_json::to_string_pretty(&document).unwrap_or_default() + "\n"
 }
 
 /// The JSON Schema of a report.
 pub fn schema() -> String {
-    let mut text =
-        serde_json::to_string_pretty(&schemars::schema_for!(Document<'_>)).unwrap_or_default();
-    text.push('\n');
-    text
+    serde_json::to_string_pretty(&schemars::schema_for!(Document<'_>)).unwrap_or_default() + "\n"
 }
 
 #[cfg(test)]

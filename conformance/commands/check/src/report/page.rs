@@ -70,13 +70,8 @@ pub fn render(
         p.sr-only role="status" {}
         script { (PreEscaped(include_str!("page/page.js"))) }
     };
-    let title = format!("{}: Lookback", head::name(&report.target));
-    document(&title, "", &body)
-}
-
-/// Formats a fraction between 0 and 1 as a percentage.
-fn percent(share: f64) -> String {
-    format!("{:.1} %", share * 100.0)
+    let name = super::table::title(&report.target.name, &report.target.versions);
+    document(&format!("{name}: Lookback"), "", &body)
 }
 
 #[cfg(test)]

@@ -85,12 +85,10 @@ pub fn markdown(columns: &[Column]) -> String {
         .flat_map(|column| &column.capabilities)
         .map(|capability| capability.name.as_str())
         .collect();
-    let mut lines = Vec::new();
+    let mut table = String::new();
     let mut line = |first: &str, cell: &dyn Fn(&Column) -> String| {
-        let cells: Vec<String> = std::iter::once(first.to_owned())
-            .chain(columns.iter().map(cell))
-            .collect();
-        lines.push(format!("| {} |", cells.join(" | ")));
+        let cells = columns.iter().map(|it| format!(" {} |", cell(it)));
+        table += &format!("| {first} |{}\n", String::from_iter(cells));
     };
     line("group", &|column| column.title.clone());
     line("---", &|_| "---".to_owned());
@@ -105,8 +103,7 @@ pub fn markdown(columns: &[Column]) -> String {
         percent(column.figures.divergence)
     });
     line("**coverage**", &|column| percent(column.figures.coverage));
-    lines.push(String::new());
-    lines.join("\n")
+    table
 }
 
 /// A Markdown table of each target's share of cases that pass, that fail on strong evidence (divergence), and that pass or fail
@@ -116,21 +113,12 @@ pub fn totals(columns: &[Column]) -> String {
     let passed = |it: &Column| it.figures.pass as f64 / it.figures.specified.max(1) as f64;
     let mut ranked = Vec::from_iter(columns);
     ranked.sort_by(|one, other| passed(other).total_cmp(&passed(one)));
-    let mut lines = vec![
-        "| service | passed | divergence | coverage |".to_owned(),
-        "| --- | --- | --- | --- |".to_owned(),
-    ];
-    lines.extend(ranked.into_iter().map(|column| {
-        format!(
-            "| {} | {} | {} | {} |",
-            column.title,
-            percent(passed(column)),
-            percent(column.figures.divergence),
-            percent(column.figures.coverage)
-        )
-    }));
-    lines.push(String::new());
-    lines.join("\n")
+    let rows = ranked.into_iter().map(|it| {
+        let shares = [passed(it), it.figures.divergence, it.figures.coverage];
+        format!("| {} | {} |\n", it.title, shares.map(percent).join(" | "))
+    });
+    let head = "| service | passed | divergence | coverage |\n| --- | --- | --- | --- |\n";
+    head.to_owned() + &String::from_iter(rows)
 }
 
 /// A column heading: the target's software versions, or its name if none are known.
@@ -160,6 +148,7 @@ fn cell(figures: &Figures) -> String {
     parts.join(", ")
 }
 
-fn percent(share: f64) -> String {
+/// Formats a fraction between 0 and 1 as a percentage.
+pub(super) fn percent(share: f64) -> String {
     format!("{:.1} %", share * 100.0)
 }

@@ -86,7 +86,7 @@ async fn run_until_signal(
     };
     let on_case_done = |run: &CaseResult| progress.record_finished_case(run);
     if let Some(aws) = &setup.aws {
-        let (runs, run_end) = run_through(
+        let (runs, mut run_end) = run_through(
             target(),
             aws,
             cases,
@@ -97,13 +97,10 @@ async fn run_until_signal(
         )
         .await;
         progress.finish();
-        return match run_end {
-            RunEnd::Lost(why) => (
-                runs,
-                RunEnd::Lost(format!("{why}; check whether the service can be reached")),
-            ),
-            run_end => (runs, run_end),
-        };
+        if let RunEnd::Lost(why) = &mut run_end {
+            *why += "; check whether the service can be reached";
+        }
+        return (runs, run_end);
     }
     // The state that all cases share, which includes the interrupt flag.
     let shared = options.shared.clone();

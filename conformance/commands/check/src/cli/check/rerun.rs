@@ -15,54 +15,38 @@ use crate::tier::Tier;
 pub fn command(args: &CheckArgs) -> String {
     let mut arguments = vec![program(), "check".to_owned()];
     arguments.extend(args.against.option());
-    let mut option = |name: &str, value: Option<&str>| {
-        if let Some(value) = value {
-            arguments.push(format!("--{name} {}", quote(value)));
-        }
+    let mut option = |name: &str, value: Option<String>| {
+        arguments.extend(value.map(|it| format!("--{name} {}", quote(&it))));
     };
-    option("endpoint", args.at.endpoint.as_deref());
-    option("start-cmd", args.start_cmd.as_deref());
-    option("target", args.target.as_deref());
+    let at = &args.at;
+    option("endpoint", at.endpoint.clone());
+    option("start-cmd", args.start_cmd.clone());
+    option("target", args.target.clone());
     let path = |path: &PathBuf| relative(path).display().to_string();
-    option(
-        "expectations",
-        args.expectations.as_ref().map(path).as_deref(),
-    );
-    option("clock-url", args.at.clock_url.as_deref());
-    option("replay", args.replay.as_ref().map(path).as_deref());
-    option("ca-bundle", args.at.ca_bundle.as_ref().map(path).as_deref());
+    option("expectations", args.expectations.as_ref().map(path));
+    option("clock-url", at.clock_url.clone());
+    option("replay", args.replay.as_ref().map(path));
+    option("ca-bundle", at.ca_bundle.as_ref().map(path));
     if args.is_external() && !args.aws.aws {
-        option(
-            "access-key",
-            args.at.access_key_for_rerun().map(String::as_str),
-        );
+        option("access-key", at.access_key_for_rerun().cloned());
     }
-    option(
-        "region",
-        Some(args.at.region.as_str()).filter(|region| args.aws.aws || *region != REGION),
-    );
+    if args.aws.aws || at.region != REGION {
+        option("region", Some(at.region.clone()));
+    }
     let choices = args.choices.filter(|it| *it != ChoiceMode::Exact);
-    option("choices", choices.map(ChoiceMode::name));
-    option("seed", args.seed.map(|seed| seed.to_string()).as_deref());
-    option("corpus", args.corpus.as_ref().map(path).as_deref());
-    option(
-        "s3-endpoint",
-        args.at
-            .s3_endpoint
-            .as_deref()
-            .filter(|_| args.at.endpoint.is_some() || args.start_cmd.is_some()),
-    );
-    option(
-        "max-wait",
-        args.max_wait.map(|it| it.0.to_string()).as_deref(),
-    );
-    option(
-        "tier",
-        (args.tier() != Tier::default()).then(|| args.tier().word()),
-    );
+    option("choices", choices.map(|it| it.name().to_owned()));
+    option("seed", args.seed.map(|seed| seed.to_string()));
+    option("corpus", args.corpus.as_ref().map(path));
+    if at.endpoint.is_some() || args.start_cmd.is_some() {
+        option("s3-endpoint", at.s3_endpoint.clone());
+    }
+    option("max-wait", args.max_wait.map(|it| it.0.to_string()));
+    if args.tier() != Tier::default() {
+        option("tier", Some(args.tier().word().to_owned()));
+    }
     // The features that the target is declared not to offer.
     for name in &args.lacks {
-        option("lacks", Some(name));
+        option("lacks", Some(name.clone()));
     }
     arguments.extend(args.persistent.then(|| "--persistent".to_owned()));
     arguments.extend(args.clean_stops.then(|| "--clean-stops".to_owned()));

@@ -4,24 +4,17 @@
 use lookback_command::counted;
 use maud::{Markup, html};
 
-use super::{Gate, percent};
+use super::Gate;
 use crate::expectations::Standing;
 use crate::report::causes::{Cause, failure_counts_by_tier};
 use crate::report::changes::{self, CaseChange};
 use crate::report::levels::{Level, LevelReport};
 use crate::report::paths::Row;
-use crate::report::{Figures, Judged, Outcome, TargetReport};
+use crate::report::table::{percent, title};
+use crate::report::{Figures, Judged, Outcome};
 
 /// How many causes or changed cases are visible; the rest are collapsed.
 const LISTED_MAX: usize = 8;
-
-/// The target's exact versions if known, else its name.
-pub fn name(target: &TargetReport) -> String {
-    match target.versions.is_empty() {
-        true => target.name.clone(),
-        false => target.versions.join(", "),
-    }
-}
 
 /// The page header: the target, the table of paths, and four summary figures.
 pub fn header(
@@ -51,7 +44,7 @@ pub fn header(
     };
     html! {
            header {
-               h1 { (name(target)) }
+               h1 { (title(&target.name, &target.versions)) }
                p.quiet {
                    (report.profile) " profile, " (counted(figures.cases, "case")) " in " (format!("{:.0}", report.took_s.max(1.0))) " s"
                    @if let Some(url) = &target.url { ", " (url) }
@@ -117,8 +110,7 @@ fn what_comes_back(report: &Judged, paths: &Row) -> Markup {
 }
 
 fn change_counts(changes: &[CaseChange], now: &Judged) -> Markup {
-    let regressions = changes.iter().filter(|change| change.is_worse(now)).count();
-    let new_passes = changes.iter().filter(|change| change.is_gain()).count();
+    let [regressions, new_passes] = changes::worse_and_gained(changes, now).map(|it| it.len());
     html! {
         @if regressions + new_passes == 0 { dd { "±0" } dd.about { "no case got worse or passes now" } }
         @else {
@@ -192,11 +184,7 @@ pub fn causes(causes: &[Cause]) -> Markup {
 
 /// The regressions and the new passes.
 pub fn baseline_changes(changes: &[CaseChange], now: &Judged) -> Markup {
-    let regressions: Vec<&CaseChange> = changes
-        .iter()
-        .filter(|change| change.is_worse(now))
-        .collect();
-    let new_passes: Vec<&CaseChange> = changes.iter().filter(|change| change.is_gain()).collect();
+    let [regressions, new_passes] = changes::worse_and_gained(changes, now);
     let items = |changes: &[&CaseChange]| {
         html! { ul { @for change in changes { li { a href={ "#" (change.id) } { (change.title) } } } } }
     };
