@@ -38,17 +38,13 @@ pub struct Listing {
 impl Listing {
     /// ListTables.
     pub const TABLES: Self = Self {
-        operation: "ListTables",
-        entries: "TableNames",
         cursor: ("LastEvaluatedTableName", "ExclusiveStartTableName"),
-        request: Request::of,
+        ..Self::with_token("ListTables", "TableNames")
     };
     /// ListBackups.
     pub const BACKUPS: Self = Self {
-        operation: "ListBackups",
-        entries: "BackupSummaries",
         cursor: ("LastEvaluatedBackupArn", "ExclusiveStartBackupArn"),
-        request: Request::of,
+        ..Self::with_token("ListBackups", "BackupSummaries")
     };
     /// ListExports.
     pub const EXPORTS: Self = Self::with_token("ListExports", "ExportSummaries");
@@ -84,10 +80,7 @@ impl Listing {
     ) -> Result<Vec<Value>, ListError> {
         let (mut entries, mut cursors) = (Vec::new(), Cursors::default());
         loop {
-            let request = Request {
-                caller,
-                ..(self.request)(self.operation, &body)
-            };
+            let request = (self.request)(self.operation, &body).by(caller);
             let answer = Answer::new(backoff.clone().send(target, &request).await?);
             if answer.not_implemented().is_some() {
                 return Err(ListError::Unsupported(self.operation));

@@ -178,6 +178,12 @@ pub struct Request {
 }
 
 impl Request {
+    /// The same request from this caller.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn by(self, caller: Caller) -> Self {
+        Self { caller, ..self }
+    }
     /// A well-formed request of an operation.
     pub fn of(operation: &str, body: &serde_json::Value) -> Self {
         Self {

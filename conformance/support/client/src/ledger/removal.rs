@@ -159,25 +159,20 @@ impl Ledger {
         if !self.owns(resource) {
             return Outcome::Refused(format!("{NOT_SENT}, because this run has not created it"));
         }
+        let sender = |caller| Sender {
+            target,
+            caller,
+            backoff,
+        };
         let outcome = match resource {
-            Resource::BackupsOf(caller, table) => {
-                self.remove_backups(target, *caller, table, backoff).await
-            }
-            Resource::Backup(caller, arn) => remove_backup(target, *caller, arn, backoff).await,
+            Resource::BackupsOf(caller, table) => self.remove_backups(sender(*caller), table).await,
+            Resource::Backup(caller, arn) => sender(*caller).remove_backup(arn).await,
             Resource::Table(caller, name) => {
-                remove_table(
-                    target,
-                    *caller,
-                    Some(name),
-                    self.imports.get(resource),
-                    backoff,
-                )
-                .await
+                let import_arn = self.imports.get(resource);
+                sender(*caller).remove_table(Some(name), import_arn).await
             }
-            Resource::NamelessTable(caller) => {
-                remove_table(target, *caller, None, None, backoff).await
-            }
-            Resource::RunningExport(arn) => await_export(target, arn, backoff).await,
+            Resource::NamelessTable(caller) => sender(*caller).remove_table(None, None).await,
+            Resource::RunningExport(arn) => sender(Caller::Own).await_export(arn).await,
             Resource::Bucket(name) => Ok(remove_files(target, name, None, backoff).await),
             Resource::Folder { bucket, prefix } => {
                 Ok(remove_files(target, bucket, Some(prefix), backoff).await)
@@ -219,15 +214,12 @@ impl Ledger {
 
     async fn remove_backups(
         &mut self,
-        target: &dyn Target,
-        caller: Caller,
+        sender: Sender<'_>,
         table: &str,
-        backoff: &Backoff,
     ) -> Result<Outcome, Unreachable> {
-        if self
-            .unrecognisable
-            .contains(&Resource::BackupsOf(caller, table.to_owned()))
-        {
+        let (target, caller, backoff) = (sender.target, sender.caller, sender.backoff);
+        let unknown = Resource::BackupsOf(caller, table.to_owned());
+        if self.unrecognisable.contains(&unknown) {
             let why = "an answer was lost, and the backup's name lacks the run's prefix; look for it with ListBackups";
             return Ok(Outcome::Refused(why.to_owned()));
         }
@@ -246,7 +238,7 @@ impl Ledger {
                 && !self.remaining.contains(&backup)
             {
                 self.adopted.insert(backup.clone());
-                match remove_backup(target, caller, arn, backoff).await? {
+                match sender.remove_backup(arn).await? {
                     Outcome::Deleted => {}
                     remains => outcome = remains,
                 }
@@ -256,112 +248,77 @@ impl Ledger {
     }
 }
 
-async fn send(
-    target: &dyn Target,
+/// Sends the requests of a clean-up as one caller, and retries transient failures.
+struct Sender<'s> {
+    target: &'s dyn Target,
     caller: Caller,
-    (operation, body): (&str, Value),
-    backoff: &Backoff,
-) -> Result<Answer, Unreachable> {
-    let request = Request {
-        caller,
-        ..Request::of(operation, &body)
-    };
-    backoff
-        .clone()
-        .send(target, &request)
-        .await
-        .map(Answer::new)
+    backoff: &'s Backoff,
 }
 
-async fn remove_backup(
-    target: &dyn Target,
-    caller: Caller,
-    arn: &str,
-    backoff: &Backoff,
-) -> Result<Outcome, Unreachable> {
-    let request = ("DeleteBackup", json!({ "BackupArn": arn }));
-    Ok(Outcome::from(
-        &send(target, caller, request, backoff).await?,
-    ))
-}
+impl Sender<'_> {
+    async fn send(&self, operation: &str, body: Value) -> Result<Answer, Unreachable> {
+        let request = Request::of(operation, &body).by(self.caller);
+        let raw = self.backoff.clone().send(self.target, &request).await?;
+        Ok(Answer::new(raw))
+    }
 
-async fn remove_table(
-    target: &dyn Target,
-    caller: Caller,
-    name: Option<&str>,
-    import_arn: Option<&String>,
-    backoff: &Backoff,
-) -> Result<Outcome, Unreachable> {
-    let delete = || {
-        send(
-            target,
-            caller,
-            ("DeleteTable", json!({ "TableName": name })),
-            backoff,
-        )
-    };
-    let is_invalid = |answer: &Answer| answer.error() == Some("ValidationException");
-    let mut answer = delete().await?;
-    if let Some(arn) = import_arn.filter(|_| is_not_found(&answer)) {
-        let import = send(
-            target,
-            caller,
-            ("DescribeImport", json!({ "ImportArn": arn })),
-            backoff,
-        )
-        .await?;
-        if import
-            .at("/ImportTableDescription/ImportStatus")
-            .is_some_and(|it| it == "IN_PROGRESS")
-        {
-            return Ok(Outcome::Busy("its import is still running".to_owned()));
+    async fn remove_backup(&self, arn: &str) -> Result<Outcome, Unreachable> {
+        let input = json!({ "BackupArn": arn });
+        Ok(Outcome::from(&self.send("DeleteBackup", input).await?))
+    }
+
+    async fn remove_table(
+        &self,
+        name: Option<&str>,
+        import_arn: Option<&String>,
+    ) -> Result<Outcome, Unreachable> {
+        let delete = || self.send("DeleteTable", json!({ "TableName": name }));
+        let is_invalid = |answer: &Answer| answer.error() == Some("ValidationException");
+        let mut answer = delete().await?;
+        if let Some(arn) = import_arn.filter(|_| is_not_found(&answer)) {
+            let input = json!({ "ImportArn": arn });
+            let import = self.send("DescribeImport", input).await?;
+            let status = import.at("/ImportTableDescription/ImportStatus");
+            if status.is_some_and(|it| it == "IN_PROGRESS") {
+                return Ok(Outcome::Busy("its import is still running".to_owned()));
+            }
+            // The import may have ended between the two requests.
+            answer = delete().await?;
         }
-        // The import may have ended between the two requests.
-        answer = delete().await?;
-    }
-    if !is_invalid(&answer) {
-        return Ok(Outcome::from(&answer));
-    }
-    // Cases try to create tables with illegal names. A service that rejects such a name here has no table of that name.
-    if name.is_some_and(|name| !is_legal_name(name)) {
-        return Ok(Outcome::Deleted);
-    }
-    let update = json!({ "TableName": name, "DeletionProtectionEnabled": false });
-    match Outcome::from(&send(target, caller, ("UpdateTable", update), backoff).await?) {
-        Outcome::Deleted => {}
-        // Protection was not the cause, so the first error is reported.
-        Outcome::Refused(_) => return Ok(Outcome::from(&answer)),
-        other => return Ok(other),
-    }
-    let answer = delete().await?;
-    // The change takes effect after some seconds.
-    let is_protected = is_invalid(&answer)
-        && answer
-            .message()
-            .is_some_and(|it| it.to_lowercase().contains("protect"));
-    Ok(match is_protected {
-        true => Outcome::Busy("deletion protection was on".to_owned()),
-        false => Outcome::from(&answer),
-    })
-}
-
-async fn await_export(
-    target: &dyn Target,
-    arn: &str,
-    backoff: &Backoff,
-) -> Result<Outcome, Unreachable> {
-    let request = ("DescribeExport", json!({ "ExportArn": arn }));
-    Ok(match send(target, Caller::Own, request, backoff).await {
-        Ok(answer)
-            if answer
-                .at("/ExportDescription/ExportStatus")
-                .is_some_and(|it| it == "IN_PROGRESS") =>
-        {
-            Outcome::Busy("it is still running".to_owned())
+        if !is_invalid(&answer) {
+            return Ok(Outcome::from(&answer));
         }
-        Ok(answer) => Outcome::from(&answer),
-        Err(error) => return Err(error),
-    })
+        // Cases try to create tables with illegal names. A service that rejects such a name here has no table of that name.
+        if name.is_some_and(|name| !is_legal_name(name)) {
+            return Ok(Outcome::Deleted);
+        }
+        let update = json!({ "TableName": name, "DeletionProtectionEnabled": false });
+        match Outcome::from(&self.send("UpdateTable", update).await?) {
+            Outcome::Deleted => {}
+            // Protection was not the cause, so the first error is reported.
+            Outcome::Refused(_) => return Ok(Outcome::from(&answer)),
+            other => return Ok(other),
+        }
+        let answer = delete().await?;
+        // The change takes effect after some seconds.
+        let is_protected = is_invalid(&answer)
+            && answer
+                .message()
+                .is_some_and(|it| it.to_lowercase().contains("protect"));
+        Ok(match is_protected {
+            true => Outcome::Busy("deletion protection was on".to_owned()),
+            false => Outcome::from(&answer),
+        })
+    }
+
+    async fn await_export(&self, arn: &str) -> Result<Outcome, Unreachable> {
+        let input = json!({ "ExportArn": arn });
+        let answer = self.send("DescribeExport", input).await?;
+        Ok(match answer.at("/ExportDescription/ExportStatus") {
+            Some(it) if it == "IN_PROGRESS" => Outcome::Busy("it is still running".to_owned()),
+            _ => Outcome::from(&answer),
+        })
+    }
 }
 
 /// Deletes the objects below `prefix`, or without one the whole bucket.

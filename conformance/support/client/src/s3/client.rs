@@ -225,8 +225,7 @@ impl S3Client {
 impl Buckets for S3Client {
     fn create<'a>(&'a self, bucket: &'a str) -> BoxFuture<'a, Result<(), S3Error>> {
         Box::pin(async move {
-            let address = self.bucket(bucket)?;
-            let url = address.base_url().clone();
+            let url = self.bucket(bucket)?.base_url().clone();
             // Outside us-east-1, CreateBucket requires a location constraint.
             let body = (self.region != "us-east-1").then(|| {
                 let region = &self.region;
@@ -272,8 +271,7 @@ impl Buckets for S3Client {
             for object in listed {
                 self.delete(bucket, &object.key).await?;
             }
-            let address = self.bucket(bucket)?;
-            let url = address.base_url().clone();
+            let url = self.bucket(bucket)?.base_url().clone();
             match self
                 .send("DELETE", &url, &format!("bucket {bucket}"), None)
                 .await
@@ -291,8 +289,7 @@ impl Buckets for S3Client {
         bytes: Vec<u8>,
     ) -> BoxFuture<'a, Result<(), S3Error>> {
         Box::pin(async move {
-            let address = self.bucket(bucket)?;
-            let url = address.object_url(key);
+            let url = self.bucket(bucket)?.object_url(key);
             self.send("PUT", &url, &format!("object {key}"), Some(bytes))
                 .await
                 .map(drop)
@@ -362,8 +359,7 @@ impl Buckets for S3Client {
         key: &'a str,
     ) -> BoxFuture<'a, Result<FetchedObject, S3Error>> {
         Box::pin(async move {
-            let address = self.bucket(bucket)?;
-            let url = address.object_url(key);
+            let url = self.bucket(bucket)?.object_url(key);
             self.send("GET", &url, &format!("object {key}"), None).await
         })
     }
