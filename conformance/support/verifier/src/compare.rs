@@ -68,26 +68,22 @@ pub(crate) struct ComparisonSetup<'s> {
 
 /// Like [`compare`], but the inputs may include live tables.
 pub(crate) fn compare_inputs<const N: usize>(
-    ComparisonSetup {
-        inputs,
-        has_key,
-        relation,
-        differing,
-    }: ComparisonSetup<'_>,
+    setup: ComparisonSetup<'_>,
     spill: &Spill<N>,
     threads: NonZero<usize>,
     differences_max: usize,
     findings: &Findings,
 ) -> Result<Differences, SpillError> {
+    let (inputs, relation) = (setup.inputs, setup.relation);
     let kinds = inputs.kinds();
     let continuities = overlap::classify_periods(&kinds);
     let comparison = Comparison {
-        has_key,
+        has_key: setup.has_key,
         agreement: relation.and_then(|_| Agreement::of(&kinds, &continuities)),
         continuities,
         kinds,
         inputs,
-        differing,
+        differing: setup.differing,
         spill_error: OnceLock::new(),
         relation,
         entries_max: SORTED_BYTES_MAX / N as u64 / threads.get() as u64,
@@ -105,19 +101,11 @@ pub(crate) fn compare_inputs<const N: usize>(
             comparison.compare_partition(spill, partition)?;
         }
     };
-    let results: Result<Vec<()>, SpillError> = thread::scope(|scope| {
+    thread::scope(|scope| {
         let threads: Vec<_> = (0..threads.get()).map(|_| scope.spawn(worker)).collect();
-        let thread_panicked = || {
-            Err(SpillError::from(std::io::Error::other(
-                "a thread ended early",
-            )))
-        };
-        let joined = threads
-            .into_iter()
-            .map(|thread| thread.join().unwrap_or_else(|_| thread_panicked()));
-        joined.collect()
-    });
-    results?;
+        let panicked = |_| SpillError::from(std::io::Error::other("a thread ended early"));
+        (threads.into_iter()).try_for_each(|thread| thread.join().map_err(panicked)?)
+    })?;
     comparison.spill_error.into_inner().map_or(Ok(()), Err)?;
     let differences = comparison.differences.into_inner();
     Ok(differences.unwrap_or_else(PoisonError::into_inner))
@@ -301,17 +289,11 @@ impl Comparison<'_> {
         });
     }
 
-    fn report_disagreement(
-        &self,
-        Disagreement {
-            exports,
-            at,
-            record,
-        }: &Disagreement,
-    ) {
-        let [first, second] = exports.map(|index| {
+    fn report_disagreement(&self, disagreement: &Disagreement) {
+        let (at, record) = (disagreement.at, disagreement.record);
+        let [first, second] = disagreement.exports.map(|index| {
             let export = self.inputs.export(index as u16);
-            export.map_or_else(String::new, |it| it.objects.shown(&it.folder))
+            export.map_or_else(String::new, Export::location)
         });
         self.findings.note(
             "exports of one period disagree, as they do if one has a filter or a projection: move that one away, or name the \
@@ -324,7 +306,7 @@ impl Comparison<'_> {
             line: Some(record.line),
             offset: None,
             check: Check::Record,
-            object: self.inputs.location_of(*record),
+            object: self.inputs.location_of(record),
             what: format!("two exports disagree about this item as of {at}: {first} and {second}"),
         });
     }
@@ -350,19 +332,9 @@ impl Comparison<'_> {
             } => (DifferenceKind::OldImage, expected, old_image),
         };
         if let Some(differing) = self.differing.filter(|_| kind != DifferenceKind::OldImage) {
-            for Image {
-                digest, position, ..
-            } in expected.into_iter().chain(found)
-            {
-                if let Err(error) = differing.put(
-                    RecordDigests {
-                        key,
-                        spot: position,
-                        old: None,
-                        new: Some(digest),
-                    }
-                    .to_bytes(),
-                ) {
+            for image in expected.into_iter().chain(found) {
+                let record = RecordDigests::of_item(key, image.position, image.digest);
+                if let Err(error) = differing.put(record.to_bytes()) {
                     self.spill_error.get_or_init(|| error);
                 }
             }

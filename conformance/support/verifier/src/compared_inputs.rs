@@ -68,6 +68,18 @@ impl ComparedInputs {
         first.chain(self.last_table.iter().map(move |table| (last, table)))
     }
 
+    pub fn has_table(&self) -> bool {
+        self.tables().next().is_some()
+    }
+
+    pub fn has_incremental_export(&self) -> bool {
+        self.exports.iter().any(|it| it.kind.is_incremental())
+    }
+
+    pub fn has_full_export(&self) -> bool {
+        self.exports.iter().any(|it| !it.kind.is_incremental())
+    }
+
     /// The input with this index, if it is a live table.
     pub fn table(&self, input_index: u16) -> Option<&LiveTable> {
         self.tables()
@@ -84,16 +96,12 @@ impl ComparedInputs {
 
     /// The location, for messages, of the data file or table that a record is in.
     pub fn location_of(&self, position: RecordPosition) -> String {
-        let file = self
-            .export(position.export)
-            .and_then(|export| export.files.get(position.file as usize));
-        let table = || {
-            self.table(position.export)
-                .map(|table| table.scan.location())
-        };
-        file.map(|file| file.shown.clone())
-            .or_else(table)
-            .unwrap_or_default()
+        match (self.export(position.export), self.table(position.export)) {
+            (Some(export), _) if let Some(file) = export.files.get(position.file as usize) => {
+                file.shown.clone()
+            }
+            (_, table) => table.map_or_else(String::new, |it| it.scan.location()),
+        }
     }
 }
 
@@ -146,15 +154,7 @@ impl LiveTable {
                     if !is_in_shard(extras.key_shard(), key) {
                         return Ok(());
                     }
-                    writer.put(
-                        RecordDigests {
-                            key,
-                            spot: position,
-                            old: None,
-                            new: Some(item.digest()),
-                        }
-                        .to_bytes(),
-                    )?;
+                    writer.put(RecordDigests::of_item(key, position, item.digest()).to_bytes())?;
                     text.clear();
                     item.write_key(&self.scan.key, &mut text);
                     position.line += text.len() as u64;

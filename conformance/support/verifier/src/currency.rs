@@ -3,7 +3,7 @@
 use lookback_command::CommandError;
 use lookback_formats::manifest::ManifestTime;
 
-use crate::finding::{Check, Finding, Findings};
+use crate::finding::{Finding, Findings};
 use crate::manifests::Export;
 
 /// The export that reaches furthest.
@@ -51,24 +51,17 @@ pub fn check_age(
     if end_max.is_some_and(|it| !last.is_bare() && last.kind.ends() > it) {
         findings.unverified(&format!(
             "{} is dated {}, in the future, so --max-age cannot be checked; correct this machine's clock, or move the export away",
-            last.objects.shown(&last.folder),
+            last.location(),
             last.kind.ends()
         ));
     }
     // An export without manifests has no time, and is never sound.
     if !last.is_bare() && last.kind.ends() < end_min {
-        findings.add(Finding {
-            export: last.number,
-            order: 0,
-            line: None,
-            offset: None,
-            check: Check::Layout,
-            object: last.objects.shown(&last.folder),
-            what: format!(
-                "is too old: the exports end at {}, and --max-age demands {end_min} or later",
-                last.kind.ends()
-            ),
-        });
+        let what = format!(
+            "is too old: the exports end at {}, and --max-age demands {end_min} or later",
+            last.kind.ends()
+        );
+        findings.add(Finding::of_layout(last.number, 0, last.location(), what));
     }
     Ok(())
 }

@@ -4,11 +4,13 @@
 //! It asks the service of the table. Between two exports it asks `--endpoint`; for exports in S3, that defaults to
 //! `AWS_ENDPOINT_URL`, and to AWS only if the bucket is on AWS.
 
+use std::time::Duration;
+
 use lookback_client::{Answer, Target};
 use serde_json::{Value, json};
 
 use crate::manifests::Export;
-use crate::table::send_briefly;
+use crate::table::send_within;
 
 /// How much of their table some exports hold.
 #[doc(hidden)]
@@ -32,10 +34,11 @@ impl Extent {
                 return Self::Unknown("no --endpoint was given for DescribeExport".to_owned());
             };
             let request = json!({ "ExportArn": export.summary.export_arn });
-            let answer = match send_briefly(service, "DescribeExport", &request).await {
-                Ok(raw) => Answer::new(raw),
-                Err(error) => return Self::Unknown(error.0),
-            };
+            let answer =
+                match send_within(Duration::ZERO, service, "DescribeExport", &request).await {
+                    Ok(raw) => Answer::new(raw),
+                    Err(error) => return Self::Unknown(error.0),
+                };
             match Self::described(export, &answer) {
                 Self::Whole => {}
                 part @ Self::Part(_) => return part,
@@ -47,7 +50,7 @@ impl Extent {
     }
 
     fn described(export: &Export, answer: &Answer) -> Self {
-        let location = export.objects.shown(&export.folder);
+        let location = export.location();
         if !answer.is_ok() {
             let error = answer.outline();
             return Self::Unknown(format!("DescribeExport of {location} failed ({error})"));

@@ -65,6 +65,21 @@ pub struct Finding {
     pub what: String,
 }
 
+impl Finding {
+    /// A defect in the presence or the name of a whole file or folder.
+    pub(crate) fn of_layout(export: usize, order: usize, object: String, what: String) -> Self {
+        Self {
+            export,
+            order,
+            line: None,
+            offset: None,
+            check: Check::Layout,
+            object,
+            what,
+        }
+    }
+}
+
 /// The longest text of a finding, in characters: a damaged line may be long.
 const MESSAGE_CHARACTERS_MAX: usize = 400;
 

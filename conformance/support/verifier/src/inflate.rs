@@ -165,9 +165,8 @@ impl<R: Read> Inflater<R> {
         while !self.is_at_end {
             self.inflate()?;
             let complete_bytes = match memchr::memrchr(b'\n', &self.pending) {
-                Some(_) if self.is_at_end => self.pending.len(),
+                _ if self.is_at_end => self.pending.len(),
                 Some(last) => last + 1,
-                None if self.is_at_end => self.pending.len(),
                 None => 0,
             };
             if complete_bytes > 0 {
@@ -266,14 +265,11 @@ struct Md5Reader<R> {
 
 impl<R: Read> Read for Md5Reader<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let read = match self.inner.read(buffer) {
-            Ok(read) => read,
-            Err(error) => {
-                let copy = io::Error::new(error.kind(), error.to_string());
-                self.io_error = Some(error);
-                return Err(copy);
-            }
-        };
+        let read = self.inner.read(buffer).map_err(|error| {
+            let copy = io::Error::new(error.kind(), error.to_string());
+            self.io_error = Some(error);
+            copy
+        })?;
         self.bytes += read as u64;
         let bytes_read = buffer.get(..read).unwrap_or_default();
         self.digest.write_all(bytes_read)?;

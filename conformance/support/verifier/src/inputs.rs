@@ -33,12 +33,8 @@ impl Loader<'_> {
     /// Loads all inputs that the options name. If any export's manifests are unusable, the inner error lists the locations of
     /// all exports.
     pub fn load_all(&self) -> Result<Result<ComparedInputs, Vec<String>>, CommandError> {
-        let Options {
-            export,
-            incrementals,
-            against,
-            ..
-        } = self.options;
+        let (export, against) = (&self.options.export, &self.options.against);
+        let incrementals = &self.options.incrementals;
         let mut inputs = ComparedInputs {
             first_table: self.live_table(export),
             last_table: against.as_ref().and_then(|name| self.live_table(name)),
@@ -62,15 +58,8 @@ impl Loader<'_> {
             .map(|name| (name, Selection::Single));
         let (mut locations, mut unfinished) = (Vec::new(), Vec::new());
         let mut is_first_prefix = None;
-        for (name, selection) in first
-            .into_iter()
-            .chain(
-                incrementals
-                    .iter()
-                    .map(|name| (name, Selection::Incrementals)),
-            )
-            .chain(last)
-        {
+        let between = incrementals.iter().map(|it| (it, Selection::Incrementals));
+        for (name, selection) in first.into_iter().chain(between).chain(last) {
             let found = self.find_exports(name, selection)?;
             is_first_prefix.get_or_insert(found.is_prefix);
             unfinished.extend(found.unfinished);
@@ -92,11 +81,8 @@ impl Loader<'_> {
 
     /// The only export at a location, if its manifests are usable.
     pub fn load_single(&self, name: &str) -> Result<Option<Export>, CommandError> {
-        let objects = self
-            .find_exports(name, Selection::Single)?
-            .exports
-            .pop()
-            .ok_or_else(|| locate::not_found(name))?;
+        let mut exports = self.find_exports(name, Selection::Single)?.exports;
+        let objects = exports.pop().ok_or_else(|| locate::not_found(name))?;
         manifests::load(0, objects, name, self.findings)
     }
 
@@ -124,10 +110,8 @@ impl Loader<'_> {
             let mut unfinished = Vec::new();
             if folders.len() > 1 {
                 let inventory = Inventory::read(&objects, name, &folders)?;
-                (folders, unfinished) = (
-                    inventory.select(selection, self.findings)?,
-                    inventory.unfinished,
-                );
+                folders = inventory.select(selection, self.findings)?;
+                unfinished = inventory.unfinished;
             }
             if !folders.is_empty() {
                 let narrowed = |folder| Objects {
@@ -154,8 +138,7 @@ impl Loader<'_> {
         inputs: &ComparedInputs,
         is_prefix: bool,
     ) -> Result<(), CommandError> {
-        if inputs.first_table.is_some() || inputs.exports.iter().any(|it| !it.kind.is_incremental())
-        {
+        if inputs.first_table.is_some() || inputs.has_full_export() {
             return Ok(());
         }
         let (has_age, has_more) = (

@@ -29,7 +29,7 @@ impl Invariant {
         let incremental_count = inputs.kinds().len().saturating_sub(2);
         match relation {
             _ if inputs.ends_with_incremental_export => Self::OldImages,
-            _ if incremental_count == 0 && inputs.tables().next().is_some() => Self::SameSides,
+            _ if incremental_count == 0 && inputs.has_table() => Self::SameSides,
             _ if inputs.last_table.is_some() => Self::ChainEqualsTable,
             Relation::LaterFull => Self::ChainEqualsExport(incremental_count),
             Relation::Composed(view) => Self::Composed(view),
@@ -42,28 +42,24 @@ impl Invariant {
     }
 
     fn wording(self, holds: bool) -> String {
-        let choose =
-            |held: &'static str, violated: &'static str| if holds { held } else { violated };
+        let choose = |held: &str, violated: &str| if holds { held } else { violated }.to_owned();
         let equals = choose("equals", "differs from");
         match self {
             Self::OldImages => choose(
                 "each old image in the chain equals the state before it",
                 WRONG_OLD_IMAGE,
-            )
-            .to_owned(),
+            ),
             Self::SameSides => choose(
                 "both sides hold the same items",
                 "the two sides hold different items",
-            )
-            .to_owned(),
+            ),
             Self::ChainEqualsTable => {
                 format!("the full export with its incremental ones applied {equals} the table")
             }
             Self::ChainEqualsExport(0) => choose(
                 "both full exports hold the same items",
                 "the two full exports hold different items",
-            )
-            .to_owned(),
+            ),
             Self::ChainEqualsExport(1) => format!(
                 "the first full export with the incremental one applied {equals} the last one"
             ),

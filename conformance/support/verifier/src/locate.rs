@@ -77,29 +77,17 @@ fn search(
             exports.push(folder);
             continue;
         }
-        for link in objects
-            .broken_links(&folder)
-            .iter()
-            .take(LISTED_EXPORTS_MAX)
-        {
+        let links = objects.broken_links(&folder);
+        for link in links.iter().take(LISTED_EXPORTS_MAX) {
             findings.unverified(&format!(
                 "{link} is a broken link, and may have led to an export; repair or remove it"
             ));
         }
         if folder.rsplit('/').next() == Some("AWSDynamoDB") {
-            named_as_exports.extend(
-                objects
-                    .children(&folder)?
-                    .into_iter()
-                    .filter(|it| has_export_id(it)),
-            );
+            let children = objects.children(&folder)?.into_iter();
+            named_as_exports.extend(children.filter(|it| has_export_id(it)));
         }
-        // Keys with a leading slash appear as a child with the folder's own path.
-        for child in objects
-            .folders(&folder)?
-            .into_iter()
-            .filter(|child| *child != folder)
-        {
+        for child in subfolders(objects, &folder)? {
             // DynamoDB puts exports in an `AWSDynamoDB` folder, so that is searched first and adds no depth.
             match child.rsplit('/').next() {
                 Some("AWSDynamoDB") => queue.push_front((child, depth)),
@@ -128,6 +116,13 @@ fn search(
     Ok(exports)
 }
 
+fn subfolders(objects: &Objects, folder: &str) -> Result<Vec<String>, CommandError> {
+    let mut children = objects.folders(folder)?;
+    // Keys with a leading slash appear as a child with the folder's own path.
+    children.retain(|it| it != folder);
+    Ok(children)
+}
+
 /// Whether a name begins as the id of an export does, such as `01795286390133-23ef7cc7`.
 fn has_export_id(path: &str) -> bool {
     let name = path.rsplit('/').next().unwrap_or_default();
@@ -150,12 +145,7 @@ fn note_deeper(
             };
             match is_export(objects, &folder)? {
                 true => exports.push(objects.shown(&folder)),
-                false => folders.extend(
-                    objects
-                        .folders(&folder)?
-                        .into_iter()
-                        .filter(|it| *it != folder),
-                ),
+                false => folders.extend(subfolders(objects, &folder)?),
             }
         }
         Ok::<_, CommandError>(folders.is_empty())

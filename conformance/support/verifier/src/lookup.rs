@@ -79,20 +79,12 @@ pub(crate) fn describe(
     let mut records = BTreeMap::new();
     // The line numbers to reread, by input index and file index.
     let mut lines_by_file: BTreeMap<(u16, u32), BTreeSet<u64>> = BTreeMap::new();
-    for position in differences
-        .iter()
-        .flat_map(|difference| [difference.expected, difference.found])
-    {
-        let Some((position, _)) = position else {
-            continue;
-        };
+    let images = differences.iter().flat_map(|it| [it.expected, it.found]);
+    for (position, _) in images.flatten() {
         // `position.export` is the index of the input, which may be a live table.
         if let Some(table) = inputs.table(position.export) {
-            records.extend(
-                table
-                    .item_or_key(position)?
-                    .map(|item| (position, ExportRecord::Item(item.into()))),
-            );
+            let item = table.item_or_key(position)?;
+            records.extend(item.map(|it| (position, ExportRecord::Item(it.into()))));
             continue;
         }
         let lines = lines_by_file
@@ -154,13 +146,8 @@ pub(crate) fn read_lines(
             .filter(|(line, _)| lines.next_if_eq(line).is_some())
         {
             let text = bytes.strip_suffix(b"\n").unwrap_or(bytes);
-            visit(
-                line,
-                export
-                    .format
-                    .read_record(text)
-                    .map_err(|_| changed_error())?,
-            )?;
+            let record = export.format.read_record(text);
+            visit(line, record.map_err(|_| changed_error())?)?;
         }
     }
     Ok(())

@@ -4,7 +4,7 @@ mod bare;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lookback_formats::manifest::{ExportKind, FileEntry, Salvaged, Summary, UNKNOWN_COUNT};
+use lookback_formats::manifest::{ExportKind, FileEntry, Salvaged, Summary, UNKNOWN_COUNT, View};
 use lookback_formats::verify::{entry_faults, summary_faults};
 use lookback_formats::{Format, Md5};
 use lookback_protocol::export::ExportLayout;
@@ -47,6 +47,17 @@ pub struct Export {
     pub format: Format,
     /// Its data files.
     pub files: Vec<DataFile>,
+}
+
+impl Export {
+    pub(crate) fn has_only_new_images(&self) -> bool {
+        matches!(self.kind, ExportKind::Incremental { view, .. } if view == View::NewImage)
+    }
+
+    /// Its folder, for messages.
+    pub(crate) fn location(&self) -> String {
+        self.objects.shown(&self.folder)
+    }
 }
 
 /// A data file of an export.
@@ -137,14 +148,12 @@ impl ManifestLoader<'_> {
     }
 
     fn add_finding(&self, name: &str, line: Option<u64>, check: Check, message: String) {
+        let object = self.objects.shown(&self.path(name));
+        let finding = Finding::of_layout(self.number, 0, object, message);
         self.findings.add(Finding {
-            export: self.number,
-            order: 0,
             line,
-            offset: None,
             check,
-            object: self.objects.shown(&self.path(name)),
-            what: message,
+            ..finding
         });
     }
 
@@ -326,15 +335,13 @@ impl ManifestLoader<'_> {
 
     /// Reports a missing data file. `order` is its 1-based position in manifest-files.json.
     fn report_missing(&self, order: usize, location: &str) {
-        self.findings.add(Finding {
-            export: self.number,
+        let what = format!("is missing, and {FILES} lists it");
+        self.findings.add(Finding::of_layout(
+            self.number,
             order,
-            line: None,
-            offset: None,
-            check: Check::Layout,
-            object: location.to_owned(),
-            what: format!("is missing, and {FILES} lists it"),
-        });
+            location.to_owned(),
+            what,
+        ));
     }
 
     /// The folder of the data files: inside a full export's folder, beside an incremental one's (EXPORT-FORMAT-005, -006).
@@ -372,12 +379,8 @@ impl ManifestLoader<'_> {
                     .iter()
                     .any(|end| name.ends_with(end))
             {
-                self.add_finding(
-                    name,
-                    None,
-                    Check::Layout,
-                    format!("is not listed in {FILES}"),
-                );
+                let message = format!("is not listed in {FILES}");
+                self.add_finding(name, None, Check::Layout, message);
             } else if listed.size > 0 {
                 // The note leaves out empty objects, which are S3's folder markers.
                 ignored.push(name);

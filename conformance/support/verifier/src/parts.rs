@@ -79,32 +79,12 @@ impl<const N: usize> ShardResults<'_, N> {
     /// A text that identifies the inputs, the key attributes and the format, so that results of different runs are not
     /// mixed.
     fn fingerprint(&self) -> String {
-        let exports: Vec<_> = self
-            .inputs
-            .exports
-            .iter()
-            .map(|export| &export.summary.export_arn)
-            .collect();
-        let tables: Vec<_> = self
-            .inputs
-            .tables()
-            .map(|(table_index, table)| {
-                (
-                    table_index,
-                    &table.scan.name,
-                    &table.scan.id,
-                    table.scan.segments_used(),
-                )
-            })
-            .collect();
-        serde_json::json!([
-            VERSION,
-            N,
-            exports,
-            tables,
-            self.key.map(|key| Vec::from_iter(key.iter()))
-        ])
-        .to_string()
+        let exports = Vec::from_iter(self.inputs.exports.iter().map(|it| &it.summary.export_arn));
+        let scans = self.inputs.tables().map(|(index, it)| (index, &it.scan));
+        let tables =
+            Vec::from_iter(scans.map(|(index, it)| (index, &it.name, &it.id, it.segments_used())));
+        let key = self.key.map(|key| Vec::from_iter(key.iter()));
+        serde_json::json!([VERSION, N, exports, tables, key]).to_string()
     }
 
     fn keys_path(&self, input_index: u16, segment: u32) -> PathBuf {
@@ -151,18 +131,13 @@ impl<const N: usize> ShardResults<'_, N> {
         for (input_index, table) in self.inputs.tables() {
             for (segment, keys) in table.key_files().iter_mut() {
                 keys.rewind()?;
-                io::copy(
-                    keys,
-                    &mut File::create(self.keys_path(input_index, *segment))?,
-                )?;
+                let mut saved = File::create(self.keys_path(input_index, *segment))?;
+                io::copy(keys, &mut saved)?;
                 metadata.segments.push((input_index, *segment));
             }
         }
-        lookback_command::replace(
-            &self.folder.join(format!("{}.json", metadata.part)),
-            &serde_json::to_vec(&metadata)?,
-        )
-        .map(drop)
+        let path = self.folder.join(format!("{}.json", metadata.part));
+        lookback_command::replace(&path, &serde_json::to_vec(&metadata)?).map(drop)
     }
 
     /// Loads the digests of every shard, and adds their totals to `reports`. Notes when a live table was read, and
@@ -177,21 +152,11 @@ impl<const N: usize> ShardResults<'_, N> {
             let metadata = self.read(shard_index, shard_count).map_err(|error| {
                 CommandError(format!("part {shard_index} in {} cannot be used: {error}; run the same command with --shard {shard_index}/N, where N is at least 2", self.folder.display()))
             })?;
-            for (read, totals) in reports
-                .iter_mut()
-                .filter_map(|it| it.read.as_mut())
-                .zip(metadata.totals)
-            {
-                for (sum, amount) in [
-                    &mut read.records,
-                    &mut read.stored_bytes,
-                    &mut read.plain_bytes,
-                ]
-                .into_iter()
-                .zip(totals)
-                {
-                    *sum = sum.saturating_add(amount);
-                }
+            let reads = reports.iter_mut().filter_map(|it| it.read.as_mut());
+            for (read, [records, stored_bytes, plain_bytes]) in reads.zip(metadata.totals) {
+                read.records = read.records.saturating_add(records);
+                read.stored_bytes = read.stored_bytes.saturating_add(stored_bytes);
+                read.plain_bytes = read.plain_bytes.saturating_add(plain_bytes);
             }
             stored_us.push(metadata.stored_us);
             if *shard_count.insert(metadata.parts) == shard_index + 1 {
@@ -199,7 +164,7 @@ impl<const N: usize> ShardResults<'_, N> {
             }
         }
         if let Some((first_us, last_us)) = stored_us.iter().min().zip(stored_us.iter().max())
-            && self.has_table()
+            && self.inputs.has_table()
         {
             findings.note(format!(
                 "this run has not read the table: the jobs stored their parts between {} and {}",
@@ -208,10 +173,6 @@ impl<const N: usize> ShardResults<'_, N> {
             ));
         }
         self.check_freshness(&stored_us, findings)
-    }
-
-    fn has_table(&self) -> bool {
-        self.inputs.tables().next().is_some()
     }
 
     /// Keeps a stale result from standing in for a job that did not run: some shard must have run since the last comparison,
@@ -240,7 +201,7 @@ impl<const N: usize> ShardResults<'_, N> {
         }
         let mut pairs = earlier_us.iter().zip(stored_us);
         if let Some(shard_index) = pairs.position(|(earlier_us, stored_us)| earlier_us == stored_us)
-            && self.has_table()
+            && self.inputs.has_table()
         {
             return Err(CommandError(format!(
                 "part {shard_index} in {} belongs to an earlier comparison, and others are newer; run all jobs again",
@@ -249,7 +210,13 @@ impl<const N: usize> ShardResults<'_, N> {
         }
         // Exports do not change, so their parts may be compared in a folder that this run cannot write to.
         let written = lookback_command::write(&path, &serde_json::json!(stored_us).to_string());
-        written.or_else(|error| if self.has_table() { Err(error) } else { Ok(()) })
+        written.or_else(|error| {
+            if self.inputs.has_table() {
+                Err(error)
+            } else {
+                Ok(())
+            }
+        })
     }
 
     /// Validates and loads one shard's result. `shard_count` comes from the results loaded so far.
@@ -280,10 +247,8 @@ impl<const N: usize> ShardResults<'_, N> {
         writer.finish().map_err(io::Error::other)?;
         for (input_index, segment) in &metadata.segments {
             if let Some(table) = self.inputs.table(*input_index) {
-                table.key_files().insert(
-                    *segment,
-                    File::open(self.keys_path(*input_index, *segment))?,
-                );
+                let keys = File::open(self.keys_path(*input_index, *segment))?;
+                table.key_files().insert(*segment, keys);
             }
         }
         Ok(metadata)

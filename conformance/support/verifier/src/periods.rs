@@ -1,11 +1,11 @@
 //! Orders the exports of a comparison, and checks that their periods fit together.
 
 use lookback_command::CommandError;
-use lookback_formats::manifest::{ExportKind, ManifestTime, View};
+use lookback_formats::manifest::{ExportKind, ManifestTime};
 
 use crate::compare::Relation;
 use crate::compared_inputs::ComparedInputs;
-use crate::finding::{Check, Finding, Findings};
+use crate::finding::{Finding, Findings};
 use crate::manifests::Export;
 use crate::overlap::{self, Continuity};
 
@@ -23,11 +23,11 @@ pub fn sort_and_choose_comparison(
         return Ok((None, Vec::new()));
     }
     if let Some(bare) = inputs.exports.iter().find(|export| export.is_bare())
-        && inputs.exports.iter().any(|it| it.kind.is_incremental())
+        && inputs.has_incremental_export()
     {
         return Err(CommandError(format!(
             "the time of {} is unknown, so incremental exports cannot be applied: compare it with a full export or a table",
-            bare.objects.shown(&bare.folder)
+            bare.location()
         )));
     }
     let ends_with_export = has_against && inputs.last_table.is_none();
@@ -63,7 +63,7 @@ pub fn sort_and_choose_comparison(
         if let Some(export) = stranger.filter(|_| !has_against) {
             return Err(CommandError(format!(
                 "{} is no incremental export of the first export's table: {rule}; --against compares two full exports",
-                export.objects.shown(&export.folder)
+                export.location()
             )));
         }
         return match has_against {
@@ -98,7 +98,7 @@ fn check_chain_without_final_export(
             vec!["a Scan is no snapshot: writes to either table make them differ".to_owned()],
         ));
     };
-    let location_of = |export: &Export| export.objects.shown(&export.folder);
+
     if let Some(other) = inputs
         .exports
         .iter()
@@ -106,15 +106,11 @@ fn check_chain_without_final_export(
     {
         return Err(CommandError(format!(
             "{} and {} are of different tables; name the exports of one table by --incremental",
-            location_of(first),
-            location_of(other)
+            first.location(),
+            other.location()
         )));
     }
-    let Coverage {
-        covered_until,
-        gaps,
-        mut notes,
-    } = Coverage::of(inputs, first, inputs.exports.len());
+    let (covered_until, gaps, mut notes) = coverage(inputs, first, inputs.exports.len());
     let has_gap = report_gaps(gaps, findings);
     let relation = (!has_gap).then_some(Relation::LaterFull);
     if !inputs.ends_with_incremental_export {
@@ -132,15 +128,7 @@ fn check_chain_without_final_export(
     notes.push(format!(
         "the exports end at {covered_until}; if they lack an item's last change, only a comparison with --against can show it"
     ));
-    if inputs.exports.iter().any(|export| {
-        matches!(
-            export.kind,
-            ExportKind::Incremental {
-                view: View::NewImage,
-                ..
-            }
-        )
-    }) {
+    if inputs.exports.iter().any(Export::has_only_new_images) {
         notes.push("exports with NEW_IMAGE have no old images to compare".to_owned());
     }
     Ok((relation, notes))
@@ -149,28 +137,25 @@ fn check_chain_without_final_export(
 /// An export, and the start and end of an uncovered period before it.
 type Gap<'s> = (&'s Export, ManifestTime, ManifestTime);
 
-/// The time that a chain (a first export and the incremental exports after it) covers.
-struct Coverage<'s> {
-    covered_until: ManifestTime,
-    gaps: Vec<Gap<'s>>,
-    notes: Vec<String>,
-}
-
-impl<'s> Coverage<'s> {
-    /// Computes the coverage of `inputs.exports[..end]`, of which `first` is the first.
-    fn of(inputs: &'s ComparedInputs, first: &Export, end: usize) -> Self {
-        let (mut covered_until, mut gaps, mut notes) = (first.kind.ends(), Vec::new(), Vec::new());
-        for (export, continuity) in inputs
-            .exports
-            .iter()
-            .zip(overlap::classify_periods(&inputs.kinds()))
-            .take(end)
-            .skip(1)
-        {
-            let ExportKind::Incremental { from, to, .. } = export.kind else {
-                continue;
-            };
-            match continuity {
+/// The time that the chain `inputs.exports[..end]` covers: its end, its gaps, and notes for the report. `first` is the first
+/// export, which the incremental ones follow.
+fn coverage<'s>(
+    inputs: &'s ComparedInputs,
+    first: &Export,
+    end: usize,
+) -> (ManifestTime, Vec<Gap<'s>>, Vec<String>) {
+    let (mut covered_until, mut gaps, mut notes) = (first.kind.ends(), Vec::new(), Vec::new());
+    for (export, continuity) in inputs
+        .exports
+        .iter()
+        .zip(overlap::classify_periods(&inputs.kinds()))
+        .take(end)
+        .skip(1)
+    {
+        let ExportKind::Incremental { from, to, .. } = export.kind else {
+            continue;
+        };
+        match continuity {
             Continuity::Adjacent => {}
             Continuity::Overlapping => notes.push(format!("periods overlap from {from} to {covered_until}: the old images of {from} are not compared")),
             Continuity::Redundant => {
@@ -178,17 +163,12 @@ impl<'s> Coverage<'s> {
                 continue;
             }
         }
-            if from > covered_until {
-                gaps.push((export, covered_until, from));
-            }
-            covered_until = covered_until.max(to);
+        if from > covered_until {
+            gaps.push((export, covered_until, from));
         }
-        Self {
-            covered_until,
-            gaps,
-            notes,
-        }
+        covered_until = covered_until.max(to);
     }
+    (covered_until, gaps, notes)
 }
 
 /// Checks that the periods cover the time from the first export to the last without a gap of more than [`TOLERANCE_US`].
@@ -215,11 +195,7 @@ fn check_periods(
         }
         return Ok((Some(relation), notes));
     }
-    let Coverage {
-        covered_until,
-        mut gaps,
-        mut notes,
-    } = Coverage::of(inputs, first, exports.len() - 1);
+    let (covered_until, mut gaps, mut notes) = coverage(inputs, first, exports.len() - 1);
     let end = last.kind.ends();
     gaps.push((last, covered_until, end));
     gaps.retain(|(_, from, to)| to.0 - from.0 > TOLERANCE_US);
@@ -237,13 +213,11 @@ fn check_periods(
              second may differ"
         ));
     }
-    if let (
-        Relation::Composed(_),
-        ExportKind::Incremental { from, .. },
-        ExportKind::Incremental {
+    if let Relation::Composed(_) = relation
+        && let ExportKind::Incremental { from, .. } = first.kind
+        && let ExportKind::Incremental {
             from: last_from, ..
-        },
-    ) = (relation, first.kind, last.kind)
+        } = last.kind
         && from != last_from
     {
         return Err(CommandError(format!(
@@ -265,15 +239,13 @@ fn report_gaps(gaps: Vec<Gap<'_>>, findings: &Findings) -> bool {
         findings.note(
             "nothing is compared across a gap: if that period has an export, give it by --incremental".to_owned(),
         );
-        findings.add(Finding {
-            export: export.number,
-            order: 0,
-            line: None,
-            offset: None,
-            check: Check::Layout,
-            object: export.objects.shown(&export.folder),
-            what: format!("follows a gap: no export covers {from} to {to}"),
-        });
+        let what = format!("follows a gap: no export covers {from} to {to}");
+        findings.add(Finding::of_layout(
+            export.number,
+            0,
+            export.location(),
+            what,
+        ));
     }
     !gaps.is_empty()
 }

@@ -71,14 +71,7 @@ impl ExportLocation {
         provider: Option<&AwsCredentialProvider>,
     ) -> Result<Self, CommandError> {
         match text.split_once("://") {
-            Some(("s3", bucket_and_prefix)) => Self::in_s3(
-                text,
-                bucket_and_prefix,
-                s3,
-                provider,
-                KeyRoot::Bucket,
-                false,
-            ),
+            Some(("s3", _)) => Self::in_s3(text, s3, provider, KeyRoot::Bucket, false),
             Some((scheme, _)) => Err(CommandError(format!(
                 "{text}: objects are not read through {scheme}; give a folder or s3://BUCKET/PREFIX"
             ))),
@@ -108,16 +101,7 @@ impl ExportLocation {
         if bucket_and_prefix.contains("//") {
             roots.reverse();
         }
-        let open = |root| {
-            Self::in_s3(
-                text,
-                bucket_and_prefix,
-                s3,
-                provider,
-                root,
-                extras.is_patient,
-            )
-        };
+        let open = |root| Self::in_s3(text, s3, provider, root, extras.is_patient);
         roots.into_iter().map(open).collect()
     }
 
@@ -155,7 +139,6 @@ impl ExportLocation {
 
     fn in_s3(
         text: &str,
-        bucket_and_prefix: &str,
         s3: &S3,
         provider: Option<&AwsCredentialProvider>,
         root: KeyRoot,
@@ -164,9 +147,8 @@ impl ExportLocation {
         let invalid = |reason: &dyn std::fmt::Display| {
             CommandError(format!("{text}: {reason}; give s3://BUCKET/PREFIX"))
         };
-        let (bucket, folder) = bucket_and_prefix
-            .split_once('/')
-            .unwrap_or((bucket_and_prefix, ""));
+        let path = text.strip_prefix("s3://").unwrap_or(text);
+        let (bucket, folder) = path.split_once('/').unwrap_or((path, ""));
         if bucket.is_empty() {
             return Err(invalid(&"there is no bucket in it"));
         }

@@ -168,7 +168,7 @@ impl<W: FileProcessor> Pool<'_, W> {
             Task::Open(file) => match self.processor.open(file)? {
                 Some(object) => self.inflate(file, Inflater::new(object)),
                 None => {
-                    self.finish_inflate_task(None, None);
+                    self.finish_inflate_task(file, None, None);
                     Ok(())
                 }
             },
@@ -182,21 +182,16 @@ impl<W: FileProcessor> Pool<'_, W> {
         let (next_inflater, step) = step.map_err(|error| self.processor.broken(file, &error))?;
         match step {
             Step::Piece(batch) => {
-                let stored_bytes_after = next_inflater
-                    .as_ref()
-                    .map_or(stored_bytes_before, Inflater::stored_bytes);
+                let stored_bytes = next_inflater.as_ref().map(Inflater::stored_bytes);
                 self.processor
-                    .read(stored_bytes_after - stored_bytes_before);
-                self.finish_inflate_task(
-                    Some((file, batch)),
-                    next_inflater.map(|next_inflater| (file, next_inflater)),
-                );
+                    .read(stored_bytes.map_or(0, |it| it - stored_bytes_before));
+                self.finish_inflate_task(file, Some(batch), next_inflater);
             }
             Step::Ended(totals) => {
                 self.processor
                     .read(totals.stored_bytes - stored_bytes_before);
                 self.processor.ended(file, totals);
-                self.finish_inflate_task(None, None);
+                self.finish_inflate_task(file, None, None);
             }
         }
         Ok(())
@@ -205,13 +200,14 @@ impl<W: FileProcessor> Pool<'_, W> {
     /// Ends a decompression task: queues the lines that it produced, and the file's reader if the file has more.
     fn finish_inflate_task(
         &self,
-        lines: Option<(usize, LineBatch)>,
-        inflater: Option<(usize, Inflater<Object>)>,
+        file: usize,
+        lines: Option<LineBatch>,
+        rest: Option<Inflater<Object>>,
     ) {
         let mut state = self.state();
         state.inflating_threads -= 1;
-        state.lines.extend(lines);
-        state.inflaters.extend(inflater);
+        state.lines.extend(lines.map(|it| (file, it)));
+        state.inflaters.extend(rest.map(|it| (file, it)));
         drop(state);
         self.task_available.notify_all();
     }

@@ -153,12 +153,8 @@ impl<'p> RepairFile<'p> {
                 return self.repair_if_unchanged(table, key, None, found);
             };
             if let Some(source) = inputs.table(position.export) {
-                return self.repair_if_unchanged(
-                    table,
-                    key,
-                    source.item(position)?.as_ref(),
-                    found,
-                );
+                let item = source.item(position)?;
+                return self.repair_if_unchanged(table, key, item.as_ref(), found);
             }
             pending.insert(position, found.copied());
             match pending.len() < PENDING_KEYS_MAX {

@@ -71,12 +71,9 @@ impl<'s, const N: usize> Scan<'s, N> {
             (0..export.files.len()).map(move |file| (export_index, file))
         });
         let mut files: Vec<(usize, usize)> = files.collect();
-        let size = |(export, file): &(usize, usize)| {
-            let export = exports.get(*export);
-            let file = export.and_then(|export| export.files.get(*file));
-            file.and_then(|file| file.listed.as_ref())
-                .map_or(0, |listed| listed.size)
-        };
+        let listed =
+            |export: usize, file: usize| exports.get(export)?.files.get(file)?.listed.as_ref();
+        let size = |(export, file): &(usize, usize)| listed(*export, *file).map_or(0, |it| it.size);
         files.sort_by_key(|file| (std::cmp::Reverse(size(file)), *file));
         progress_bar.set_length(files.iter().map(size).sum());
         let rules = exports.iter().map(|export| RecordRules {
@@ -185,21 +182,9 @@ impl<'s, const N: usize> Scan<'s, N> {
         for (first_type_code, kind) in totals.key_type_codes.iter().zip(kinds) {
             let Some(kind) = kind else { continue };
             let code = kind as u8 + 1;
-            let first = first_type_code.load(Ordering::Relaxed);
-            let first = if first == 0 {
-                match first_type_code.compare_exchange(
-                    0,
-                    code,
-                    Ordering::Relaxed,
-                    Ordering::Relaxed,
-                ) {
-                    Ok(_) => code,
-                    Err(first) => first,
-                }
-            } else {
-                first
-            };
-            if first != code {
+            let if_unset = |first| (first == 0).then_some(code);
+            let update = first_type_code.try_update(Ordering::Relaxed, Ordering::Relaxed, if_unset);
+            if let Some(first) = update.err().filter(|first| *first != code) {
                 let types = [KeyType::S, KeyType::N, KeyType::B];
                 let other = types
                     .into_iter()
@@ -329,15 +314,10 @@ impl<'s, const N: usize> FileProcessor for Scan<'s, N> {
             return;
         };
         if let Some(totals) = self.totals.get(export_index) {
-            totals
-                .records
-                .fetch_add(file_totals.lines, Ordering::Relaxed);
-            totals
-                .stored_bytes
-                .fetch_add(file_totals.stored_bytes, Ordering::Relaxed);
-            totals
-                .plain_bytes
-                .fetch_add(file_totals.plain_bytes, Ordering::Relaxed);
+            let add = |total: &AtomicU64, amount| total.fetch_add(amount, Ordering::Relaxed);
+            add(&totals.records, file_totals.lines);
+            add(&totals.stored_bytes, file_totals.stored_bytes);
+            add(&totals.plain_bytes, file_totals.plain_bytes);
         }
         let is_decompressed = file_totals.stored_bytes == file_totals.plain_bytes
             && is_decompressed(export, data_file);
@@ -350,7 +330,7 @@ impl<'s, const N: usize> FileProcessor for Scan<'s, N> {
             self.findings.unverified(&format!(
                 "data files of {} were decompressed, and their MD5s are those of the gzip files. Records and counts were \
                  checked, but a changed value would not show: verify the original files",
-                export.objects.shown(&export.folder)
+                export.location()
             ));
         }
         let is_empty_text = is_decompressed && file_totals.stored_bytes == 0;

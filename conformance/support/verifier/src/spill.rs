@@ -115,12 +115,8 @@ impl<const N: usize> Spill<N> {
                     for key_entries in entries
                         .chunk_by(|left, right| left.first_chunk::<16>() == right.first_chunk())
                     {
-                        visit(
-                            &key_entries
-                                .iter()
-                                .map(RecordDigests::from_bytes)
-                                .collect::<Vec<_>>(),
-                        )?;
+                        let records = key_entries.iter().map(RecordDigests::from_bytes);
+                        visit(&Vec::from_iter(records))?;
                     }
                 }
             }
@@ -147,14 +143,10 @@ impl<const N: usize> Spill<N> {
         drop(partition);
         if let Some(mut file) = file {
             file.seek(SeekFrom::Start(0))?;
-            let mut buffer = vec![0; N * 1024];
-            loop {
-                let filled = fill(&mut file, &mut buffer)?;
-                let (entries, _) = buffer.get(..filled).unwrap_or_default().as_chunks::<N>();
-                if entries.is_empty() {
-                    break;
-                }
-                visit_batch(entries)?;
+            let (mut buffer, batch_bytes) = (Vec::with_capacity(N * 1024), N as u64 * 1024);
+            while (&file).take(batch_bytes).read_to_end(&mut buffer)? >= N {
+                visit_batch(buffer.as_chunks::<N>().0)?;
+                buffer.clear();
             }
         }
         visit_batch(memory.as_chunks::<N>().0)
@@ -231,18 +223,6 @@ pub enum PartitionContent<const N: usize> {
 /// An unnamed file in `folder`, by default in the system's temporary folder.
 pub(crate) fn temporary_file(folder: Option<&Path>) -> Result<File, SpillError> {
     Ok(folder.map_or_else(tempfile::tempfile, tempfile::tempfile_in)?)
-}
-
-/// Reads until the buffer is full or the file ends. Returns the number of bytes read.
-fn fill(file: &mut File, buffer: &mut [u8]) -> io::Result<usize> {
-    let mut filled = 0;
-    while let Some(rest) = buffer.get_mut(filled..).filter(|rest| !rest.is_empty()) {
-        match file.read(rest)? {
-            0 => break,
-            read => filled += read,
-        }
-    }
-    Ok(filled)
 }
 
 /// One thread's buffered writer to a [`Spill`].

@@ -113,16 +113,8 @@ pub async fn send(
     send_within(PATIENCE, target, operation, body).await
 }
 
-/// Like [`send`], for a request that the work can do without. It is retried only for seconds.
-pub(crate) async fn send_briefly(
-    target: &dyn Target,
-    operation: &str,
-    body: &Value,
-) -> Result<RawAnswer, CommandError> {
-    send_within(Duration::ZERO, target, operation, body).await
-}
-
-async fn send_within(
+/// Like [`send`]. Without `patience`, the request is retried only for seconds.
+pub(crate) async fn send_within(
     patience: Duration,
     target: &dyn Target,
     operation: &str,
@@ -174,21 +166,10 @@ impl TableScan {
     ) -> Result<Self, CommandError> {
         // The endpoint may be wrong, so the first request is not repeated for long.
         let request = json!({ "TableName": name });
-        let body = read(
-            Duration::ZERO,
-            target.as_ref(),
-            name,
-            "DescribeTable",
-            &request,
-        )
-        .await?;
+        let body = read(Duration::ZERO, &*target, name, "DescribeTable", &request).await?;
         let response: Value = serde_json::from_slice(&body).unwrap_or_default();
-        Self::of(
-            target,
-            name,
-            response.get("Table").unwrap_or(&Value::Null),
-            segments,
-        )
+        let description = response.get("Table").unwrap_or(&Value::Null);
+        Self::of(target, name, description, segments)
     }
 
     /// Like [`Self::open`], for a table whose description is known.
@@ -239,14 +220,7 @@ impl TableScan {
             item: Option<WireItem>,
         }
         let request = json!({ "TableName": self.name, "Key": key, "ConsistentRead": true });
-        let body = read(
-            PATIENCE,
-            self.target.as_ref(),
-            &self.name,
-            "GetItem",
-            &request,
-        )
-        .await?;
+        let body = read(PATIENCE, &*self.target, &self.name, "GetItem", &request).await?;
         let output = serde_json::from_slice::<Output>(&body).ok();
         let item = output.and_then(|output| output.item.map(item_from_wire).transpose().ok());
         item.ok_or_else(|| invalid_response(&self.name, "an invalid item"))
@@ -312,38 +286,28 @@ impl Segment<'_> {
         &self,
         mut visit: impl FnMut(&JsonItem<'_>) -> Result<(), CommandError>,
     ) -> Result<(), CommandError> {
-        let TableScan {
-            target,
-            name,
-            observer,
-            units_per_s,
-            ..
-        } = self.scan;
+        let (scan, name) = (self.scan, &self.scan.name);
         let (mut cursors, mut cursor) = (Cursors::default(), None);
         // With a rate limit, start with one item per page; `pace` sizes the later pages.
-        let mut limit = units_per_s.map(|_| 1);
+        let mut limit = scan.units_per_s.map(|_| 1);
         loop {
             let request = self.request(cursor, limit);
-            let body = self.cancel.block_on(
-                self.runtime,
-                read(PATIENCE, target.as_ref(), name, "Scan", &request),
-            )??;
+            let reading = read(PATIENCE, &*scan.target, name, "Scan", &request);
+            let body = self.cancel.block_on(self.runtime, reading)??;
             let page = Page::read(&body, |item| {
-                observer.iter().for_each(|observer| observer(item));
+                scan.observer.iter().for_each(|observer| observer(item));
                 visit(item)
             })?;
             let page =
                 page.ok_or_else(|| invalid_response(name, "an invalid Scan page or item"))?;
-            self.scan
-                .items_read
-                .fetch_add(page.items, Ordering::Relaxed);
+            scan.items_read.fetch_add(page.items, Ordering::Relaxed);
             let Some(next) = &page.last_evaluated_key else {
                 return Ok(());
             };
             cursors
                 .advance(next)
                 .map_err(|error| invalid_response(name, &error.to_string()))?;
-            if let Some(rate) = units_per_s {
+            if let Some(rate) = scan.units_per_s {
                 limit = Some(self.pace(f64::from(rate.get()), &page, body.len())?);
             }
             cursor = page.last_evaluated_key;

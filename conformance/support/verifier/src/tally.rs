@@ -84,12 +84,8 @@ impl Tally {
                 false => &mut *self,
             };
             // The digest of the key only orders the examples, so that of the item serves as well.
-            let record = RecordDigests {
-                key: Digest::of(item),
-                spot,
-                old: None,
-                new: None,
-            };
+            let digest = Digest::of(item);
+            let record = RecordDigests::of_item(digest, spot, digest);
             tally.add(Some(&record), None, examples_max);
             Ok(())
         })

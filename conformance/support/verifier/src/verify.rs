@@ -304,7 +304,7 @@ pub fn check_manifests(
         if let Some(bare) = inputs.exports.iter().find(|export| export.is_bare()) {
             return Err(CommandError(format!(
                 "{} lacks DynamoDB's manifests; give an intact export",
-                bare.objects.shown(&bare.folder)
+                bare.location()
             )));
         }
         periods::sort_and_choose_comparison(&mut inputs, options.against.is_some(), &findings)?;
@@ -325,15 +325,10 @@ pub fn check_manifests(
 /// The failing (not `sound`) report for the case that some export's manifests are unusable.
 fn unreadable_report(locations: Vec<String>, key: Option<&KeyNames>, findings: Findings) -> Report {
     let (finding_counts, findings) = findings.finish();
+    let unread = |place| ExportReport { place, read: None };
     Report {
         sound: false,
-        exports: locations
-            .into_iter()
-            .map(|location| ExportReport {
-                place: location,
-                read: None,
-            })
-            .collect(),
+        exports: locations.into_iter().map(unread).collect(),
         key: key.map(|key| key.iter().map(str::to_owned).collect()),
         finding_counts,
         findings,

@@ -79,9 +79,6 @@ impl Differences {
     /// Counts a difference that overlapping periods may explain.
     pub(super) fn add_undecided(&mut self, difference: KeyDifference) {
         self.undecided += 1;
-        self.undecided_first = Some(
-            self.undecided_first
-                .map_or(difference, |first| first.min(difference)),
-        );
+        self.undecided_first = self.undecided_first.into_iter().chain([difference]).min();
     }
 }

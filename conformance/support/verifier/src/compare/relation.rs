@@ -52,13 +52,12 @@ impl Relation {
         match (first.kind.is_incremental(), last.kind.is_incremental()) {
             (false, false) => Ok(Self::LaterFull),
             (true, true) => {
-                let has_new_image_only = |export: &Export| {
-                    matches!(export.kind, ExportKind::Incremental { view: View::NewImage, .. })
-                };
-                Ok(Self::Composed(if exports.iter().any(has_new_image_only) || overlap::classify_periods(&ComparedInputs::of(exports).kinds()).contains(&Continuity::Overlapping) {
-                    View::NewImage
-                } else {
-                    View::NewAndOldImages
+                let periods = overlap::classify_periods(&ComparedInputs::of(exports).kinds());
+                let lacks_old_images = exports.iter().any(Export::has_only_new_images)
+                    || periods.contains(&Continuity::Overlapping);
+                Ok(Self::Composed(match lacks_old_images {
+                    true => View::NewImage,
+                    false => View::NewAndOldImages,
                 }))
             }
             (false, true) => Err(
@@ -92,10 +91,10 @@ impl Relation {
                 side,
             })
         };
-        let record = |input_index: usize| {
-            let record = records.iter();
-            let mut record = record.filter(|entry| usize::from(entry.spot.export) == input_index);
-            record.next()
+        let record = |index: usize| {
+            records
+                .iter()
+                .find(|it| usize::from(it.spot.export) == index)
         };
         let change = |input_index: usize| {
             record(input_index).map(|entry| ImageChange {

@@ -59,20 +59,19 @@ pub fn change(table: &str, key: &Value, expected: Option<&Item>, found: &Item) -
     let sections = [("SET", set), ("REMOVE", remove)].into_iter();
     let sections = sections.filter(|(_, actions)| !actions.is_empty());
     let sections = sections.map(|(word, actions)| format!("{word} {}", actions.join(",")));
-    let mut request = Map::from_iter([
-        ("TableName".to_owned(), table.into()),
-        ("Key".to_owned(), key.clone()),
-        (
-            "ConditionExpression".to_owned(),
-            conditions.join(" AND ").into(),
-        ),
-        ("ExpressionAttributeNames".to_owned(), names.into()),
-        ("ExpressionAttributeValues".to_owned(), values.into()),
-    ]);
+    let mut request = json!({
+        "TableName": table,
+        "Key": key,
+        "ConditionExpression": conditions.join(" AND "),
+        "ExpressionAttributeNames": names,
+        "ExpressionAttributeValues": values,
+    });
     if expected.is_none() {
         return Some(json!({ "Delete": request }));
     }
     let update = Vec::from_iter(sections).join(" ");
-    request.insert("UpdateExpression".to_owned(), update.into());
+    request
+        .as_object_mut()?
+        .insert("UpdateExpression".to_owned(), update.into());
     Some(json!({ "Update": request }))
 }

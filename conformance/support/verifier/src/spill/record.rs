@@ -36,6 +36,16 @@ const HAS_OLD: u8 = 1;
 const HAS_NEW: u8 = 2;
 
 impl RecordDigests {
+    /// The digests of a record that holds one whole item.
+    pub(crate) fn of_item(key: Digest, spot: RecordPosition, item: Digest) -> Self {
+        let (old, new) = (None, Some(item));
+        Self {
+            key,
+            spot,
+            old,
+            new,
+        }
+    }
     /// Encodes the record so that byte order is key order, then position order. Image digests are included if `N` allows.
     pub fn to_bytes<const N: usize>(self) -> [u8; N] {
         let flags = if self.old.is_some() { HAS_OLD } else { 0 }

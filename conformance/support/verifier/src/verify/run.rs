@@ -45,12 +45,7 @@ impl Run<'_> {
         spill: &Spill<N>,
     ) -> Result<Vec<ExportReport>, CommandError> {
         let projected = self.find_projected_exports()?;
-        let Self {
-            options,
-            extras,
-            inputs,
-            ..
-        } = &*self;
+        let (options, extras, inputs) = (self.options, self.extras, &self.inputs);
         let mut scan = Scan::new(
             &inputs.exports,
             self.key.as_ref(),
@@ -82,8 +77,7 @@ impl Run<'_> {
             .iter()
             .zip(scan.totals())
             .map(|(export, totals)| ExportReport {
-                // The export's location, formatted for display.
-                place: export.objects.shown(&export.folder),
+                place: export.location(),
                 read: Some(ExportRead {
                     export_arn: export.summary.export_arn.clone(),
                     kind: if export.is_bare() {
@@ -106,13 +100,8 @@ impl Run<'_> {
                 records: table.scan.items_read.load(Ordering::Relaxed),
                 ..ExportRead::default()
             };
-            reports.insert(
-                usize::from(input_index),
-                ExportReport {
-                    place: table.scan.location(),
-                    read: Some(read),
-                },
-            );
+            let (place, read) = (table.scan.location(), Some(read));
+            reports.insert(usize::from(input_index), ExportReport { place, read });
         }
         if let Some(folder) = saved_results_folder {
             let shard_results = ShardResults {
@@ -203,12 +192,8 @@ impl Run<'_> {
             Some(relation) => Some(self.comparison(relation, &differences)?),
             None => None,
         };
-        let has_full_export = self
-            .inputs
-            .exports
-            .iter()
-            .any(|export| !export.kind.is_incremental());
-        if self.key.is_none() && has_full_export && self.options.key.is_none() {
+
+        if self.key.is_none() && self.inputs.has_full_export() && self.options.key.is_none() {
             self.notes.push(
                 "a full export does not contain its key: give it by --key HASH[,RANGE] to find keys that occur twice, and \
                  to distinguish changed items from new ones"
@@ -273,7 +258,7 @@ impl Run<'_> {
         };
         let names = key.iter().collect::<Vec<_>>().join(",");
         for (export_index, export) in self.inputs.exports.iter().enumerate() {
-            let location = export.objects.shown(&export.folder);
+            let location = export.location();
             if !keys::is_projected(export, &key)? {
                 continue;
             }
@@ -285,18 +270,13 @@ impl Run<'_> {
                 self.findings.note(cause);
                 continue;
             }
-            if self.inputs.tables().next().is_some() {
+            if self.inputs.has_table() {
                 return Err(CommandError(format!(
                     "{cause}; compare the table with an export that has its key"
                 )));
             }
             self.key = None;
-            let consequence = if !self
-                .inputs
-                .exports
-                .iter()
-                .any(|export| export.kind.is_incremental())
-            {
+            let consequence = if !self.inputs.has_incremental_export() {
                 "keys that occur twice cannot be found; correct --key or leave it out"
             } else {
                 self.relation = None;
@@ -310,12 +290,8 @@ impl Run<'_> {
     /// Adds a note to the report for each kind of item that the comparison could neither accept nor report as a difference.
     /// Uncompared and undecided items also keep the verification from passing; repeated items do not.
     fn note_undecided(&self, differences: &Differences) -> Result<(), CommandError> {
-        let Differences {
-            repeated,
-            uncompared,
-            undecided,
-            ..
-        } = *differences;
+        let (repeated, uncompared) = (differences.repeated, differences.uncompared);
+        let undecided = differences.undecided;
         if repeated > 0 {
             self.findings.note(format!(
                 "items that equal an earlier one: {repeated}. That is right only if a ProjectionExpression left out the key; \
