@@ -122,15 +122,12 @@ impl Corpus {
         }
         for (path, text) in source.files("records")? {
             let file: RecordFile = parse_json(&path, &text)?;
-            let conflicts = file.conflicts.into_iter();
-            corpus
-                .conflicts
-                .extend(conflicts.map(|conflict| (conflict.id.clone(), conflict)));
-            corpus.records.extend(
-                file.records
-                    .into_iter()
-                    .map(|record| (record.id.clone(), record)),
-            );
+            for conflict in file.conflicts {
+                corpus.conflicts.insert(conflict.id.clone(), conflict);
+            }
+            for record in file.records {
+                corpus.records.insert(record.id.clone(), record);
+            }
         }
         (corpus.cases, corpus.unloaded) = load_cases(source, is_selected)?;
         Ok(corpus)
@@ -190,12 +187,8 @@ fn load_cases(
         let summaries = index.take(&path, &text);
         let is_indexed = summaries.is_some();
         let is_needed = !is_indexed || summaries.iter().flatten().any(|it| is_selected(&it.id));
-        unloaded.extend(
-            summaries
-                .into_iter()
-                .flatten()
-                .filter(|it| !is_selected(&it.id)),
-        );
+        let summaries = summaries.into_iter().flatten();
+        unloaded.extend(summaries.filter(|it| !is_selected(&it.id)));
         if !is_needed {
             continue;
         }
@@ -205,11 +198,8 @@ fn load_cases(
             false => load::Validation::Full,
         };
         let is_wanted = |id: &str| !is_indexed || is_selected(id);
-        let id = path
-            .trim_start_matches("cases/")
-            .trim_end_matches(".json")
-            .to_owned();
-        match load::read(&id, &source.display(&path), &text, validation, &is_wanted) {
+        let id = path.trim_start_matches("cases/").trim_end_matches(".json");
+        match load::read(id, &source.display(&path), &text, validation, &is_wanted) {
             Ok(parsed) => cases.extend(parsed),
             Err(error) => errors.push(*error),
         }

@@ -345,17 +345,10 @@ impl Expectations {
 
 /// A one-line reason that is the same in every run.
 fn stable_reason(run: &CaseResult, prefix: &str) -> String {
-    let text = match (&run.failure, &run.reason) {
-        (Some(failure), _) => {
-            let first = failure
-                .first()
-                .map(|it| (words::step(it), words::difference(it)));
-            first
-                .map(|(step, it)| format!("{step}: {it}"))
-                .unwrap_or_default()
-        }
-        (None, Some(reason)) => reason.clone(),
-        (None, None) => String::new(),
+    let text = match run.failure.as_ref().map(Findings::first) {
+        Some(Some(it)) => format!("{}: {}", words::step(it), words::difference(it)),
+        Some(None) => String::new(),
+        None => run.reason.clone().unwrap_or_default(),
     };
     crate::pattern::difference::shortened(&without_run_prefix(&text, prefix), 300)
 }

@@ -59,7 +59,7 @@ pub(super) fn expand(
     for (position, spec) in listed.iter().enumerate() {
         let at = format!("/datasets/{position}");
         let mut spec = spec.clone();
-        let [quick, replaced] = [QUICK, REPLACES].map(|it| spec.as_object_mut()?.remove(it));
+        let [quick, replaced] = [QUICK, REPLACES].map(|it| spec.unset(it));
         let is_quick: bool =
             deserialize_at(&format!("{at}/{QUICK}"), quick.unwrap_or(json!(true)))?;
         let dataset =
@@ -77,11 +77,11 @@ pub(super) fn expand(
         if let Some(Value::String(title)) = case.get_mut("title") {
             *title = format!("{title}: {}", dataset.kind().description());
         }
-        if let (false, Some(fields)) = (is_quick, case.as_object_mut()) {
-            fields.insert(QUICK.to_owned(), json!(false));
+        if !is_quick {
+            case.set(QUICK, false);
         }
-        if let Some((ids, fields)) = replaced.zip(case.as_object_mut()) {
-            fields.insert(REPLACES.to_owned(), ids);
+        if let Some(ids) = replaced {
+            case.set(REPLACES, ids);
         }
         cases.push((format!("-{kind}"), case));
     }

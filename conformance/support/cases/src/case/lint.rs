@@ -68,19 +68,14 @@ pub fn cases(corpus: &Corpus) -> Vec<Finding> {
 /// Finds observable clauses that have neither a case nor a stated exemption, in the groups marked as fully covered.
 pub fn open_clauses(corpus: &Corpus) -> Vec<Finding> {
     let cited = BTreeSet::from_iter(corpus.cases.iter().flat_map(|it| &it.clauses));
-    corpus
-        .clauses
-        .values()
-        .filter(|clause| corpus.complete.contains(&clause.group))
-        .filter(|clause| {
-            clause.observable() && clause.no_case.is_none() && !cited.contains(&clause.id)
-        })
-        .map(|clause| {
-            Finding::new(
-                &clause.id,
-                format!("has no case and no reason why: {}", clause.statement),
-            )
-        })
+    let open = corpus.clauses.values().filter(|it| {
+        corpus.complete.contains(&it.group)
+            && it.observable()
+            && it.no_case.is_none()
+            && !cited.contains(&it.id)
+    });
+    let text = |statement| format!("has no case and no reason why: {statement}");
+    open.map(|it| Finding::new(&it.id, text(&it.statement)))
         .collect()
 }
 

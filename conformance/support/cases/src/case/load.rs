@@ -122,22 +122,13 @@ fn deserialize_case(value: &Value) -> Result<Case, Problem> {
         deserialize_at::<Found>(&format!("/{FOUND}"), found)?;
     }
     super::stories::check_fields(fields)?;
-    let steps = match fields.get("steps") {
-        Some(Value::Array(steps)) => steps,
-        Some(_) => {
-            return Err(Problem::new(
-                "/steps",
-                "`steps` is a list",
-                "write the steps in order",
-            ));
-        }
-        None => {
-            return Err(Problem::new(
-                "",
-                "this case has no `steps`",
-                "say what is done and expected",
-            ));
-        }
+    let Some(steps) = fields.get("steps") else {
+        let help = "say what is done and expected";
+        return Err(Problem::new("", "this case has no `steps`", help));
+    };
+    let Value::Array(steps) = steps else {
+        let help = "write the steps in order";
+        return Err(Problem::new("/steps", "`steps` is a list", help));
     };
     // Steps are read one by one, so that an error can point into them. The other fields are read from the source.
     let others = [

@@ -21,9 +21,7 @@ pub fn text() -> String {
     super::expressions::add_to_schema(&mut schema);
     // Adds the `version` field of the file format.
     lookback_files::describe(schema.ensure_object(), load::VERSION);
-    let mut text = serde_json::to_string_pretty(&schema).unwrap_or_default();
-    text.push('\n');
-    text
+    serde_json::to_string_pretty(&schema).unwrap_or_default() + "\n"
 }
 
 pub(super) fn add_field(schema: &mut schemars::Schema, name: &str, field: Value) {

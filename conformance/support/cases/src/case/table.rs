@@ -4,6 +4,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
+use crate::json::Json;
+
 /// A table that is created under a name of its own for each run.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -51,14 +53,15 @@ impl TableSpec {
             definitions.push(json!({ "AttributeName": attribute, "AttributeType": kind }));
             schema.push(json!({ "AttributeName": attribute, "KeyType": role }));
         }
-        let mut body = Map::new();
-        body.insert("TableName".to_owned(), json!(name));
-        body.insert("AttributeDefinitions".to_owned(), json!(definitions));
-        body.insert("KeySchema".to_owned(), json!(schema));
-        body.insert("BillingMode".to_owned(), json!("PAY_PER_REQUEST"));
+        let mut body = json!({
+            "TableName": name,
+            "AttributeDefinitions": definitions,
+            "KeySchema": schema,
+            "BillingMode": "PAY_PER_REQUEST",
+        });
         for (field, value) in &self.with {
-            body.insert(field.clone(), value.clone());
+            body.set(field, value.clone());
         }
-        Value::Object(body)
+        body
     }
 }

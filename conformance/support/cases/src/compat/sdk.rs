@@ -41,8 +41,7 @@ impl Exchange {
 
     /// Takes the response, if one arrived.
     pub fn take(&self) -> Option<RawAnswer> {
-        let mut answer = lock(&self.answer);
-        answer.take()
+        lock(&self.answer).take()
     }
 
     fn apply_headers(&self, http: &mut HttpRequest) -> Result<(), BoxError> {

@@ -85,14 +85,8 @@ impl Source {
     pub fn file(&self, path: &str) -> Result<Option<String>, CorpusError> {
         match self {
             Self::BuiltIn => Ok(built_in(path).and_then(|mut files| files.remove(path))),
-            Self::Folder(root) => {
-                let path = root.join(path);
-                if path.is_file() {
-                    read(&path).map(Some)
-                } else {
-                    Ok(None)
-                }
-            }
+            Self::Folder(root) if root.join(path).is_file() => read(&root.join(path)).map(Some),
+            Self::Folder(_) => Ok(None),
         }
     }
 

@@ -136,10 +136,6 @@ impl Rules {
 
     /// Why a verdict other than a pass was expected.
     pub fn reason(&self, id: &str) -> Option<&str> {
-        let known = self
-            .expectations
-            .as_ref()
-            .and_then(|file| file.expectations.get(id))?;
-        Some(&known.reason)
+        Some(&self.expectations.as_ref()?.expectations.get(id)?.reason)
     }
 }

@@ -2,6 +2,9 @@
 
 use std::sync::LazyLock;
 
+use serde::Deserialize;
+use serde_json::Value;
+
 const TEXT: &str = include_str!("../../../../../corpus/api/fields.txt");
 
 #[allow(
@@ -11,7 +14,8 @@ const TEXT: &str = include_str!("../../../../../corpus/api/fields.txt");
 static SECTIONS: LazyLock<Vec<Section>> =
     LazyLock::new(|| parse(TEXT).expect("corpus/api/fields.txt is valid"));
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
 pub(super) enum Class {
     Equal,
     Count,
@@ -32,7 +36,8 @@ pub(super) enum Class {
 }
 
 /// When a field has to be there, and when it must not.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
 pub(super) enum Presence {
     Optional,
     Required,
@@ -85,6 +90,7 @@ pub(super) fn sections_of(name: &str) -> impl Iterator<Item = (&'static Section,
 
 fn parse(text: &'static str) -> Result<Vec<Section>, &'static str> {
     let mut sections = Vec::new();
+    let split_root = |it: &'static str| it.split_once('/').unwrap_or((it, ""));
     for line in text
         .lines()
         .filter(|it| !it.is_empty() && !it.starts_with('#'))
@@ -92,11 +98,7 @@ fn parse(text: &'static str) -> Result<Vec<Section>, &'static str> {
         match *Vec::from_iter(line.split_whitespace()) {
             ["@", subject, ref roots @ ..] => sections.push(Section {
                 subject,
-                roots: Vec::from_iter(
-                    roots
-                        .iter()
-                        .map(|it| it.split_once('/').unwrap_or((it, ""))),
-                ),
+                roots: roots.iter().copied().map(split_root).collect(),
                 rows: Vec::new(),
             }),
             ref words => (sections.last_mut().ok_or(line)?.rows).push(row(words).ok_or(line)?),
@@ -111,38 +113,10 @@ fn row(words: &[&'static str]) -> Option<Row> {
         [path, class, presence, clause] => (path, class, presence, clause),
         _ => return None,
     };
-    let class = match class {
-        "equal" => Class::Equal,
-        "count" => Class::Count,
-        "status" => Class::Status,
-        "key" => Class::Key,
-        "entries" => Class::Entries,
-        "arn" => Class::Arn,
-        "id" => Class::Id,
-        "kept" => Class::Kept,
-        "lines" => Class::Lines,
-        "file" => Class::File,
-        "items" => Class::Items,
-        "statistic" => Class::Statistic,
-        "time" => Class::Time,
-        "near" => Class::Near,
-        "write" => Class::Write,
-        "unspecified" => Class::Unspecified,
-        _ => return None,
-    };
-    let presence = match presence {
-        "optional" => Presence::Optional,
-        "required" => Presence::Required,
-        "exact" => Presence::Exact,
-        "active" => Presence::Active,
-        "staged" => Presence::Staged,
-        "settled" => Presence::Settled,
-        _ => return None,
-    };
     Some(Row {
         path,
-        class,
-        presence,
+        class: Class::deserialize(Value::from(class)).ok()?,
+        presence: Presence::deserialize(Value::from(presence)).ok()?,
         clause,
     })
 }

@@ -203,12 +203,8 @@ impl Walk<'_> {
             }
             (Some(model), None) => {
                 if let Some(row) = self.demanding(model, false) {
-                    self.report(
-                        row,
-                        "lacks",
-                        Wrong::new("a value", json!({ "$any": true })),
-                        None,
-                    );
+                    let wrong = Wrong::new("a value", json!({ "$any": true }));
+                    self.report(row, "lacks", wrong, None);
                 }
             }
             (None, Some(shown)) => {
@@ -333,13 +329,9 @@ impl Walk<'_> {
             pattern,
             variables: [self.variables.clone(), wrong.variables].concat(),
         };
-        self.found.push(finding(
-            &self.pointer(),
-            clause,
-            wrong.wanted,
-            Got::of(shown),
-            assertion,
-        ));
+        let (pointer, got) = (self.pointer(), Got::of(shown));
+        self.found
+            .push(finding(&pointer, clause, wrong.wanted, got, assertion));
     }
 }
 

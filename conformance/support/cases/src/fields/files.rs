@@ -27,12 +27,7 @@ pub fn times_of(summary: Option<&Value>) -> Value {
 
 fn with_seconds(summary: &Value) -> Value {
     let mut converted = summary.clone();
-    for (name, value) in summary
-        .as_object()
-        .into_iter()
-        .flatten()
-        .filter(|it| it.0.ends_with("Time"))
-    {
+    for (name, value) in summary.fields("").filter(|it| it.0.ends_with("Time")) {
         // A number is no time of a manifest (EXPORT-FORMAT-016).
         let as_text = value.is_number().then(|| value.to_string().into());
         if let Some(time) = times_of(Some(summary)).get(name).cloned().or(as_text) {
@@ -45,10 +40,10 @@ fn with_seconds(summary: &Value) -> Value {
 /// What the runner has found wrong between the manifests and the objects that they describe.
 fn of_objects(step: usize, document: &Value) -> Vec<Finding> {
     let mut found = Vec::new();
-    let mut report = |title: String, clause, wanted: &str, got, pointer: &str, pattern| {
+    let mut report = |title: &str, clause, wanted: &str, got, pointer: &str, pattern| {
         let assertion = Assertion {
-            topic: title.clone(),
-            title,
+            topic: title.to_owned(),
+            title: title.to_owned(),
             step,
             is_of_files: true,
             pattern,
@@ -56,16 +51,10 @@ fn of_objects(step: usize, document: &Value) -> Vec<Finding> {
         };
         found.push(finding(pointer, clause, wanted.to_owned(), got, assertion));
     };
-    if document.get("files").is_none_or(Value::is_null) {
+    if !document.has("files") {
         let pattern = json!({ "files": { "$type": "array" } });
-        report(
-            format!("an export lacks {FILES}"),
-            "EXPORT-FORMAT-002",
-            "the file",
-            Got::Nothing,
-            "/files",
-            pattern,
-        );
+        let (title, clause) = (format!("an export lacks {FILES}"), "EXPORT-FORMAT-002");
+        report(&title, clause, "the file", Got::Nothing, "/files", pattern);
     }
     for (section, _) in sections_of(FILES) {
         for (field, kind) in [
@@ -84,30 +73,16 @@ fn of_objects(step: usize, document: &Value) -> Vec<Finding> {
                     Got::of(entry.and_then(|it| it.get(field))),
                 );
                 let pattern = json!({ "wrong": { kind: [] } });
-                report(
-                    format!("{FILES} has a wrong {field}"),
-                    row.clause,
-                    &wanted,
-                    got,
-                    &pointer,
-                    pattern,
-                );
+                let title = format!("{FILES} has a wrong {field}");
+                report(&title, row.clause, &wanted, got, &pointer, pattern);
             }
         }
     }
     if let [first, ..] = document.list("/wrong/checksums") {
-        let (title, pattern) = (
-            "a manifest has no file with its MD5",
-            json!({ "wrong": { "checksums": [] } }),
-        );
-        report(
-            title.to_owned(),
-            "EXPORT-FORMAT-018",
-            "the MD5 in base64",
-            Got::of(Some(first)),
-            "/wrong/checksums",
-            pattern,
-        );
+        let (title, clause) = ("a manifest has no file with its MD5", "EXPORT-FORMAT-018");
+        let (wanted, got) = ("the MD5 in base64", Got::of(Some(first)));
+        let pattern = json!({ "wrong": { "checksums": [] } });
+        report(title, clause, wanted, got, "/wrong/checksums", pattern);
     }
     found
 }

@@ -53,7 +53,7 @@ impl Shadow {
         self.settle().await;
         let now_s = self.note_time(env).await?;
         let call = Call::new(operation, input, step, now_s);
-        let took_s = self.started.elapsed().as_secs_f64();
+        let took_s = self.started.map_or(0.0, |it| it.elapsed().as_secs_f64());
         self.memory.latency_s = self.memory.latency_s.max(took_s);
         // The model's clock is at the request, because it is the lower bound of a time.
         self.advance(now_s - took_s).await.ok_or(UnknownToModel)?;

@@ -51,6 +51,7 @@ pub(super) struct Copy {
     pub(super) open: Vec<&'static str>,
 }
 
+#[derive(Default)]
 pub struct Shadow {
     prefix: String,
     /// Made after the first CreateTable, whose response says in which account and region it has to be.
@@ -60,7 +61,7 @@ pub struct Shadow {
     pub(super) memory: Memory,
     pub(super) writes: Writes,
     unsettled: Option<Unsettled>,
-    pub(super) started: Instant,
+    pub(super) started: Option<Instant>,
     pub(super) stale_tables: BTreeSet<String>,
     pub(super) copies: BTreeMap<String, Copy>,
     /// When each table was last updated.
@@ -102,10 +103,8 @@ pub(super) fn source_table(input: &Value) -> Option<&str> {
 
 /// The only field of a response.
 pub(super) fn description(response: &Value) -> &Value {
-    let mut fields = response.as_object().into_iter().flatten();
-    fields
-        .find(|it| arn_of(it.1).is_some())
-        .map_or(&Value::Null, |it| it.1)
+    let field = response.fields("").find(|it| arn_of(it.1).is_some());
+    field.map_or(&Value::Null, |it| it.1)
 }
 
 async fn described_arn(env: Env<'_>, input: &Value) -> Option<String> {
@@ -142,23 +141,9 @@ impl Shadow {
         is_wanted.then(|| {
             Box::new(Self {
                 prefix: prefix.to_owned(),
-                model: None,
-                objects: BTreeMap::new(),
-                memory: Memory::default(),
                 writes: Writes::of(env.program),
-                unsettled: None,
-                started: Instant::now(),
-                stale_tables: BTreeSet::new(),
-                copies: BTreeMap::new(),
-                updated_s: BTreeMap::new(),
-                open_windows: BTreeSet::new(),
-                reconfigured_s: BTreeMap::new(),
-                early_backups: BTreeSet::new(),
-                system_backups: BTreeSet::new(),
-                deleted: BTreeSet::new(),
-                flaws: Vec::new(),
-                reported: BTreeSet::new(),
-                is_disturbed: false,
+                started: Some(Instant::now()),
+                ..Self::default()
             })
         })
     }
@@ -182,7 +167,7 @@ impl Shadow {
 
     /// Takes a request before it is sent.
     pub async fn note_request(&mut self, env: Env<'_>, request: &Request) {
-        (self.started, self.is_disturbed) = (Instant::now(), false);
+        (self.started, self.is_disturbed) = (Some(Instant::now()), false);
         if request.caller != Caller::Own || Access::of(&request.operation) != Access::Change {
             return;
         }

@@ -67,9 +67,7 @@ impl CaseAnalysis {
         let reason = run.reason.as_deref().unwrap_or_default();
         // An unspecified case ends at the first response that it does not expect. Its reason then names that step and mismatch
         // after "; recorded at ".
-        let first_mismatch = reason
-            .split_once("; recorded at ")
-            .map(|(_, first_mismatch)| first_mismatch);
+        let first_mismatch = reason.split_once("; recorded at ").map(|it| it.1);
         let last_step = format!("steps/{} ", case.steps.len().saturating_sub(1));
         if run.verdict == Verdict::Unspecified
             && !run.is_not_shown()
@@ -79,11 +77,8 @@ impl CaseAnalysis {
                 .observed
                 .iter()
                 .map(|it| format!("{}: {}", it.step, it.answer));
-            analysis.unspecified_case_answers = answers
-                .chain(
-                    [first_mismatch.map_or_else(|| format!("question: {reason}"), str::to_owned)],
-                )
-                .collect();
+            let last = first_mismatch.map_or_else(|| format!("question: {reason}"), str::to_owned);
+            analysis.unspecified_case_answers = answers.chain([last]).collect();
         } else if case.unspecified.is_some() {
             analysis.early_stop_reason = Some(first_mismatch.unwrap_or(reason).to_owned());
         }
@@ -165,14 +160,11 @@ fn flatten(path: &str, value: &Value, fields: &mut ValuesByPath) {
         }
         _ => {
             let is_volatile = VOLATILE_FIELD_SUFFIXES.iter().any(|it| path.ends_with(it));
-            fields
-                .entry(path.to_owned())
-                .or_default()
-                .insert(if is_volatile {
-                    "a value".to_owned()
-                } else {
-                    value.to_string()
-                });
+            let text = match is_volatile {
+                true => "a value".to_owned(),
+                false => value.to_string(),
+            };
+            fields.entry(path.to_owned()).or_default().insert(text);
         }
     }
 }
@@ -204,29 +196,19 @@ fn differences(request: &Sent, service: &Received, model: &Received) -> Vec<Stri
     let [found, expected] = [service, model].map(|answer| {
         let mut fields = ValuesByPath::new();
         if !is_large(answer) {
-            flatten(
-                "",
-                &serde_json::from_slice(answer.body.bytes()).unwrap_or_default(),
-                &mut fields,
-            );
+            let body = serde_json::from_slice(answer.body.bytes()).unwrap_or_default();
+            flatten("", &body, &mut fields);
         }
         fields
     });
     if service.status != model.status {
-        let status_and_error = |answer: &Received, fields: &ValuesByPath| {
-            format!(
-                "HTTP {}{}",
-                answer.status,
-                fields
-                    .get("/__type")
-                    .map_or_else(String::new, |it| format!(" {}", format_masked(Some(it))))
-            )
-        };
-        return vec![line(
-            "",
-            &status_and_error(service, &found),
-            &status_and_error(model, &expected),
-        )];
+        let [service, model] = [(service, &found), (model, &expected)].map(|(answer, fields)| {
+            match fields.get("/__type") {
+                None => format!("HTTP {}", answer.status),
+                error => format!("HTTP {} {}", answer.status, format_masked(error)),
+            }
+        });
+        return vec![line("", &service, &model)];
     }
     // Listings include other cases' resources, and pages may end anywhere.
     let is_page = request.operation.starts_with("List")
@@ -252,10 +234,7 @@ fn differences(request: &Sent, service: &Received, model: &Received) -> Vec<Stri
     paths
         .into_iter()
         .filter_map(|path| {
-            let (service, model) = (
-                format_masked(found.get(path)),
-                format_masked(expected.get(path)),
-            );
+            let [service, model] = [&found, &expected].map(|it| format_masked(it.get(path)));
             (service != model).then(|| line(&format!(" {path}"), &service, &model))
         })
         .collect()

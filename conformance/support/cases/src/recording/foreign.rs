@@ -10,6 +10,7 @@ use serde_json::Value;
 
 use super::events::Event;
 use crate::journal::wire::Body;
+use crate::json::Json;
 
 /// The fields whose values are names of tables.
 const NAMES: [&str; 4] = [
@@ -62,10 +63,7 @@ impl Placeholders<'_> {
     }
 
     fn hide_in_response(&mut self, body: &mut Value) {
-        if let Some(token) = body
-            .get("NextToken")
-            .and_then(Value::as_str)
-            .map(str::to_owned)
+        if let Some(token) = body.text("NextToken").map(str::to_owned)
             && self.has_foreign(body)
         {
             let placeholder = format!("{:0112x}", self.tokens.len() + 1);
@@ -119,14 +117,11 @@ fn edit(body: &mut Body, change: impl FnOnce(&mut Value)) {
 
 /// Hides the foreign names in the events of a case. Those of the run begin with `prefix`.
 pub(super) fn hide(events: &mut [Event], prefix: &str) {
-    let mut listings = Vec::from_iter(events.iter_mut().filter_map(|it| {
-        match it {
-            Event::Exchange { request, answer } => request
-                .operation
-                .starts_with("List")
-                .then_some((request, answer)),
-            _ => None,
+    let mut listings = Vec::from_iter(events.iter_mut().filter_map(|it| match it {
+        Event::Exchange { request, answer } if request.operation.starts_with("List") => {
+            Some((request, answer))
         }
+        _ => None,
     }));
     let mut placeholders = Placeholders {
         prefix,

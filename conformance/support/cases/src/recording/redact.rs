@@ -155,14 +155,13 @@ impl Redactor {
         for event in events.iter() {
             match event {
                 // ARNs inside items are test data.
-                Event::Exchange {
-                    request,
-                    answer:
-                        Ok(Received {
-                            body: Body::Text(text),
-                            ..
-                        }),
-                } if !request.carries_items() => self.register_accounts(text, case_text),
+                Event::Exchange { request, answer }
+                    if let Ok(answer) = answer
+                        && let Body::Text(text) = &answer.body
+                        && !request.carries_items() =>
+                {
+                    self.register_accounts(text, case_text)
+                }
                 Event::Input(_, value) => {
                     if let Some(account) = value.text("account") {
                         self.register_accounts(&format!("arn::::{account}:"), "");

@@ -134,12 +134,8 @@ impl Transcript {
         };
         match request.operation.as_str() {
             "CreateTable" => {
-                self.add(
-                    caller,
-                    text("/TableName")?,
-                    definition_of(input, None),
-                    None,
-                );
+                let definition = definition_of(input, None);
+                self.add(caller, text("/TableName")?, definition, None);
             }
             "ImportTable" => {
                 let parameters = input.get("TableCreationParameters")?;
@@ -346,8 +342,9 @@ impl Table {
                 self.recoverable_from = is_on(ENABLES_RECOVERY).then_some(from);
             }
             "UpdateTimeToLive" if is_on("/TimeToLiveSpecification/Enabled") => {
-                let name = input.pointer("/TimeToLiveSpecification/AttributeName");
-                let name = name.and_then(Value::as_str).unwrap_or_default();
+                let name = input
+                    .text("/TimeToLiveSpecification/AttributeName")
+                    .unwrap_or_default();
                 (self.expiry_attribute, self.is_volatile) = (Some(name.to_owned()), true);
                 self.expiring_from.get_or_insert(self.spans.len() - 1);
             }

@@ -14,7 +14,7 @@ use crate::case::CallStep;
 use crate::case::paths::is_data_case_id;
 use crate::finding::{Finding, StepKind, Wanted};
 use crate::journal::Stop;
-use crate::json::body_of;
+use crate::json::{Json, body_of};
 use crate::judge::agreement::key_names;
 use crate::judge::response::statement_errors;
 use crate::pattern::item::has;
@@ -250,10 +250,7 @@ pub async fn send_read(
     input: &Value,
 ) -> Result<Answer, Stop> {
     let mut plain = input.clone();
-    let is_consistent = plain
-        .as_object_mut()
-        .and_then(|it| it.remove("ConsistentRead"))
-        .is_some();
+    let is_consistent = plain.unset("ConsistentRead").is_some();
     let plain = Request::of(operation, &plain);
     let request = match session.detours.omits_consistent_read {
         true => plain.clone(),

@@ -10,7 +10,7 @@ use crate::journal::{Fact, Stop};
 use crate::program::Program;
 use crate::recording::JournalWriter;
 use crate::run::schedule::slots::Slot;
-use crate::run::{Answer, Options, Shared};
+use crate::run::{Answer, Options, Shared, UnsupportedCapabilities};
 use crate::target::buckets::Buckets;
 use crate::target::{RawAnswer, Request, Target, Unreachable};
 use crate::verdict::reason::Prerequisite;
@@ -72,15 +72,17 @@ impl<'a> Env<'a> {
 
     /// Ends the case if a request uses a capability that is declared missing.
     pub fn check_offered(&self, request: &Request) -> Result<(), Stop> {
-        let reason = self.shared().lacks.reason_not_to_send(request);
+        let reason = self.lacks().reason_not_to_send(request);
         reason.map_or(Ok(()), |why| Err(Stop::Unsupported(why)))
+    }
+
+    pub fn lacks(&self) -> &'a UnsupportedCapabilities {
+        &self.shared().lacks
     }
 
     /// Notes an unexpected rejection, as a hint that the target lacks a feature that the request uses.
     pub fn note_rejected(&self, request: &Request, answer: &Answer) {
-        self.shared()
-            .lacks
-            .note_rejected(self.program, request, answer);
+        self.lacks().note_rejected(self.program, request, answer);
     }
 
     /// Ends the case if the run was interrupted, or its time is up.

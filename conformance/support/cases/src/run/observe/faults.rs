@@ -80,6 +80,6 @@ fn has_error_among(answer: &Answer, errors: &[&str]) -> bool {
     answer.error().is_some_and(|it| errors.contains(&it))
 }
 
-fn is_not_found(answer: &Answer) -> bool {
+pub fn is_not_found(answer: &Answer) -> bool {
     (answer.error()).is_some_and(|it| it.ends_with("NotFoundException"))
 }

@@ -50,9 +50,7 @@ const DELAYS: [PropagationDelay; 10] = [
         within_s: 60.0,
         matches_answer: |answer, _| {
             answer.error() == Some("ResourceInUseException")
-                && answer
-                    .message()
-                    .is_some_and(|text| text.contains("tags are being updated"))
+                && says(answer, "tags are being updated")
         },
     },
     // A new index may refuse its deletion until its backfill has begun (record 20.13).
@@ -63,9 +61,7 @@ const DELAYS: [PropagationDelay; 10] = [
         matches_answer: |answer, expectation| {
             answer.error() == Some("ResourceInUseException")
                 && !expectation.wants_error()
-                && answer
-                    .message()
-                    .is_some_and(|text| text.contains("resource allocation phase"))
+                && says(answer, "resource allocation phase")
         },
     },
     // A tag update in progress also blocks the next one. Too many tags give a ValidationException, so retries cannot hide that.
@@ -125,6 +121,10 @@ const DELAYS: [PropagationDelay; 10] = [
         },
     },
 ];
+
+fn says(answer: &Answer, phrase: &str) -> bool {
+    answer.message().is_some_and(|it| it.contains(phrase))
+}
 
 /// Whether a request succeeded as expected, so that only the body can be wrong, as in a stale listing or description.
 fn is_unexpected_success_body(answer: &Answer, expectation: &Expectation) -> bool {

@@ -78,10 +78,8 @@ fn add_fields(fields: &mut BTreeSet<String>, path: &str, value: &Value) {
     let is_constant = |text: &str| text.chars().all(|it| it.is_ascii_uppercase() || it == '_');
     let setting = match value {
         Value::Object(object) if !object.is_empty() => {
-            let mut members = object.iter();
-            return members
-                .by_ref()
-                .for_each(|(name, it)| add_fields(fields, &format!("{path}/{name}"), it));
+            let add = |(name, it)| add_fields(fields, &format!("{path}/{name}"), it);
+            return object.iter().for_each(add);
         }
         Value::Array(elements) if !elements.is_empty() => {
             return elements.iter().for_each(|it| add_fields(fields, path, it));

@@ -244,10 +244,7 @@ impl Session<'_> {
             }
         }
         if answer.is_ok() {
-            self.env
-                .shared()
-                .lacks
-                .note_accepted(self.env.program, request);
+            self.env.lacks().note_accepted(self.env.program, request);
 
             if propagation::starts_delay(&request.operation) {
                 let now_s = self.env.clock_s().await?;
@@ -315,11 +312,9 @@ impl Session<'_> {
             && request.path.is_none();
         match answer.not_implemented().filter(|_| is_well_formed) {
             Some(why) => {
-                self.env.shared().lacks.note_unimplemented(request, answer);
-                Err(Stop::Unsupported(Absence::refusal(
-                    &request.operation,
-                    &why,
-                )))
+                self.env.lacks().note_unimplemented(request, answer);
+                let reason = Absence::refusal(&request.operation, &why);
+                Err(Stop::Unsupported(reason))
             }
             None => Ok(()),
         }

@@ -135,11 +135,9 @@ impl TransientStatus {
 
     /// Whether a step has the precondition that a table is CREATING. That of an import appears long after its request.
     pub fn is_sighted_by(step: &CallStep) -> bool {
-        let status = step
-            .expect
-            .as_ref()
-            .and_then(|it| it.body.as_ref()?.pointer("/Table/TableStatus"));
-        step.else_unspecified.is_some() && status.is_some_and(|it| it == "CREATING")
+        let body = step.expect.as_ref().and_then(|it| it.body.as_ref());
+        step.else_unspecified.is_some()
+            && body.is_some_and(|it| it.is("/Table/TableStatus", "CREATING"))
     }
 
     /// The status that such a step is about to see.
@@ -156,7 +154,7 @@ impl TransientStatus {
 
     /// The status that a step triggers if it gets the expected response.
     fn expected_after(step: &CallStep) -> Option<Self> {
-        if step.expect.as_ref().is_some_and(Expectation::wants_error) {
+        if step.expects_error() {
             return None;
         }
         // Nothing is sent, so any value can stand for the ARN.
@@ -184,10 +182,7 @@ impl TransientStatus {
             status: if index.is_some() { "CREATING" } else { status },
             table,
             index: index.cloned(),
-            describe: Request {
-                caller: request.caller,
-                ..describe
-            },
+            describe: describe.by(request.caller),
             triggered_at_s,
             was_reported: false,
             is_asserted_by_case: false,

@@ -200,15 +200,8 @@ impl<F: FnMut(&CaseResult)> Pool<'_, F> {
         number: usize,
         slot: &Slot,
     ) -> Result<CaseResult, TargetLost> {
-        let run = run_in_slot(
-            instance,
-            &case.program(),
-            number,
-            self.options,
-            slot,
-            health,
-        )
-        .await?;
+        let program = case.program();
+        let run = run_in_slot(instance, &program, number, self.options, slot, health).await?;
         if health.is_broken() || self.options.is_interrupted() {
             return Ok(run);
         }

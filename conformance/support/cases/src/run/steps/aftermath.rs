@@ -6,11 +6,13 @@ use serde_json::{Value, json};
 
 use crate::finding::{Aspect, Finding, Got, Place, Read, Wanted};
 use crate::journal::{Fact, Weight};
+use crate::json::Json;
 use crate::judge::agreement::{key_names, key_of};
 use crate::judge::generated::format_brief;
 use crate::pattern::item::{has, items_equal, unmatched};
 use crate::program::{Action, Program};
 use crate::run::CreatedResources;
+use crate::run::observe::faults::is_not_found;
 use crate::run::observe::reads::{delete_item, put_item};
 use crate::run::observe::session::Session;
 use crate::target::{Caller, Request};
@@ -107,12 +109,8 @@ async fn look(
         && let Ok(input) = session.bindings.value(&call.input)
         && let Ok(answer) = session.call(operation, &input).await
     {
-        let is_gone = answer
-            .error()
-            .is_some_and(|it| it.ends_with("NotFoundException"))
-            || answer
-                .at(pointer)
-                .is_some_and(|it| it == "DELETING" || it == "DELETED");
+        let is_deleted = matches!(answer.text(pointer), Some("DELETING" | "DELETED"));
+        let is_gone = is_not_found(&answer) || is_deleted;
         if is_gone || answer.is_ok() {
             results.push(is_gone.then(|| (*noun).to_owned()));
         }

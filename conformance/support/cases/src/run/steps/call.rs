@@ -60,7 +60,7 @@ pub async fn run_call(session: &mut Session<'_>, step: &CallStep) -> Result<(), 
     let has_to_succeed = !step.observe && !step.expects_error() && step.raw.is_none();
     if has_to_succeed && last_answer.is_some_and(|it| it.not_implemented().is_some()) {
         let env = session.env;
-        env.shared().lacks.note_refused(env.program, &request);
+        env.lacks().note_refused(env.program, &request);
     }
     let triggered =
         last_answer.and_then(|answer| TransientStatus::triggered_by(&request, answer, sent_at_s));

@@ -173,10 +173,9 @@ async fn compare_listed_export(
         contain: session.value(&json!(step.contain)).await?,
         lack: session.value(&json!(step.lack)).await?,
     };
-    let items = document.get("items").and_then(Value::as_array);
-    let items = items.cloned().unwrap_or_default();
+    let items = document.list("items");
     let listed = expected.expected().cloned().map(Items::Listed);
-    let mut comparisons = vec![(expected.compare(session.env.program, &items), listed)];
+    let mut comparisons = vec![(expected.compare(session.env.program, items), listed)];
     if let Some(changes) = &step.changes {
         let changes = session.value(changes).await?;
         comparisons.push((compare_records(&changes, document.get("records")), None));
@@ -223,10 +222,8 @@ pub(super) async fn wait_until_completed(
     arn: &str,
     within_s: f64,
 ) -> Result<Value, Stop> {
-    let request = Request {
-        caller: session.exports.get(arn).map_or(Caller::Own, |it| it.caller),
-        ..Request::of("DescribeExport", &json!({ "ExportArn": arn }))
-    };
+    let caller = session.exports.get(arn).map_or(Caller::Own, |it| it.caller);
+    let request = Request::of("DescribeExport", &json!({ "ExportArn": arn })).by(caller);
     let mut poll = Poll::new(session, within_s, None);
     loop {
         let answer: Answer = session.send(request.clone()).await?;

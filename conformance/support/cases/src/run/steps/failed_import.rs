@@ -56,11 +56,8 @@ fn expects_failure(session: &Session<'_>, input: &Value, code: Option<&str>) -> 
         let bodies = call.expect.iter().chain(&call.until);
         let mut patterns = bodies.filter_map(|it| it.body.as_ref()?.get("ImportTableDescription"));
         patterns.any(|pattern| {
-            let text = |field| pattern.text(field);
-            text("ImportStatus") == Some("FAILED")
-                && text("FailureCode")
-                    .zip(code)
-                    .is_none_or(|(wanted, got)| wanted == got)
+            let codes = pattern.text("FailureCode").zip(code);
+            pattern.is("ImportStatus", "FAILED") && codes.is_none_or(|(wanted, got)| wanted == got)
         }) && session
             .bindings
             .value(&call.input)

@@ -6,7 +6,7 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use lookback_client::ledger::Resource;
 use lookback_formats::Md5;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use super::generated::source::generated_objects;
 use crate::case::files::{Compress, FLUSH, ObjectStep, ObjectsStep, POLICY_KEY, PutStep};
@@ -118,10 +118,7 @@ pub async fn run_objects(session: &mut Session<'_>, step: &ObjectsStep) -> Resul
     let listed = session.env.buckets()?.list(&bucket, &prefix).await;
     let listed = listed.map_err(|error| s3_error(session, error))?;
     let keys: Vec<&str> = listed.iter().map(|object| object.key.as_str()).collect();
-    let sizes = listed
-        .iter()
-        .map(|object| (object.key.clone(), json!(object.size)));
-    let sizes: Map<String, Value> = sizes.collect();
+    let sizes = Value::from_iter(listed.iter().map(|it| (&it.key, it.size)));
     let body = json!({ "keys": keys, "sizes": sizes });
     check_s3_data(session, body, &step.expect, &step.bind).await
 }
@@ -182,7 +179,7 @@ fn properties(object: &FetchedObject) -> Value {
     let text = decompressed
         .as_ref()
         .ok()
-        .and_then(|decompressed| std::str::from_utf8(decompressed).ok());
+        .and_then(|it| str::from_utf8(it).ok());
     let json: Option<Value> = text.and_then(|text| serde_json::from_str(text).ok());
     let lines: Option<Vec<&str>> = text.map(|text| text.lines().collect());
     json!({

@@ -27,12 +27,7 @@ const BACKUPS_AVAILABLE_WITHIN_S: f64 = 20.0;
 /// Creates the buckets and tables of the case, writes the initial items, and stores each table's name, ARN, id and creation
 /// time in `${name}` variables. Ends the case as unsupported if it needs a capability that is declared missing (`--lacks`).
 pub async fn prepare(session: &mut Session<'_>) -> Result<(), Stop> {
-    if let Some(why) = session
-        .env
-        .shared()
-        .lacks
-        .reason_to_skip(session.env.program)
-    {
+    if let Some(why) = session.env.lacks().reason_to_skip(session.env.program) {
         return Err(Stop::Unsupported(why));
     }
     super::early_skip::skip_if_unsupported(session)?;

@@ -110,7 +110,7 @@ pub(super) async fn separate_export(
     if !session.attempt.plan.separates_exports || request.operation != "ExportTableToPointInTime" {
         return Ok(());
     }
-    let destination = Destination::of(&serde_json::from_slice(&request.body).unwrap_or_default());
+    let destination = Destination::of(&body_of(request));
     if let [last] = session.exports.unseparated(&destination).as_slice() {
         // How it ends is the matter of its own step.
         match wait_until_completed(session, last, EXPORT_WITHIN_S).await {

@@ -69,13 +69,10 @@ pub async fn resume(
     session.prefix = prefix;
     session.bindings = waiting.bindings;
     let saved = session.bindings.take(SAVED_MISMATCHES);
-    let earlier = saved
-        .as_ref()
-        .map(Mismatches::read)
-        .transpose()
-        .map_err(|error| {
-            Stop::Indeterminate(format!("the saved mismatches cannot be read: {error}"))
-        })?;
+    let earlier = saved.as_ref().map(Mismatches::read).transpose();
+    let earlier = earlier.map_err(|error| {
+        Stop::Indeterminate(format!("the saved mismatches cannot be read: {error}"))
+    })?;
     session.note(Fact::Resumed(
         earlier.unwrap_or_default(),
         waiting.observed,
@@ -194,10 +191,7 @@ pub async fn table_state(
     caller: Caller,
     table: &str,
 ) -> Result<TableState, String> {
-    let request = Request {
-        caller,
-        ..Request::of("DescribeTable", &json!({ "TableName": table }))
-    };
+    let request = Request::of("DescribeTable", &json!({ "TableName": table })).by(caller);
     let answer = retry::call(target, &request).await;
     let answer = answer.map_err(|error| error.to_string())?;
     match answer.error() {

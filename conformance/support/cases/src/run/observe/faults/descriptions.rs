@@ -147,15 +147,11 @@ fn difference<'v>(
 
 /// Records each description that has changed. The case goes on.
 pub async fn compare(session: &mut Session<'_>, before: Vec<Description>) -> Result<(), Stop> {
-    for Description {
-        position,
-        request,
-        content: old,
-    } in before
-    {
+    for description in before {
+        let (request, old) = (description.request, description.content);
         let answer = session.send(request.clone()).await?;
         let harm = |field: &str| Harm::ChangedDescription {
-            position,
+            position: description.position,
             operation: request.operation.clone(),
             field: field.to_owned(),
             has_come_back: old.is_none(),

@@ -66,10 +66,8 @@ pub async fn write_until_stopped(
     };
     let request = |number: usize| {
         let put = |item: &Value| json!({ "TableName": table, "Item": item });
-        match (
-            load,
-            [2 * number, 2 * number + 1].map(|it| item(&definition, it)),
-        ) {
+        let items = [2 * number, 2 * number + 1].map(|it| item(&definition, it));
+        match (load, items) {
             (Load::PutItem(_), [item, _]) => (Request::of("PutItem", &put(&item)), vec![item]),
             (_, items) => {
                 let actions = items.each_ref().map(|it| json!({ "Put": put(it) }));
@@ -121,12 +119,10 @@ pub async fn check(session: &mut Session<'_>, written: &Written) -> Result<(), S
     if let Some((harm, wanted, got)) = harm_to_items(writes, &items) {
         return Err(session.fail(vec![harm.finding(wanted, got)]));
     }
-    let indexes = ["GlobalSecondaryIndexes", "LocalSecondaryIndexes"].map(|it| definition.list(it));
-    for index in indexes
-        .into_iter()
-        .flatten()
-        .filter_map(|it| it.text("IndexName"))
-    {
+    let indexes = ["GlobalSecondaryIndexes", "LocalSecondaryIndexes"]
+        .iter()
+        .flat_map(|it| definition.list(it));
+    for index in indexes.filter_map(|it| it.text("IndexName")) {
         let Some(expected) = entries(definition, index, &items) else {
             return Err(session.give_up(format!("DescribeTable does not define the index {index}")));
         };
@@ -174,17 +170,15 @@ fn harm_to_items(writes: &[(Vec<Value>, bool)], items: &[Value]) -> Option<(Harm
         let (there, missing): (Vec<_>, Vec<_>) = items
             .iter()
             .partition(|it| found.contains(&canonical_item(it)));
-        let harm = match (is_acknowledged, there.first()) {
-            (true, _) => (
-                Harm::LostWrite,
-                format!("the acknowledged item {}", missing.first()?),
-            ),
+        let missing = missing.first()?;
+        let (harm, wanted) = match (is_acknowledged, there.first()) {
+            (true, _) => (Harm::LostWrite, format!("the acknowledged item {missing}")),
             (false, other) => (
                 Harm::PartialTransaction,
-                format!("{} beside {}", missing.first()?, other?),
+                format!("{missing} beside {}", other?),
             ),
         };
-        Some((harm.0, harm.1, Got::words("no such item")))
+        Some((harm, wanted, Got::words("no such item")))
     });
     harms.next()
 }
@@ -195,19 +189,12 @@ fn harm_to_index(expected: &Items<'_>, found: &Items<'_>) -> Option<(bool, Strin
         Some((items.next()?.1.to_string(), items.count() + 1))
     };
     let wanted = format!("the {} items of the table in its index", expected.len());
-    Some(match (beyond(found, expected), beyond(expected, found)) {
-        (Some((item, count)), _) => (
-            true,
-            wanted,
-            Got::Words(format!("{count} more, such as {item}")),
-        ),
-        (None, Some((item, count))) => (
-            false,
-            wanted,
-            Got::Words(format!("{count} fewer, without {item}")),
-        ),
+    let (has_extra, got) = match (beyond(found, expected), beyond(expected, found)) {
+        (Some((item, count)), _) => (true, format!("{count} more, such as {item}")),
+        (None, Some((item, count))) => (false, format!("{count} fewer, without {item}")),
         (None, None) => return None,
-    })
+    };
+    Some((has_extra, wanted, Got::Words(got)))
 }
 
 #[cfg(test)]

@@ -55,14 +55,9 @@ impl<F: FnMut(&CaseResult)> Pool<'_, F> {
             };
             instance.take_broken_requests();
             instance.avoid_keep_alive();
+            let (number, slot) = (2 * cases.len() + number, Default::default());
             let run = self
-                .run_alone(
-                    &instance,
-                    &health,
-                    case,
-                    2 * cases.len() + number,
-                    &Default::default(),
-                )
+                .run_alone(&instance, &health, case, number, &slot)
                 .await?;
             let crash = self
                 .crash(&instance)

@@ -60,14 +60,8 @@ pub fn generated_objects(
         let parts = rows.chunks(rows.len().div_ceil(part_count).max(1));
         let bytes = Vec::from_iter(parts.flat_map(|rows| compressed(rows.concat(), compress)));
         // Each pair of objects has the same file name in different folders.
-        Ok((
-            format!(
-                "{}part-{}",
-                if uses_alternate_format { "more/" } else { "" },
-                number / 2
-            ),
-            bytes,
-        ))
+        let folder = if uses_alternate_format { "more/" } else { "" };
+        Ok((format!("{folder}part-{}", number / 2), bytes))
     });
     objects.collect()
 }

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 
 use crate::finding::{Aspect, Got, Mismatch, Read, ReadBy, Wanted};
 use crate::journal::Stop;
+use crate::json::Json;
 use crate::judge::generated::{Comparison, format_brief, key_json};
 use crate::judge::wrong::Compared;
 use crate::run::Answer;
@@ -268,28 +269,26 @@ impl<'a> View<'a> {
         &self,
         session: &mut Session<'_>,
         operation: &str,
-        input: Value,
+        mut input: Value,
         comparison: &mut Comparison<'_>,
     ) -> Result<(), Stop> {
-        let mut input = input.as_object().cloned().unwrap_or_default();
-        input.insert("TableName".to_owned(), json!(self.table));
-        input.extend(
-            self.index
-                .map(|index| ("IndexName".to_owned(), json!(index.name))),
-        );
+        input.set("TableName", self.table);
+        if let Some(index) = self.index {
+            input.set("IndexName", index.name);
+        }
         if self.index.is_none_or(|index| index.is_local) {
-            input.insert("ConsistentRead".to_owned(), json!(true));
+            input.set("ConsistentRead", true);
         }
         if self.selects_all {
-            input.insert("Select".to_owned(), json!("ALL_ATTRIBUTES"));
+            input.set("Select", "ALL_ATTRIBUTES");
         }
         let ordered_by = self.key_names().1.filter(|_| operation == "Query");
-        let is_forward = !input.contains_key("ScanIndexForward");
+        let is_forward = !input.has("ScanIndexForward");
         let mut previous: Option<Scalar> = None;
         let mut cursors = Cursors::expecting(comparison.total());
-        comparison.note_request(Request::of(operation, &json!(input)), []);
+        comparison.note_request(Request::of(operation, &input), []);
         loop {
-            let answer = send_read(session, operation, &json!(input)).await?;
+            let answer = send_read(session, operation, &input).await?;
             if !succeeded_or_abort(&answer, operation, comparison) {
                 return Ok(());
             }
@@ -312,7 +311,7 @@ impl<'a> View<'a> {
             }
             let cursor = page.last_evaluated_key.as_ref();
             match cursors.follow(cursor, 0) {
-                Ok(Some(key)) => drop(input.insert("ExclusiveStartKey".to_owned(), key)),
+                Ok(Some(key)) => input.set("ExclusiveStartKey", key),
                 Ok(None) => return Ok(()),
                 Err(_) => {
                     let cursor = cursor.map(format_brief).unwrap_or_default();

@@ -107,11 +107,8 @@ pub async fn run_write(session: &mut Session<'_>, step: &program::Round) -> Resu
     // Later steps can refer to the dataset as it is now, and as it will be once its expiring items are deleted.
     let written = dataset.after(activity, round.unexpected_effects);
     let expired = written.after(Activity::Expire, BTreeSet::new());
-    session.bind(
-        &step.bind,
-        &into_answer(json!({ "data": written, "expired": expired })),
-        false,
-    )
+    let answer = into_answer(json!({ "data": written, "expired": expired }));
+    session.bind(&step.bind, &answer, false)
 }
 
 async fn arn_of_table(session: &mut Session<'_>, table: &str) -> Result<String, Stop> {
@@ -145,12 +142,8 @@ async fn rejects_opposite_condition(
 fn expires_before(write: &Write, at_s: u64) -> bool {
     let items = write.effects.iter().filter_map(|(_, item)| item.as_deref());
     let mut times = items.filter_map(|item| item.get("expires_s"));
-    times.any(|time| {
-        json!(time)
-            .pointer("/N")
-            .and_then(|it| it.as_str()?.parse::<u64>().ok())
-            .is_some_and(|it| it < at_s)
-    })
+    let seconds = |time| json!(time).text("N")?.parse::<u64>().ok();
+    times.any(|time| seconds(time).is_some_and(|it| it < at_s))
 }
 
 /// The progress of one round of writes.
