@@ -91,6 +91,11 @@ impl State {
         self.entries.entry(key).or_insert(entry);
     }
 
+    fn add_undecided(&mut self, title: &str, why: String) {
+        let entry = Entry::new(Standing::Undecided, title).with("why", why);
+        self.add(Tier::Data, entry);
+    }
+
     fn has(&self, standing: Standing, title: &str) -> bool {
         let mut keys = self.entries.keys();
         keys.any(|(it, _, own)| *it == standing && own == title)
@@ -247,11 +252,8 @@ impl<'a> Builds<'a> {
         for ((sample, change, recipe), mut baseline) in runs.into_iter().zip(on_baseline) {
             for _ in 0..RETRIES {
                 if is_unanswered(&baseline, &change) {
-                    let again = self
-                        .baseline
-                        .run_all(&[(&sample, recipe.wait_s_max)])
-                        .await?
-                        .pop();
+                    let samples = [(&sample, recipe.wait_s_max)];
+                    let again = self.baseline.run_all(&samples).await?.pop();
                     baseline = again.unwrap_or(baseline);
                 }
             }
@@ -285,18 +287,12 @@ impl<'a> Builds<'a> {
         if is_unanswered(baseline, change) {
             let title = "the baseline has no verdict where the change has wrong data";
             let why = baseline.why_behind(change).unwrap_or_default();
-            state.add(
-                Tier::Data,
-                Entry::new(Standing::Undecided, title).with("why", why),
-            );
+            state.add_undecided(title, why);
         }
         if let Some(why) = why_invalid {
             let title =
                 "a program that the reference model fails too, which is a defect of Lookback";
-            return state.add(
-                Tier::Data,
-                Entry::new(Standing::Undecided, title).with("why", why),
-            );
+            return state.add_undecided(title, why);
         }
         let number = state.sent.len();
         state.sent.push(recipe);
@@ -319,11 +315,8 @@ impl<'a> Builds<'a> {
             state.compared_calls + state.compared_recoveries > 0
         };
         let is_needed = !has_compared && !self.control.ended.load(Ordering::Relaxed);
-        let samples = Vec::from_iter(
-            table_probe()
-                .filter(|_| is_needed)
-                .map(|it| Sample::saved(it.program())),
-        );
+        let probe = table_probe().filter(|_| is_needed);
+        let samples = Vec::from_iter(probe.map(|it| Sample::saved(it.program())));
         Ok(match self.baseline.run(&samples).await?.pop() {
             Some(Run::Case(it)) if !it.run.trail.has_created_table() => Some(it.run),
             _ => None,

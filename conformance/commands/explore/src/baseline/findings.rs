@@ -66,12 +66,8 @@ impl Loss {
         let sides = [&words::wanted_at_place(&finding), &words::got(&finding)];
         let clause = (finding.clause.as_deref()).or(path.map(|it| it.guarantee_clause()));
         let title = words::cause(&finding);
-        let cause = Cause::of(
-            &finding,
-            None,
-            mask_volatile(&title),
-            clause.unwrap_or_default(),
-        );
+        let masked = mask_volatile(&title);
+        let cause = Cause::of(&finding, None, masked, clause.unwrap_or_default());
         Self {
             step: finding.step.index,
             events: lookback_cases::story::events(&finding),

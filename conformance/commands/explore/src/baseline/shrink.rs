@@ -105,11 +105,8 @@ impl Builds<'_> {
         let wrong_values = |run: &Run| match run {
             Run::Case(it) => {
                 let findings = it.run.failure.iter().flat_map(|it| &it.0);
-                Vec::from_iter(
-                    findings
-                        .filter(|it| it.step.index == last)
-                        .map(|it| it.got.clone()),
-                )
+                let of_last = findings.filter(|it| it.step.index == last);
+                Vec::from_iter(of_last.map(|it| it.got.clone()))
             }
             Run::Items(_) => Vec::new(),
         };
@@ -126,11 +123,9 @@ impl Builds<'_> {
         let Run::Case(mut change) = change else {
             return None;
         };
-        change
-            .run
-            .failure
-            .iter_mut()
-            .for_each(|it| it.0.retain(|it| is_worse || it.step.index != last));
+        if let Some(failure) = &mut change.run.failure {
+            failure.0.retain(|it| is_worse || it.step.index != last);
+        }
         Some(change.run)
     }
 
@@ -150,19 +145,10 @@ impl Builds<'_> {
         }
         let [known, failures] = suspect.first.runs.each_ref().map(|run| match run {
             Run::Case(it) => {
-                let further = it.run.trail.further_findings.iter();
-                let fields = Findings(
-                    further
-                        .filter(|it| it.assertion.is_some())
-                        .cloned()
-                        .collect(),
-                );
-                it.run
-                    .failure
-                    .iter()
-                    .chain([&fields])
-                    .flat_map(Failure::all_of)
-                    .collect()
+                let mut fields = Findings(it.run.trail.further_findings.clone());
+                fields.0.retain(|it| it.assertion.is_some());
+                let all = it.run.failure.iter().chain([&fields]);
+                all.flat_map(Failure::all_of).collect()
             }
             Run::Items(_) => Vec::new(),
         });
@@ -181,14 +167,9 @@ impl Builds<'_> {
                 words::cause(&it.0) != loss.title,
             )
         })?;
-        let mut finding = Finding::new(
-            loss.tier,
-            loss.title.clone(),
-            format!(
-                "expected {}, got {}",
-                loss.sides.expected, loss.sides.change
-            ),
-        );
+        let sides = &loss.sides;
+        let detail = format!("expected {}, got {}", sides.expected, sides.change);
+        let mut finding = Finding::new(loss.tier, loss.title.clone(), detail);
         let program = suspect.sample().recovery_program()?;
         let own_clause = loss
             .step

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 
 use lookback_command::counted;
 
-use crate::judge::items::known::{Class, KnownCauses};
+use crate::judge::items::known::{Class, Classification, KnownCauses};
 
 /// The markers around the generated section of a Markdown file.
 pub const MARKS: (&str, &str) = ("<!-- exploration:begin -->\n", "<!-- exploration:end -->");
@@ -36,15 +36,8 @@ pub fn markdown(services: &[KnownCauses]) -> String {
             class_cell(target_causes, Class::Undecided)
         );
     }
-    for target_causes in services
-        .iter()
-        .filter(|target_causes| target_causes.measured.is_some())
-    {
-        let undecided: Vec<_> = target_causes
-            .causes
-            .iter()
-            .filter(|cause| cause.class == Class::Undecided && cause.seen > 0)
-            .collect();
+    for target_causes in services.iter().filter(|it| it.measured.is_some()) {
+        let undecided = seen_causes(target_causes, Class::Undecided);
         if undecided.is_empty() {
             continue;
         }
@@ -63,18 +56,15 @@ pub fn markdown(services: &[KnownCauses]) -> String {
 /// A table cell with the number of distinct differences (causes) that have this kind of evidence, and the number of
 /// calls that showed them.
 fn class_cell(target_causes: &KnownCauses, class: Class) -> String {
-    let call_counts: Vec<u64> = target_causes
-        .causes
-        .iter()
-        .filter(|cause| cause.class == class && cause.seen > 0)
-        .map(|cause| cause.seen)
-        .collect();
-    match call_counts.len() {
+    let causes = seen_causes(target_causes, class);
+    let call_count: u64 = causes.iter().map(|it| it.seen).sum();
+    match causes.len() {
         0 => "-".to_owned(),
-        count => format!(
-            "{}, {}",
-            counted(count, "cause"),
-            call_counts.iter().sum::<u64>()
-        ),
+        count => format!("{}, {call_count}", counted(count, "cause")),
     }
+}
+
+fn seen_causes(target_causes: &KnownCauses, class: Class) -> Vec<&Classification> {
+    let is_seen = |it: &&Classification| it.class == class && it.seen > 0;
+    target_causes.causes.iter().filter(is_seen).collect()
 }

@@ -120,14 +120,11 @@ impl Side {
 
     /// Sends the step's request, and follows its pages where the step asks for that.
     pub async fn call(&self, step: &ProgramStep) -> Outcome {
-        if step.gap_s > 0 {
-            let waited = self
-                .target
-                .wait(Duration::from_secs(step.gap_s.into()))
-                .await;
-            if let Err(why) = waited {
-                return Outcome::Nothing(why);
-            }
+        let gap = Duration::from_secs(step.gap_s.into());
+        if !gap.is_zero()
+            && let Err(why) = self.target.wait(gap).await
+        {
+            return Outcome::Nothing(why);
         }
         let first = self.send(&step.operation, step.text()).await;
         let first = match first {
@@ -283,11 +280,8 @@ impl Side {
     pub async fn tear_down(&self, _program: &Program) {
         let (mut ledger, mut wait) = (self.ledger().clone(), Wait::new(self.wait_max));
         let backoff = Backoff::default();
-        drop(
-            ledger
-                .clean_up(self.target.as_ref(), &mut wait, &backoff, |_| {})
-                .await,
-        );
+        let cleanup = ledger.clean_up(self.target.as_ref(), &mut wait, &backoff, |_| {});
+        drop(cleanup.await);
     }
 
     async fn send(&self, operation: &str, text: String) -> Outcome {
@@ -379,20 +373,18 @@ impl JoinedPages {
     }
 
     fn into_json(self) -> Value {
-        let mut value = Map::new();
+        let mut value = json!({ "Count": self.count, "ScannedCount": self.scanned });
         if let Some(items) = self.items {
-            value.insert("Items".to_owned(), items.into());
+            value.set("Items", items);
         }
-        value.insert("Count".to_owned(), self.count.into());
-        value.insert("ScannedCount".to_owned(), self.scanned.into());
-        if let Some(why) = self.pagination_error {
-            // Files of known differences match these words.
-            let why = match why {
-                EndlessListing::RepeatedCursor(_) => "repeats a cursor".to_owned(),
-                other => format!("has {other}"),
-            };
-            value.insert("(no last page)".to_owned(), why.into());
+        // Files of known differences match these words.
+        match self.pagination_error {
+            Some(EndlessListing::RepeatedCursor(_)) => {
+                value.set("(no last page)", "repeats a cursor")
+            }
+            Some(other) => value.set("(no last page)", format!("has {other}")),
+            None => {}
         }
-        value.into()
+        value
     }
 }

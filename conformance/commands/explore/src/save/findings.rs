@@ -71,11 +71,8 @@ impl Drafts {
             self.name_of(&it.cause)
                 .filter(|name| it.is_new && *name != it.cause && new.contains(name))
         };
-        for merged in Vec::from_iter(
-            summary
-                .findings
-                .extract_if(.., |it| other_name(it).is_some()),
-        ) {
+        let has_other_name = |it: &mut Finding| other_name(it).is_some();
+        for merged in Vec::from_iter(summary.findings.extract_if(.., has_other_name)) {
             let name = other_name(&merged);
             let findings = summary.findings.iter_mut();
             findings

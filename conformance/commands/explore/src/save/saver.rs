@@ -229,11 +229,8 @@ impl<'a> Saver<'a> {
                 } else {
                     0
                 };
-                Some((
-                    open,
-                    is_selected,
-                    Box::pin(self.shrink(bench, open, tries_max)).await?,
-                ))
+                let shrinking = Box::pin(self.shrink(bench, open, tries_max)).await?;
+                Some((open, is_selected, shrinking))
             }));
             // They are saved in their order, so that the same one of two twins gets the test in every run.
             let mut shrinks = futures::stream::iter(shrinks).buffered(width);
@@ -242,13 +239,8 @@ impl<'a> Saver<'a> {
                     continue;
                 };
                 self.done.fetch_add(is_selected.into(), Ordering::Relaxed);
-                self.write(
-                    open,
-                    shrinking,
-                    &corpus,
-                    &explorer.settings().gate,
-                    &observe,
-                )?;
+                let gate = &explorer.settings().gate;
+                self.write(open, shrinking, &corpus, gate, &observe)?;
             }
         }
         Ok(())
@@ -260,15 +252,8 @@ impl<'a> Saver<'a> {
         open: Open<'a>,
         tries_max: u32,
     ) -> Option<Shrinking<'a>> {
-        let (
-            Bench {
-                explorer,
-                pair,
-                plan,
-                stops,
-            },
-            command,
-        ) = (bench, &self.drafts.command);
+        let (explorer, pair, plan, stops) = (bench.explorer, bench.pair, bench.plan, bench.stops);
+        let command = &self.drafts.command;
         let saved = self.drafts.entries().get(&open.cause()).cloned();
         let entry = match (open, saved) {
             // The run may have found a shorter program since its draft.
@@ -379,12 +364,8 @@ impl<'a> Saver<'a> {
                     .map(|it| entry.of_other(it, corpus, &drafts.command));
                 let others =
                     Vec::from_iter(others.filter(|it| gate.fails(it.found.tier, &it.case.title)));
-                observe(event(
-                    cause,
-                    &drafts.store(*entry, &shrunk, corpus)?,
-                    &shrunk,
-                    true,
-                ));
+                let stored = drafts.store(*entry, &shrunk, corpus)?;
+                observe(event(cause, &stored, &shrunk, true));
                 for other in others {
                     self.write_other(other, observe)?;
                 }

@@ -11,13 +11,13 @@ use lookback_cases::run::{CaseResult, Options, Verdict, judge_program};
 use lookback_cases::target::model::Model;
 use lookback_cases::tier::Tier;
 use lookback_reproduce::{Failure, case_text, on_model};
-use lookback_traffic::program::{Body, ProgramStep, Reading};
+use lookback_traffic::program::ProgramStep;
 use serde_json::{Value, json};
 
 use super::Shrunk;
 use super::case_file::{call_step, requirement_id, with_case_prefix};
 use crate::judge::items::difference::{Cause, Kind, body};
-use crate::judge::items::execute::{READ_BACK_PREFIX, is_write, read_backs};
+use crate::judge::items::execute::{READ_BACK_PREFIX, creation, is_write, read_backs};
 use crate::judge::items::{Pair, normalise};
 use crate::run::side::{Outcome, Side};
 
@@ -28,34 +28,23 @@ impl Pair {
     /// Runs a case on the target.
     pub(crate) async fn run_case(&self, case: &Program) -> Option<CaseResult> {
         static NUMBER: AtomicUsize = AtomicUsize::new(0);
-        let (target, options) = (
-            (self.target)(),
-            Options {
-                prefix: format!("{}-c", self.prefix),
-                ..Options::new()
-            },
-        );
-        Box::pin(judge_program(
-            &*target,
-            case,
-            NUMBER.fetch_add(1, Ordering::Relaxed),
-            &options,
-        ))
-        .await
-        .ok()
+        let options = Options {
+            prefix: format!("{}-c", self.prefix),
+            ..Options::new()
+        };
+        let (target, number) = ((self.target)(), NUMBER.fetch_add(1, Ordering::Relaxed));
+        let run = Box::pin(judge_program(&*target, case, number, &options)).await;
+        run.ok()
     }
 }
 
 /// The text of a case that passes on the model and fails on the target. `None` if no clause supports the assertion, or
 /// if running the case does not give those two results.
 pub async fn asserting_case(pair: &Pair, shrunk: &Shrunk, command: &str) -> Option<String> {
-    shrunk
-        .difference
-        .cause
-        .evidence(&shrunk.difference.request)?;
-    Some(case_text(
-        &failing_case(pair, shrunk, command, true).await?.0.source,
-    ))
+    let difference = &shrunk.difference;
+    difference.cause.evidence(&difference.request)?;
+    let (case, _) = failing_case(pair, shrunk, command, true).await?;
+    Some(case_text(&case.source))
 }
 
 /// Such a case for any difference, with its failure. Unless it `may_wait`, it has no gaps, which would move the clock of other programs.
@@ -97,17 +86,12 @@ pub(crate) async fn failing_case(
 async fn steps(shrunk: &Shrunk, may_wait: bool) -> Option<(Vec<Value>, Vec<Value>)> {
     let (program, cause) = (&shrunk.program, &shrunk.difference.cause);
     let mut model = Side::new(Arc::new(Model::new(Default::default())), "model");
-    let creations = program.tables.iter().map(|it| ProgramStep {
-        gap_s: 0,
-        operation: "CreateTable".to_owned(),
-        body: Body::Json(it.clone()),
-        reading: Reading::Whole,
-    });
-    let mut calls = Vec::from_iter(
-        creations
-            .zip(model.prepare(program).await)
-            .take(shrunk.difference.step + 1),
-    );
+    let creations = program
+        .tables
+        .iter()
+        .map(creation)
+        .zip(model.prepare(program).await);
+    let mut calls = Vec::from_iter(creations.take(shrunk.difference.step + 1));
     let reads = program
         .steps
         .last()
@@ -205,17 +189,10 @@ fn checked(
                 json!({ "Items": items, "Count": response.at("Count") }),
             );
         }
-        Kind::Body if is_of_list => {
-            let items = items_pattern(shrunk, &check, response);
-            expectation.set(
-                "body",
-                if check.has("pages") {
-                    items
-                } else {
-                    json!({ "Items": items })
-                },
-            );
-        }
+        Kind::Body if is_of_list => match items_pattern(shrunk, &check, response) {
+            items if check.has("pages") => expectation.set("body", items),
+            items => expectation.set("body", json!({ "Items": items })),
+        },
         Kind::Body if let Some(field) = path.first().filter(|it| !response.has(it)) => {
             expectation.set("absent", json!([format!("/{field}")]))
         }
@@ -229,13 +206,8 @@ fn checked(
         return Some(vec![check]);
     }
     check.set("expect", expectation);
-    Some(
-        may_lag
-            .then(|| json!({ "wait_s": LAG_S }))
-            .into_iter()
-            .chain([check])
-            .collect(),
-    )
+    let wait = may_lag.then(|| json!({ "wait_s": LAG_S }));
+    Some(wait.into_iter().chain([check]).collect())
 }
 
 /// Makes a read strongly consistent. Returns whether one response is then certain to be complete and current.
@@ -257,11 +229,7 @@ fn make_consistent(shrunk: &Shrunk, check: &mut Value) -> bool {
 }
 
 fn whole_items(items: &Value) -> Value {
-    items
-        .list("")
-        .iter()
-        .map(|it| json!({ "$item": it }))
-        .collect()
+    Value::from_iter(items.list("").iter().map(|it| json!({ "$item": it })))
 }
 
 /// Only a Query has an order, and in an index only that of its sort keys.

@@ -67,16 +67,9 @@ impl Explorer {
     }
 
     pub(crate) async fn run_case(&self, case: Program) -> Option<CaseResult> {
-        self.run_cases_as(
-            &[case],
-            self.settings.wait_s_max,
-            None,
-            Manner::HASTY,
-            |_| {},
-        )
-        .await
-        .ok()?
-        .pop()
+        let (cases, wait_s_max) = ([case], self.settings.wait_s_max);
+        let runs = self.run_cases_as(&cases, wait_s_max, None, Manner::HASTY, |_| {});
+        runs.await.ok()?.pop()
     }
 
     pub(crate) fn limits<'a>(

@@ -94,18 +94,13 @@ impl Coverage {
             counts.accepted += accepted;
         };
         if let Some(error) = outcome.error() {
-            *self
-                .errors
-                .entry(format!("{} {error}", step.operation))
-                .or_default() += 1;
+            let name = format!("{} {error}", step.operation);
+            *self.errors.entry(name).or_default() += 1;
         }
         if let Body::Json(Value::Object(members)) = &step.body {
             for name in members.keys() {
-                count(
-                    self.parameters
-                        .entry(format!("{}.{name}", step.operation))
-                        .or_default(),
-                );
+                let parameter = format!("{}.{name}", step.operation);
+                count(self.parameters.entry(parameter).or_default());
             }
         }
         match self.operations.get_mut(&step.operation) {

@@ -156,55 +156,37 @@ pub fn between(
         expected,
         found,
     };
-    let body_causes = |expected_body: Value, found_body: Value| {
-        body_differences(program, step, expected_body, found_body)
-            .into_iter()
-            .map(|(at, expected, found)| cause(Kind::Body, at, expected, found))
-            .collect()
-    };
+    let (is_accepted, is_found_accepted) = (expected.is_ok(), found.is_ok());
     let kind = match (expected, found) {
         (Outcome::Nothing(_), _) | (_, Outcome::Nothing(_)) => Kind::Unanswered,
-        _ => match (expected.is_ok(), found.is_ok()) {
-            (true, true) => {
-                // For such a step, correct services may return different bodies, so only its acceptance is compared.
-                if step.reading == Reading::Outcome {
-                    return Vec::new();
-                }
-                return body_causes(body(expected), body(found));
-            }
-            (true, false) => Kind::Refused,
-            (false, true) => Kind::Accepted,
-            (false, false) => {
-                let (expected_error, found_error) =
-                    (status_and_error(expected), status_and_error(found));
-                if expected_error != found_error {
-                    Kind::Error
-                } else if !equivalent.equal(&message_template(expected), &message_template(found)) {
-                    Kind::Message
-                } else {
-                    let without_error_members = |outcome: &Outcome| {
-                        let mut json = body(outcome);
-                        if let Some(members) = json.as_object_mut() {
-                            members.retain(|name, _| {
-                                !matches!(name.as_str(), "__type" | "message" | "Message")
-                            });
-                        }
-                        json
-                    };
-                    return body_causes(
-                        without_error_members(expected),
-                        without_error_members(found),
-                    );
-                }
-            }
-        },
+        _ if is_accepted && !is_found_accepted => Kind::Refused,
+        _ if !is_accepted && is_found_accepted => Kind::Accepted,
+        // For such a step, correct services may return different bodies, so only its acceptance is compared.
+        _ if is_accepted && step.reading == Reading::Outcome => return Vec::new(),
+        _ if is_accepted => Kind::Body,
+        _ if status_and_error(expected) != status_and_error(found) => Kind::Error,
+        _ if !equivalent.equal(&message_template(expected), &message_template(found)) => {
+            Kind::Message
+        }
+        _ => Kind::Body,
     };
-    vec![cause(
-        kind,
-        String::new(),
-        summarise_outcome(expected),
-        summarise_outcome(found),
-    )]
+    if kind != Kind::Body {
+        let [expected, found] = [expected, found].map(summarise_outcome);
+        return vec![cause(kind, String::new(), expected, found)];
+    }
+    let [expected, found] = [expected, found].map(|it| without_error_members(it, body(it)));
+    body_differences(program, step, expected, found)
+        .into_iter()
+        .map(|(at, expected, found)| cause(kind, at, expected, found))
+        .collect()
+}
+
+/// The body of a response, without the type and the message of its error. Those are compared separately.
+pub(super) fn without_error_members(outcome: &Outcome, mut json: Value) -> Value {
+    if let Some(members) = json.as_object_mut().filter(|_| !outcome.is_ok()) {
+        members.retain(|name, _| !["__type", "message", "Message"].contains(&name.as_str()));
+    }
+    json
 }
 
 /// A path in a response body, the shape of the reference service's value there, and the shape of the target's.
@@ -273,17 +255,11 @@ fn summarise_outcome(outcome: &Outcome) -> String {
     match outcome {
         Outcome::Nothing(why) => template(&why.to_string()),
         Outcome::Answer(answer) if !answer.is_ok() => {
-            let status = answer.raw.status;
-            let status = if status == 400 {
-                String::new()
-            } else {
-                format!("HTTP {status} ")
-            };
-            format!(
-                "{status}{}: {}",
-                answer.error().unwrap_or(NO_TYPE),
-                message_template(outcome)
-            )
+            let error = answer.error().unwrap_or(NO_TYPE);
+            match answer.raw.status {
+                400 => format!("{error}: {}", message_template(outcome)),
+                status => format!("HTTP {status} {error}: {}", message_template(outcome)),
+            }
         }
         _ => "accepted".to_owned(),
     }
@@ -397,10 +373,8 @@ pub(crate) fn describe_shape(value: Option<&Value>) -> String {
         None => "nothing".to_owned(),
         Some(Value::Object(members)) if members.is_empty() => "{}".to_owned(),
         Some(Value::Object(_)) => "an object".to_owned(),
-        Some(Value::Array(elements)) => match elements.len() {
-            0 => "[]".to_owned(),
-            _ => "a list".to_owned(),
-        },
+        Some(Value::Array(elements)) if elements.is_empty() => "[]".to_owned(),
+        Some(Value::Array(_)) => "a list".to_owned(),
         Some(Value::String(_)) => "a text".to_owned(),
         Some(Value::Number(_)) => "a number".to_owned(),
         Some(other) => other.to_string(),

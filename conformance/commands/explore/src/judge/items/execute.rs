@@ -85,24 +85,12 @@ pub async fn execute(
 ) -> ProgramResult {
     let mut result = ProgramResult::default();
     let (expected, found) = futures::join!(reference.prepare(program), target.prepare(program));
-    // No wait precedes these steps (`gap_s`), and their whole responses are compared.
-    let creations = program.tables.iter().map(|table| ProgramStep {
-        gap_s: 0,
-        operation: "CreateTable".to_owned(),
-        body: Body::Json(table.clone()),
-        reading: Reading::Whole,
-    });
+    let creations = program.tables.iter().map(creation);
     let mut in_sync = true;
-    for (step_index, (step, (expected, found))) in
-        creations.zip(expected.into_iter().zip(found)).enumerate()
+    for (index, (step, (expected, found))) in creations.zip(expected.iter().zip(&found)).enumerate()
     {
-        in_sync &= result.compare(
-            program,
-            step_index,
-            &step,
-            equivalent,
-            [(reference, &expected), (target, &found)],
-        );
+        let outcomes = [(&*reference, expected), (&*target, found)];
+        in_sync &= result.compare(program, index, &step, equivalent, outcomes);
     }
     if in_sync && result.are_ready(reference, target) {
         for (step_index, step) in program.steps.iter().enumerate() {
@@ -110,10 +98,9 @@ pub async fn execute(
             let step_index = step_index + program.tables.len();
             let outcomes = [(&*reference, &expected), (&*target, &found)];
             let differences_before = result.differences.len();
-            if !result.compare(program, step_index, step, equivalent, outcomes) {
-                break;
-            }
-            if !result.are_ready(reference, target) {
+            if !result.compare(program, step_index, step, equivalent, outcomes)
+                || !result.are_ready(reference, target)
+            {
                 break;
             }
             if !(expected.is_ok() && found.is_ok()) {
@@ -149,6 +136,20 @@ pub async fn execute(
     result
 }
 
+/// A step that no wait precedes, and whose whole response is compared.
+fn plain_step(operation: &str, body: Value) -> ProgramStep {
+    ProgramStep {
+        gap_s: 0,
+        operation: operation.to_owned(),
+        body: Body::Json(body),
+        reading: Reading::Whole,
+    }
+}
+
+pub(crate) fn creation(table: &Value) -> ProgramStep {
+    plain_step("CreateTable", table.clone())
+}
+
 /// The cause of a difference in reading an item back, as that of the step which wrote it.
 fn as_read_back(step: &ProgramStep, cause: Cause) -> Cause {
     Cause {
@@ -182,12 +183,7 @@ pub(crate) fn read_backs(step: &ProgramStep) -> Vec<ProgramStep> {
             "Key": update.get("Key")?,
             "ConsistentRead": true,
         });
-        Some(ProgramStep {
-            gap_s: 0,
-            operation: "GetItem".to_owned(),
-            body: Body::Json(read),
-            reading: Reading::Whole,
-        })
+        Some(plain_step("GetItem", read))
     });
     reads.collect()
 }
@@ -218,15 +214,11 @@ impl ProgramResult {
                 found: part.found,
             };
             let (tier, rejection) = (difference.cause.tier(), part.rejection);
-            checked.add(
-                part.address,
-                row,
-                tier,
-                WrongPart {
-                    difference,
-                    rejection,
-                },
-            );
+            let wrong = WrongPart {
+                difference,
+                rejection,
+            };
+            checked.add(part.address, row, tier, wrong);
         }
     }
 

@@ -205,14 +205,10 @@ impl Matchers {
                 let compiled = text.as_deref().map(Regex::new).transpose();
                 compiled.map_err(|error| format!("{:?}: {error}", classification.about))
             };
+            let operation = classification.operation.as_ref();
             matchers.push(Matcher {
                 kinds: classification.kinds.clone(),
-                operation: compile(
-                    &classification
-                        .operation
-                        .as_ref()
-                        .map(|name| format!("^(?:{name})$")),
-                )?,
+                operation: compile(&operation.map(|name| format!("^(?:{name})$")))?,
                 at: compile(&classification.at)?,
                 model: compile(&classification.model)?,
                 found: compile(&classification.found)?,
@@ -235,32 +231,23 @@ impl Matchers {
     /// The index of the first classification that matches. If none does: `None` if the difference fails the run, and otherwise
     /// the index after the last classification (see [`Self::with_gate`]), or 1,000,000 if it only lacks evidence.
     pub fn find(&self, cause: &Cause, request: &str) -> Option<usize> {
-        let is_match = |pattern: &Option<Regex>, text: &str| {
-            pattern
-                .as_ref()
-                .is_none_or(|pattern| pattern.is_match(text))
+        let is_match = |pattern: &Option<Regex>, text| pattern.iter().all(|it| it.is_match(text));
+        let Rules { patterns, gate } = &self.0;
+        let position = patterns.iter().position(|matcher| {
+            (matcher.kinds.is_empty() || matcher.kinds.contains(&cause.kind))
+                && is_match(&matcher.operation, &cause.operation)
+                && is_match(&matcher.at, &cause.at)
+                && is_match(&matcher.model, &cause.expected)
+                && is_match(&matcher.found, &cause.found)
+                && is_match(&matcher.request, request)
+        });
+        if position.is_some() || !gate.fails(cause.tier(), &cause.to_string()) {
+            return position.or(Some(patterns.len()));
+        }
+        let difference = Difference {
+            has_evidence: gate.needs_evidence && cause.evidence(request).is_some(),
+            ..Difference::default()
         };
-        self.0
-            .patterns
-            .iter()
-            .position(|matcher| {
-                (matcher.kinds.is_empty() || matcher.kinds.contains(&cause.kind))
-                    && is_match(&matcher.operation, &cause.operation)
-                    && is_match(&matcher.at, &cause.at)
-                    && is_match(&matcher.model, &cause.expected)
-                    && is_match(&matcher.found, &cause.found)
-                    && is_match(&matcher.request, request)
-            })
-            .or_else(|| {
-                let (gate, count) = (&self.0.gate, self.0.patterns.len());
-                if !gate.fails(cause.tier(), &cause.to_string()) {
-                    return Some(count);
-                }
-                let difference = Difference {
-                    has_evidence: gate.needs_evidence && cause.evidence(request).is_some(),
-                    ..Difference::default()
-                };
-                (!difference.rule(!gate.needs_evidence).is_failure()).then_some(WITHOUT_EVIDENCE)
-            })
+        (!difference.rule(!gate.needs_evidence).is_failure()).then_some(WITHOUT_EVIDENCE)
     }
 }

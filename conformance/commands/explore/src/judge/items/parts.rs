@@ -9,7 +9,9 @@ use lookback_gate::baseline::table::{Damage, Row};
 use lookback_traffic::program::{Program, ProgramStep};
 use serde_json::Value;
 
-use super::difference::{Cause, Kind, body, describe_shape, generic_path, rejection};
+use super::difference::{
+    Cause, Kind, body, describe_shape, generic_path, rejection, without_error_members,
+};
 use super::normalise;
 use crate::run::side::{Outcome, Side};
 
@@ -78,10 +80,8 @@ pub(crate) fn wrong_parts(
         return vec![as_whole(whole, first)];
     }
     let normalised = |side: &Side, outcome: &Outcome, has_canonical_numbers| {
-        let mut json = normalise::answer(program, step, body(outcome), has_canonical_numbers);
-        if let Some(members) = json.as_object_mut().filter(|_| !outcome.is_ok()) {
-            members.retain(|name, _| !["__type", "message", "Message"].contains(&name.as_str()));
-        }
+        let json = normalise::answer(program, step, body(outcome), has_canonical_numbers);
+        let json = without_error_members(outcome, json);
         // Each build has table names of its own.
         serde_json::from_str(&side.unnamed(&json.to_string())).unwrap_or(json)
     };
@@ -182,12 +182,8 @@ impl Walk<'_> {
         }));
         let elements = identities.iter().zip(list).enumerate();
         let elements = elements.map(|(position, (identity, element))| {
-            let id = match identities
-                .iter()
-                .take(position)
-                .filter(|it| *it == identity)
-                .count()
-            {
+            let earlier = identities.iter().take(position);
+            let id = match earlier.filter(|it| *it == identity).count() {
                 0 if !identity.is_empty() => identity.clone(),
                 earlier => format!("{identity}{earlier}"),
             };

@@ -285,11 +285,6 @@ fn to_cause_report(
 
 /// Sorts by severity, then by frequency.
 fn sort_causes(mut causes: Vec<CauseReport>) -> Vec<CauseReport> {
-    causes.sort_by_key(|cause_report| {
-        (
-            cause_report.cause.tier(),
-            std::cmp::Reverse(cause_report.count()),
-        )
-    });
+    causes.sort_by_key(|it| (it.cause.tier(), std::cmp::Reverse(it.count())));
     causes
 }
