@@ -92,7 +92,7 @@ pub(crate) fn compare_inputs<const N: usize>(
         differences: Mutex::default(),
     };
     let next_partition = AtomicUsize::new(0);
-    let worker = || {
+    let worker = || -> Result<(), SpillError> {
         loop {
             let partition = next_partition.fetch_add(1, Ordering::Relaxed);
             if partition >= PARTS {

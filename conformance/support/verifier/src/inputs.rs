@@ -110,8 +110,8 @@ impl Loader<'_> {
             let mut unfinished = Vec::new();
             if folders.len() > 1 {
                 let inventory = Inventory::read(&objects, name, &folders)?;
-                folders = inventory.select(selection, self.findings)?;
-                unfinished = inventory.unfinished;
+                let selected = inventory.select(selection, self.findings)?;
+                (folders, unfinished) = (selected, inventory.unfinished);
             }
             if !folders.is_empty() {
                 let narrowed = |folder| Objects {
