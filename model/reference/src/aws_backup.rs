@@ -59,7 +59,10 @@ pub(crate) const TARGET_PREFIX: &str = "AWSBackup.";
 /// The only `ResourceType` that is served.
 const RESOURCE_TYPE: &str = "DynamoDB";
 
-type Handler = fn(&mut Service, &Call<'_>, &Input) -> Result<Value, Error>;
+/// The body of an operation's response, or its error.
+type Reply = Result<Value, Error>;
+
+type Handler = fn(&mut Service, &Call<'_>, &Input) -> Reply;
 
 const OPERATIONS: [(&str, Handler); 48] = [
     ("CreateBackupVault", vault::create),

@@ -16,7 +16,7 @@ use super::page::Page;
 use super::point::{self, Origin, point_arn};
 use super::tags::{self, Tags};
 use super::vault::{self, vault_arn};
-use super::{Holdings, SCHEDULED_BACKUP, joined, time};
+use super::{Holdings, Reply, SCHEDULED_BACKUP, joined, time};
 use crate::arn::{Arn, table_arn};
 use crate::service::{Call, Service};
 
@@ -92,7 +92,7 @@ fn check_resource(arn: &str, call: &Call<'_>) -> Result<(), Error> {
     }
 }
 
-pub(super) fn start(service: &mut Service, call: &Call<'_>, input: &Input) -> Result<Value, Error> {
+pub(super) fn start(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let role = input.optional_text("IamRoleArn")?;
     let (role, resource) = (
         role.ok_or_else(Error::access_denied)?,
@@ -313,11 +313,7 @@ impl BackupJob {
     }
 }
 
-pub(super) fn describe(
-    service: &mut Service,
-    call: &Call<'_>,
-    input: &Input,
-) -> Result<Value, Error> {
+pub(super) fn describe(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let jobs = &service.aws_backup.of(call.caller).backup_jobs;
     let job = jobs.get(input.text("BackupJobId")?);
     Ok(job
@@ -325,7 +321,7 @@ pub(super) fn describe(
         .describe(call))
 }
 
-pub(super) fn list(service: &mut Service, call: &Call<'_>, input: &Input) -> Result<Value, Error> {
+pub(super) fn list(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let page = Page::new(service, input, "BackupJobs")?;
     let jobs = service.aws_backup.of(call.caller).backup_jobs.values();
     let recent = jobs.filter(|it| call.now_us - it.run.created_us <= LISTED_US);

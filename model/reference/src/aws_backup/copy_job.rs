@@ -11,7 +11,7 @@ use super::lifecycle::Lifecycle;
 use super::page::Page;
 use super::point::{self, Origin, point_arn};
 use super::vault::{checked_name, vault_arn};
-use super::{AwsBackup, SCHEDULED_COPY, joined, time};
+use super::{AwsBackup, Reply, SCHEDULED_COPY, joined, time};
 use crate::access_policy::Access;
 use crate::caller::Caller;
 use crate::promises::rate_limits::Throttling;
@@ -65,7 +65,7 @@ fn parse_vault_arn(arn: &str) -> Result<Destination, Error> {
     Err(Error::invalid_value("Invalid backup vault ARN"))
 }
 
-pub(super) fn start(service: &mut Service, call: &Call<'_>, input: &Input) -> Result<Value, Error> {
+pub(super) fn start(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let (role, action) = (input.text("IamRoleArn")?, CopyAction::parse(input)?);
     if !input.text("RecoveryPointArn")?.starts_with("arn:") {
         return Err(Error::invalid_value("Invalid recovery point ARN"));
@@ -265,18 +265,14 @@ pub(super) fn end(service: &mut Service, call: &Call<'_>, id: &str) {
     jobs.insert(id.to_owned(), job);
 }
 
-pub(super) fn describe(
-    service: &mut Service,
-    call: &Call<'_>,
-    input: &Input,
-) -> Result<Value, Error> {
+pub(super) fn describe(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let jobs = &service.aws_backup.of(call.caller).copy_jobs;
     let job = jobs.get(input.text("CopyJobId")?);
     let job = job.ok_or_else(|| Error::new("ResourceNotFoundException", "Copy job not found"))?;
     Ok(json!({ "CopyJob": job.describe(call) }))
 }
 
-pub(super) fn list(service: &mut Service, call: &Call<'_>, input: &Input) -> Result<Value, Error> {
+pub(super) fn list(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let page = Page::new(service, input, "CopyJobs")?;
     let jobs = service.aws_backup.of(call.caller).copy_jobs.values();
     let recent = jobs.filter(|it| call.now_us - it.run.created_us <= LISTED_US);

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::error::Error;
 use super::input::Input;
-use super::{AwsBackup, joined, time};
+use super::{AwsBackup, Reply, joined, time};
 use crate::service::{Call, Service};
 
 pub(super) const CROSS_ACCOUNT: &str = "isCrossAccountBackupEnabled";
@@ -30,7 +30,7 @@ impl AwsBackup {
     }
 }
 
-pub(super) fn describe(service: &mut Service, call: &Call<'_>, _: &Input) -> Result<Value, Error> {
+pub(super) fn describe(service: &mut Service, call: &Call<'_>, _: &Input) -> Reply {
     let settings = service.aws_backup.global_settings.get(&call.caller.account);
     Ok(json!({
         "GlobalSettings": joined(defaults(), json!(settings.map(|it| &it.given))),
@@ -38,11 +38,7 @@ pub(super) fn describe(service: &mut Service, call: &Call<'_>, _: &Input) -> Res
     }))
 }
 
-pub(super) fn update(
-    service: &mut Service,
-    call: &Call<'_>,
-    input: &Input,
-) -> Result<Value, Error> {
+pub(super) fn update(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let given = input.map("GlobalSettings", "a map of strings", |it| {
         it.as_str().map(str::to_ascii_lowercase)
     })?;

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::content::Content;
 use super::error::Error;
 use super::input::Input;
-use super::{Handler, Holdings, RESOURCE_TYPE, event, time};
+use super::{Handler, Holdings, RESOURCE_TYPE, Reply, event, time};
 use crate::ids::uuid;
 use crate::service::{Call, Service};
 
@@ -217,7 +217,7 @@ pub(super) fn start_once(
     operation: &'static str,
     input: Input,
     start: Handler,
-) -> Result<Value, Error> {
+) -> Reply {
     let Some(token) = input.optional_text("IdempotencyToken")? else {
         return start(service, call, &input);
     };

@@ -7,7 +7,7 @@ use super::error::Error;
 use super::input::Input;
 use super::job::Ending;
 use super::lifecycle::{DAYS_MAX, Lifecycle};
-use super::{time, vault};
+use super::{Reply, time, vault};
 use crate::service::{Call, Service};
 
 const CHANGEABLE_DAYS_MIN: i64 = 3;
@@ -45,12 +45,7 @@ impl Lock {
     }
 }
 
-fn replace(
-    service: &mut Service,
-    call: &Call<'_>,
-    input: &Input,
-    lock: Option<Lock>,
-) -> Result<Value, Error> {
+fn replace(service: &mut Service, call: &Call<'_>, input: &Input, lock: Option<Lock>) -> Reply {
     let vault = vault::named(service, call, input)?;
     if vault
         .lock
@@ -65,7 +60,7 @@ fn replace(
     Ok(json!({}))
 }
 
-pub(super) fn put(service: &mut Service, call: &Call<'_>, input: &Input) -> Result<Value, Error> {
+pub(super) fn put(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let retention_days_min = input.integer("MinRetentionDays", 1, DAYS_MAX)?;
     let changeable_days = input.integer("ChangeableForDays", CHANGEABLE_DAYS_MIN, DAYS_MAX)?;
     let lock = Lock {
@@ -80,10 +75,6 @@ pub(super) fn put(service: &mut Service, call: &Call<'_>, input: &Input) -> Resu
     replace(service, call, input, Some(lock))
 }
 
-pub(super) fn delete(
-    service: &mut Service,
-    call: &Call<'_>,
-    input: &Input,
-) -> Result<Value, Error> {
+pub(super) fn delete(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     replace(service, call, input, None)
 }

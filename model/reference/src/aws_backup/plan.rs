@@ -10,7 +10,7 @@ use super::page::Page;
 use super::rule::Rule;
 use super::selection::Selection;
 use super::tags::{self, Tags};
-use super::{arn, firing, joined, time};
+use super::{Reply, arn, firing, joined, time};
 use crate::ids::uuid;
 use crate::service::{Call, Service};
 
@@ -136,11 +136,7 @@ pub(super) fn find<'s>(
     Ok(plans.get_mut(input.id("BackupPlanId", "plan")?))
 }
 
-pub(super) fn create(
-    service: &mut Service,
-    call: &Call<'_>,
-    input: &Input,
-) -> Result<Value, Error> {
+pub(super) fn create(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let serial = service.next_serial();
     let id = uuid(service.choices.seed, "plan", serial);
     let plan = Plan {
@@ -182,11 +178,7 @@ pub(super) fn create(
 }
 
 /// Jobs that have been accepted keep the terms of their rule.
-pub(super) fn update(
-    service: &mut Service,
-    call: &Call<'_>,
-    input: &Input,
-) -> Result<Value, Error> {
+pub(super) fn update(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let message = "Cannot update the Backup plan. Backup plan does not exist or has been deleted";
     let missing = || Error::new("ResourceNotFoundException", message);
     let id = find(service, call, input)?.ok_or_else(missing)?.id.clone();
@@ -200,11 +192,7 @@ pub(super) fn update(
     Ok(output)
 }
 
-pub(super) fn delete(
-    service: &mut Service,
-    call: &Call<'_>,
-    input: &Input,
-) -> Result<Value, Error> {
+pub(super) fn delete(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let Some(plan) = find(service, call, input)? else {
         let arn = arn(call.caller, "backup-plan", input.text("BackupPlanId")?);
         let message = format!(
@@ -226,7 +214,7 @@ pub(super) fn delete(
     Ok(output)
 }
 
-pub(super) fn list(service: &mut Service, call: &Call<'_>, input: &Input) -> Result<Value, Error> {
+pub(super) fn list(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let page = Page::new(service, input, "BackupPlansList")?;
     let (holdings, includes_deleted) = (
         service.aws_backup.of(call.caller),

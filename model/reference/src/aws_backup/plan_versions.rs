@@ -6,7 +6,7 @@ use super::error::Error;
 use super::input::Input;
 use super::page::Page;
 use super::plan::{Plan, Version, not_found};
-use super::{Holdings, joined, time};
+use super::{Holdings, Reply, joined, time};
 use crate::service::{Call, Service};
 
 const PREVIEWED_RUNS_MAX: i64 = 10;
@@ -39,7 +39,7 @@ fn preview(version: &Version, now_us: i64, count: usize) -> Value {
     runs.into_iter().take(count).map(describe).collect()
 }
 
-pub(super) fn get(service: &mut Service, call: &Call<'_>, input: &Input) -> Result<Value, Error> {
+pub(super) fn get(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let (holdings, plan_id) = (
         &*service.aws_backup.of(call.caller),
         input.id("BackupPlanId", "plan")?,
@@ -60,7 +60,7 @@ pub(super) fn get(service: &mut Service, call: &Call<'_>, input: &Input) -> Resu
     Ok(joined(plan.identify(call, version), more))
 }
 
-pub(super) fn list(service: &mut Service, call: &Call<'_>, input: &Input) -> Result<Value, Error> {
+pub(super) fn list(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let page = Page::new(service, input, "BackupPlanVersionsList")?;
     let versions = versions(
         service.aws_backup.of(call.caller),

@@ -13,7 +13,7 @@ use super::lifecycle::Lifecycle;
 use super::page::Page;
 use super::tags::Tags;
 use super::vault::{self, VAULT_TYPE, vault_arn};
-use super::{RESOURCE_TYPE, arn, joined, time};
+use super::{RESOURCE_TYPE, Reply, arn, joined, time};
 use crate::backup::Backup;
 use crate::caller::Caller;
 use crate::ids::uuid;
@@ -194,11 +194,7 @@ impl Point {
     }
 }
 
-pub(super) fn describe(
-    service: &mut Service,
-    call: &Call<'_>,
-    input: &Input,
-) -> Result<Value, Error> {
+pub(super) fn describe(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let point = existing(service, call, input, "BackupVaultName")?;
     let class = if point.is_cold(call.now_us) {
         "COLD"
@@ -209,11 +205,7 @@ pub(super) fn describe(
     Ok(joined(point.describe(call.caller), class))
 }
 
-pub(super) fn delete(
-    service: &mut Service,
-    call: &Call<'_>,
-    input: &Input,
-) -> Result<Value, Error> {
+pub(super) fn delete(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let arn = existing(service, call, input, "BackupVaultName")?
         .arn
         .clone();
@@ -239,11 +231,7 @@ pub(super) fn listed<'s>(
     points.map(|it| (it.origin.created_us, it.serial, it))
 }
 
-pub(super) fn list_by_vault(
-    service: &mut Service,
-    call: &Call<'_>,
-    input: &Input,
-) -> Result<Value, Error> {
+pub(super) fn list_by_vault(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let vault = vault::existing(service, call, input, "BackupVaultName")?;
     let page = Page::new(service, input, "RecoveryPoints")?;
     let entries = listed(service, call).filter(|it| it.2.vault == vault);
@@ -267,11 +255,7 @@ fn entry_of_backup(backup: &Backup, now_us: i64) -> (i64, u64, Value) {
     (backup.created_us, number, entry)
 }
 
-pub(super) fn list_by_resource(
-    service: &mut Service,
-    call: &Call<'_>,
-    input: &Input,
-) -> Result<Value, Error> {
+pub(super) fn list_by_resource(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let table_arn = input.text("ResourceArn")?;
     let page = Page::new(service, input, "RecoveryPoints")?;
     let mut entries = Vec::new();
@@ -289,11 +273,7 @@ pub(super) fn list_by_resource(
 }
 
 /// The keys are on record, but of the values only the table's name and its partition key (rule 32).
-pub(super) fn restore_metadata(
-    service: &mut Service,
-    call: &Call<'_>,
-    input: &Input,
-) -> Result<Value, Error> {
+pub(super) fn restore_metadata(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let seed = service.choices.seed;
     let point = existing(service, call, input, "BackupVaultName")?;
     let content = point.content.as_ref();

@@ -1,7 +1,8 @@
 //! The access policy of a vault, and the calls that it denies (rule 65).
 
-use serde_json::{Value, json};
+use serde_json::json;
 
+use super::Reply;
 use super::error::Error;
 use super::input::Input;
 use super::vault::{named, vault_arn};
@@ -47,7 +48,7 @@ pub(super) fn authorize(
     }
 }
 
-pub(super) fn put(service: &mut Service, call: &Call<'_>, input: &Input) -> Result<Value, Error> {
+pub(super) fn put(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let vault = named(service, call, input)?;
     let invalid =
         "Provided Policy is not valid. Please input a valid policy and retry the request.";
@@ -77,7 +78,7 @@ pub(super) fn put(service: &mut Service, call: &Call<'_>, input: &Input) -> Resu
     Ok(json!({}))
 }
 
-pub(super) fn get(service: &mut Service, call: &Call<'_>, input: &Input) -> Result<Value, Error> {
+pub(super) fn get(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let vault = named(service, call, input)?;
     let policy = vault
         .policy
@@ -88,11 +89,7 @@ pub(super) fn get(service: &mut Service, call: &Call<'_>, input: &Input) -> Resu
     )
 }
 
-pub(super) fn delete(
-    service: &mut Service,
-    call: &Call<'_>,
-    input: &Input,
-) -> Result<Value, Error> {
+pub(super) fn delete(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     named(service, call, input)?.policy = None;
     Ok(json!({}))
 }

@@ -9,7 +9,7 @@ use super::input::Input;
 use super::page::Page;
 use super::point::{self, Point};
 use super::vault::{self, vault_arn};
-use super::{RESOURCE_TYPE, time};
+use super::{RESOURCE_TYPE, Reply, time};
 use crate::service::{Call, Service};
 
 fn entry(latest: &Point, call: &Call<'_>) -> Value {
@@ -23,11 +23,7 @@ fn entry(latest: &Point, call: &Call<'_>) -> Value {
     })
 }
 
-pub(super) fn describe(
-    service: &mut Service,
-    call: &Call<'_>,
-    input: &Input,
-) -> Result<Value, Error> {
+pub(super) fn describe(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let arn = input.text("ResourceArn")?;
     let points = point::listed(service, call).filter(|it| it.2.origin.table_arn == arn);
     let latest = points.max_by_key(|it| (it.0, it.1));
@@ -36,12 +32,7 @@ pub(super) fn describe(
         .ok_or_else(|| Error::not_found("protected resource"))
 }
 
-fn page(
-    service: &mut Service,
-    call: &Call<'_>,
-    input: &Input,
-    vault: Option<&str>,
-) -> Result<Value, Error> {
+fn page(service: &mut Service, call: &Call<'_>, input: &Input, vault: Option<&str>) -> Reply {
     let page = Page::new(service, input, "Results")?;
     let mut points = Vec::from_iter(
         point::listed(service, call).filter(|it| vault.is_none_or(|name| it.2.vault == name)),
@@ -55,15 +46,11 @@ fn page(
     Ok(page.of(tables.into_values(), |it| entry(it, call)))
 }
 
-pub(super) fn list(service: &mut Service, call: &Call<'_>, input: &Input) -> Result<Value, Error> {
+pub(super) fn list(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     page(service, call, input, None)
 }
 
-pub(super) fn list_by_vault(
-    service: &mut Service,
-    call: &Call<'_>,
-    input: &Input,
-) -> Result<Value, Error> {
+pub(super) fn list_by_vault(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let vault = vault::existing(service, call, input, "BackupVaultName")?;
     page(service, call, input, Some(vault))
 }

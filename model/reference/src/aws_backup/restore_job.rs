@@ -10,7 +10,7 @@ use super::job::{Ending, Run};
 use super::page::Page;
 use super::point::{self, NO_KEY};
 use super::vault::vault_arn;
-use super::{RESOURCE_TYPE, joined, time};
+use super::{RESOURCE_TYPE, Reply, joined, time};
 use crate::arn::{is_resource_name, owner_of, table_arn};
 use crate::calendar::iso_8601_millis;
 use crate::caller::Caller;
@@ -98,7 +98,7 @@ fn target_name<'a>(metadata: &'a Input, original: &str, arn: &str) -> Result<&'a
     )))
 }
 
-pub(super) fn start(service: &mut Service, call: &Call<'_>, input: &Input) -> Result<Value, Error> {
+pub(super) fn start(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let role = input.optional_text("IamRoleArn")?;
     let role = role.ok_or_else(|| Error::null("IAM Role"))?;
     let arn = input.text("RecoveryPointArn")?;
@@ -265,15 +265,11 @@ fn existing<'s>(
     job.ok_or_else(|| Error::not_found("restore job"))
 }
 
-pub(super) fn describe(
-    service: &mut Service,
-    call: &Call<'_>,
-    input: &Input,
-) -> Result<Value, Error> {
+pub(super) fn describe(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     Ok(existing(service, call, input)?.describe(call))
 }
 
-pub(super) fn list(service: &mut Service, call: &Call<'_>, input: &Input) -> Result<Value, Error> {
+pub(super) fn list(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let page = Page::new(service, input, "RestoreJobs")?;
     let jobs = service.aws_backup.of(call.caller).restore_jobs.values();
     let entries = jobs.map(|it| (it.run.created_us, it.run.serial, it));
@@ -281,11 +277,7 @@ pub(super) fn list(service: &mut Service, call: &Call<'_>, input: &Input) -> Res
 }
 
 /// Of the values, only that the target's name is hidden is on record (rule 40).
-pub(super) fn metadata(
-    service: &mut Service,
-    call: &Call<'_>,
-    input: &Input,
-) -> Result<Value, Error> {
+pub(super) fn metadata(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let job = existing(service, call, input)?;
     let metadata = Value::from_iter(
         job.metadata_keys
@@ -296,11 +288,7 @@ pub(super) fn metadata(
 }
 
 /// The first result is final (rule 39).
-pub(super) fn put_validation(
-    service: &mut Service,
-    call: &Call<'_>,
-    input: &Input,
-) -> Result<Value, Error> {
+pub(super) fn put_validation(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let status = input.text("ValidationStatus")?;
     if !VALIDATION_STATUSES.contains(&status) {
         let statuses = VALIDATION_STATUSES.join(", ");

@@ -6,7 +6,7 @@ use super::error::Error;
 use super::input::Input;
 use super::page::Page;
 use super::tags::Tags;
-use super::{joined, plan, time};
+use super::{Reply, joined, plan, time};
 use crate::access_policy;
 use crate::ids::uuid;
 use crate::promises::rate_limits::Throttling;
@@ -166,11 +166,7 @@ impl Selection {
     }
 }
 
-pub(super) fn create(
-    service: &mut Service,
-    call: &Call<'_>,
-    input: &Input,
-) -> Result<Value, Error> {
+pub(super) fn create(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let plan_id = plan::find(service, call, input)?
         .ok_or_else(plan::not_found)?
         .id
@@ -244,7 +240,7 @@ fn plan_of<'s>(
         .ok_or_else(|| Error::invalid_value("Cannot find Backup plan with ID"))
 }
 
-pub(super) fn get(service: &mut Service, call: &Call<'_>, input: &Input) -> Result<Value, Error> {
+pub(super) fn get(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let selections = &plan_of(service, call, input)?.selections;
     let it = selections
         .get(input.id("SelectionId", "selection")?)
@@ -256,17 +252,13 @@ pub(super) fn get(service: &mut Service, call: &Call<'_>, input: &Input) -> Resu
 }
 
 /// An absent selection is no error, so the call can be repeated (rule 69).
-pub(super) fn delete(
-    service: &mut Service,
-    call: &Call<'_>,
-    input: &Input,
-) -> Result<Value, Error> {
+pub(super) fn delete(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let selections = &mut plan_of(service, call, input)?.selections;
     selections.remove(input.id("SelectionId", "selection")?);
     Ok(json!({}))
 }
 
-pub(super) fn list(service: &mut Service, call: &Call<'_>, input: &Input) -> Result<Value, Error> {
+pub(super) fn list(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let page = Page::new(service, input, "BackupSelectionsList")?;
     let plan = plan::find(service, call, input)?;
     let selections = plan.iter().flat_map(|it| it.selections.values());

@@ -4,9 +4,8 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::RESOURCE_TYPE;
-use super::error::Error;
 use super::input::Input;
+use super::{RESOURCE_TYPE, Reply};
 use crate::service::{Call, Service};
 
 const OPT_IN: &str = "ResourceTypeOptInPreference";
@@ -42,15 +41,11 @@ impl Settings {
     }
 }
 
-pub(super) fn describe(service: &mut Service, call: &Call<'_>, _: &Input) -> Result<Value, Error> {
+pub(super) fn describe(service: &mut Service, call: &Call<'_>, _: &Input) -> Reply {
     Ok(json!(service.aws_backup.of(call.caller).settings.0))
 }
 
-pub(super) fn update(
-    service: &mut Service,
-    call: &Call<'_>,
-    input: &Input,
-) -> Result<Value, Error> {
+pub(super) fn update(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let settings = &mut service.aws_backup.of(call.caller).settings.0;
     let mut updated = settings.clone();
     for (member, flags) in &mut updated {

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::error::Error;
 use super::input::Input;
-use super::{arn, plan};
+use super::{Reply, arn, plan};
 use crate::service::{Call, Service};
 
 pub(super) type Tags = BTreeMap<String, String>;
@@ -68,22 +68,18 @@ fn of<'s>(service: &'s mut Service, call: &Call<'_>, input: &Input) -> Result<&'
     }
 }
 
-pub(super) fn add(service: &mut Service, call: &Call<'_>, input: &Input) -> Result<Value, Error> {
+pub(super) fn add(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let (added, tags) = (parse(input, "Tags")?, of(service, call, input)?);
     *tags = checked(tags.clone().into_iter().chain(added).collect())?;
     Ok(json!({}))
 }
 
-pub(super) fn remove(
-    service: &mut Service,
-    call: &Call<'_>,
-    input: &Input,
-) -> Result<Value, Error> {
+pub(super) fn remove(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let keys = input.texts("TagKeyList")?;
     of(service, call, input)?.retain(|key, _| !keys.contains(key));
     Ok(json!({}))
 }
 
-pub(super) fn list(service: &mut Service, call: &Call<'_>, input: &Input) -> Result<Value, Error> {
+pub(super) fn list(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     Ok(json!({ "Tags": of(service, call, input)?, "NextToken": null }))
 }

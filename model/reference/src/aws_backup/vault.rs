@@ -7,7 +7,7 @@ use super::input::Input;
 use super::lock::Lock;
 use super::page::Page;
 use super::tags::{self, Tags};
-use super::{Holdings, arn, joined, time};
+use super::{Holdings, Reply, arn, joined, time};
 use crate::access_policy::AccessPolicy;
 use crate::arn::partition;
 use crate::caller::Caller;
@@ -104,11 +104,7 @@ impl Vault {
     }
 }
 
-pub(super) fn create(
-    service: &mut Service,
-    call: &Call<'_>,
-    input: &Input,
-) -> Result<Value, Error> {
+pub(super) fn create(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let name = checked_name(input.text("BackupVaultName")?)?;
     let request_id = input.optional_text("CreatorRequestId")?.map(str::to_owned);
     let Caller { account, region } = call.caller;
@@ -164,22 +160,14 @@ pub(super) fn create(
     Ok(output)
 }
 
-pub(super) fn describe(
-    service: &mut Service,
-    call: &Call<'_>,
-    input: &Input,
-) -> Result<Value, Error> {
+pub(super) fn describe(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let name = existing(service, call, input, "BackupVaultName")?;
     let holdings = &*service.aws_backup.of(call.caller);
     let vault = holdings.vaults.get(name).ok_or_else(Error::access_denied)?;
     Ok(vault.describe(call.caller, holdings))
 }
 
-pub(super) fn delete(
-    service: &mut Service,
-    call: &Call<'_>,
-    input: &Input,
-) -> Result<Value, Error> {
+pub(super) fn delete(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let name = existing(service, call, input, "BackupVaultName")?;
     let holdings = service.aws_backup.of(call.caller);
     // A deleted point counts for as long as it is listed (rule 9).
@@ -192,7 +180,7 @@ pub(super) fn delete(
     Ok(json!({}))
 }
 
-pub(super) fn list(service: &mut Service, call: &Call<'_>, input: &Input) -> Result<Value, Error> {
+pub(super) fn list(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let page = Page::new(service, input, "BackupVaultList")?;
     // No vault is shared with another account.
     let wants_shared = input.flag("ByShared")?;
