@@ -7,12 +7,11 @@
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::poll_fn;
-use std::pin::Pin;
-use std::task::{Poll, Waker};
+use std::task::Waker;
 
 use crate::message::{Envelope, NodeId};
 use crate::rng::SeededRng;
-use crate::runtime::{self, Sleep};
+use crate::runtime::{self, Alarm};
 
 /// The network of a run.
 #[derive(Debug)]
@@ -107,23 +106,11 @@ impl Bus {
 
     /// Delivers each message when it is due. Never returns.
     pub async fn deliver_forever(&self, deliver: impl Fn(Envelope)) {
-        let mut alarm: Option<(i64, Sleep)> = None;
+        let mut alarm = Alarm::default();
         loop {
             poll_fn(|context| {
                 *self.delivery_waker.borrow_mut() = Some(context.waker().clone());
-                let Some(due_us) = self.due_us() else {
-                    return Poll::Pending;
-                };
-                if alarm
-                    .as_ref()
-                    .is_none_or(|(alarm_us, _)| *alarm_us != due_us)
-                {
-                    alarm = Some((due_us, Sleep::until(due_us)));
-                }
-                match alarm.as_mut() {
-                    Some((_, sleep)) => std::future::Future::poll(Pin::new(sleep), context),
-                    None => Poll::Pending,
-                }
+                alarm.poll_until(self.due_us(), context)
             })
             .await;
             let now_us = runtime::now_us();

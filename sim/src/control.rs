@@ -253,20 +253,14 @@ impl Control {
             ControlCommand::WasSplit(table, group, at_us) => {
                 self.complete_split(*table, *group, *at_us);
             }
-            ControlCommand::GroupsCreated(id)
-            | ControlCommand::Loaded(id)
-            | ControlCommand::Closed(id)
-            | ControlCommand::TtlPropagated(id, _)
-            | ControlCommand::ReplicasRemoved(id)
-            | ControlCommand::Collected(id, _)
-            | ControlCommand::ArchiveDeleted(id) => self.record_done(*id, command),
+            _ => self.record_done(command),
         }
         Outcome::Done
     }
 
     /// Records that a job on a table has finished. A job may run twice, so repeated completions are ignored.
-    fn record_done(&mut self, id: u64, command: &ControlCommand) {
-        let Some(table) = self.tables.get_mut(&id) else {
+    fn record_done(&mut self, command: &ControlCommand) {
+        let Some(table) = command.table().and_then(|id| self.tables.get_mut(&id)) else {
             return;
         };
         match (command, table.state) {
@@ -313,8 +307,7 @@ impl Control {
             return None;
         }
         // A partition serves requests until its split is complete; only then are its children routed to.
-        let live = table.partitions.iter().filter(|it| it.is_serving());
-        let routable = live.filter(|it| {
+        let routable = table.serving_partitions().filter(|it| {
             let parent = it.parent.and_then(|group| table.partition(group));
             parent.is_none_or(|parent| !parent.is_serving())
         });
@@ -387,6 +380,15 @@ impl Table {
     /// A partition of the table.
     pub fn partition(&self, group: GroupId) -> Option<&PartitionInfo> {
         self.partitions.iter().find(|it| it.meta.group == group)
+    }
+
+    fn partition_mut(&mut self, group: GroupId) -> Option<&mut PartitionInfo> {
+        self.partitions.iter_mut().find(|it| it.meta.group == group)
+    }
+
+    /// The partitions that no completed split has replaced.
+    pub fn serving_partitions(&self) -> impl Iterator<Item = &PartitionInfo> {
+        self.partitions.iter().filter(|it| it.is_serving())
     }
 }
 

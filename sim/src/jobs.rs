@@ -30,8 +30,11 @@ use crate::partition::{PartitionCommand, PartitionMeta};
 use crate::runtime;
 use crate::sometimes::{Activity, Sometimes};
 use crate::storage::Storage;
+use crate::world::World;
 
 const RETRY_US: i64 = 150_000;
+/// Timeout for creating or removing a replica.
+const RPC_TIMEOUT_US: i64 = 1_000_000;
 
 /// Starts the pending jobs that are not running yet.
 pub fn start_pending(storage: &Rc<Storage>) {
@@ -83,13 +86,30 @@ impl Job {
         }
     }
 
+    fn world(&self) -> &World {
+        &self.storage.host.world
+    }
+
+    fn inspect<T>(&self, inspect: impl FnOnce(&Control) -> T) -> Option<T> {
+        inspect_control_plane(&self.storage, inspect)
+    }
+
+    /// Sends `rpc` to one replica of the partition after another. `None` as soon as one does not confirm it.
+    async fn call_replicas(&self, meta: &PartitionMeta, rpc: Rpc) -> Option<()> {
+        for node in &meta.replicas {
+            let answer = self.storage.host.call(*node, rpc.clone(), RPC_TIMEOUT_US);
+            matches!(answer.await?, Answer::Done).then_some(())?;
+        }
+        Some(())
+    }
+
     fn log(&self, details: std::fmt::Arguments<'_>) {
-        let log = &self.storage.host.world.log;
+        let log = &self.world().log;
         log.event(self.storage.node(), "job", details);
     }
 
     fn is_pending(&self, work: &Work) -> bool {
-        inspect_control_plane(&self.storage, |it| it.work().contains(work)).unwrap_or(false)
+        self.inspect(|it| it.work().contains(work)).unwrap_or(false)
     }
 
     async fn run(&self, work: &Work) -> Option<()> {
@@ -103,12 +123,12 @@ impl Job {
             Work::Forget(table) => self.purge_archive(*table).await,
             Work::Build(arn) => self.build_backup(arn).await,
             Work::Export(arn) => self.export(arn).await,
-            Work::Split(table, group) => self.split(*table, *group).await,
+            Work::Split(table, group) => self.ensure_split(*table, *group).await,
         }
     }
 
     fn table(&self, id: u64) -> Option<Table> {
-        inspect_control_plane(&self.storage, |it| it.tables.get(&id).cloned())?
+        self.inspect(|it| it.tables.get(&id).cloned())?
     }
 
     /// Records the job's result in the control plane.
@@ -132,7 +152,7 @@ impl Job {
 
     /// Commits or aborts the transaction that holds a lock, as the partition that records its commit decision says.
     async fn resolve_lock(&self, meta: &PartitionMeta, lock: &Lock) -> Option<()> {
-        let coverage = &self.storage.host.world.coverage;
+        let coverage = &self.world().coverage;
         coverage.count(Sometimes::CutWaitedForATransaction);
         // Give the transaction's coordinator time to finish.
         runtime::sleep_us(RETRY_US).await;
@@ -149,7 +169,7 @@ impl Job {
         let mut items = BTreeMap::new();
         let partitions = table.partitions_at(at_us);
         debug_assert!(
-            self.storage.host.world.plan.planted_bug().is_some()
+            self.world().plan.planted_bug().is_some()
                 || covers_each_hash_once(partitions.iter().map(|partition| &partition.meta)),
             "{partitions:?}"
         );
@@ -181,15 +201,11 @@ impl Job {
         for ancestor in &partition.ancestors {
             self.archive_log(ancestor, u64::MAX).await?;
         }
-        let world = &self.storage.host.world;
-        let _reading = world.coverage.begin_activity(Activity::Reading(meta.group));
+        let coverage = &self.world().coverage;
+        let _reading = coverage.begin_activity(Activity::Reading(meta.group));
         let (was_split_later, has_ancestors) = (partition.split, !partition.ancestors.is_empty());
-        world
-            .coverage
-            .count_if(was_split_later, Sometimes::RestoreBeforeASplit);
-        world
-            .coverage
-            .count_if(has_ancestors, Sometimes::RestoreAcrossASplit);
+        coverage.count_if(was_split_later, Sometimes::RestoreBeforeASplit);
+        coverage.count_if(has_ancestors, Sometimes::RestoreAcrossASplit);
         if planted::skips_archiving(self, partition, at_us) {
             return self.items_in_archive(partition, point, u64::MAX).await;
         }
@@ -217,7 +233,7 @@ impl Job {
         point: RestorePoint,
         through_record: u64,
     ) -> Option<BTreeMap<String, AnswerItem>> {
-        let world = &self.storage.host.world;
+        let world = self.world();
         items_at(world, partition, point, through_record).await.ok()
     }
 

@@ -277,6 +277,10 @@ impl Partition {
         self.timestamp_us
     }
 
+    fn item(&self, storage_key: &str) -> Option<AnswerItem> {
+        self.items.get(storage_key)?.item.clone()
+    }
+
     /// Applies changes and appends them to the change log.
     fn record(&mut self, at_us: i64, changes: Vec<(String, Option<AnswerItem>)>) {
         self.last_record += 1;

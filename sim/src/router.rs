@@ -174,9 +174,7 @@ impl TableRoute {
 
     /// The partition that holds a storage key. The key's first eight hexadecimal digits are the hash of the partition key.
     fn partition_of(&self, storage_key: &str) -> Option<&PartitionMeta> {
-        let hash = u32::from_str_radix(storage_key.get(..8)?, 16).ok()?;
-        let mut partitions = self.map.partitions.iter();
-        partitions.find(|meta| (meta.low..=meta.high).contains(&hash))
+        self.map.partitions.iter().find(|it| it.holds(storage_key))
     }
 }
 

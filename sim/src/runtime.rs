@@ -119,6 +119,21 @@ impl Future for Sleep {
     }
 }
 
+/// A [`Sleep`] whose end can move between polls. It sets a new timer only when the end has moved.
+#[derive(Debug, Default)]
+pub struct Alarm(Option<Sleep>);
+
+impl Alarm {
+    /// Ready from `due_us` on, and never without it.
+    pub fn poll_until(&mut self, due_us: Option<i64>, context: &mut Context<'_>) -> Poll<()> {
+        let Some(due_us) = due_us else {
+            return Poll::Pending;
+        };
+        self.0.take_if(|sleep| sleep.until_us != due_us);
+        Pin::new(self.0.get_or_insert(Sleep::until(due_us))).poll(context)
+    }
+}
+
 /// The future's output, or `None` if it takes longer than `us` microseconds.
 pub async fn within_us<T>(us: i64, future: impl Future<Output = T>) -> Option<T> {
     let mut future = std::pin::pin!(future);

@@ -330,15 +330,19 @@ impl Storage {
 
     /// Adds a replica of a partition that a split created, unless this node has one.
     fn add_child(&self, child: Partition) {
-        let group = child.meta.group;
+        self.add_group(child.meta.group, StateMachine::Partition(Box::new(child)));
+    }
+
+    /// Adds a replica of a new group, unless this node has one. The group's first voter starts the election.
+    fn add_group(&self, group: GroupId, machine: StateMachine) {
         if self.inspect(group, |_| ()).is_none() {
-            let voters = child.meta.replicas.clone();
+            let voters = match &machine {
+                StateMachine::Partition(partition) => partition.meta.replicas.clone(),
+                StateMachine::Control(_) => Vec::new(),
+            };
             let starts_election = voters.first() == Some(&self.host.id);
-            let machine = StateMachine::Partition(Box::new(child));
-            self.add_replica(
-                Replica::new(group, self.host.id, &voters, machine),
-                Some(starts_election),
-            );
+            let replica = Replica::new(group, self.host.id, &voters, machine);
+            self.add_replica(replica, Some(starts_election));
         }
     }
 

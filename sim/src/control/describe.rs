@@ -23,10 +23,8 @@ impl Control {
     pub(super) fn describe(&self, request: &Request) -> Result<Response, ServiceError> {
         match request {
             Request::DescribeTable(input) => {
-                let table = self.table_by_name(&input.table_name);
                 let not_found_code = ErrorCode::ResourceNotFoundException;
-                let table =
-                    table.ok_or_else(|| table_not_found(not_found_code, &input.table_name))?;
+                let table = self.table_by_name(&input.table_name, not_found_code)?;
                 Ok(DescribeTableOutput {
                     table: Some(table.description()),
                 }
@@ -69,10 +67,8 @@ impl Control {
                 .into())
             }
             Request::DescribeContinuousBackups(input) => {
-                let table = self.table_by_name(&input.table_name);
                 let not_found_code = ErrorCode::TableNotFoundException;
-                let table =
-                    table.ok_or_else(|| table_not_found(not_found_code, &input.table_name))?;
+                let table = self.table_by_name(&input.table_name, not_found_code)?;
                 Ok(DescribeContinuousBackupsOutput {
                     continuous_backups_description: Some(
                         table.continuous_backups(self.timestamp_us),
@@ -84,8 +80,9 @@ impl Control {
         }
     }
 
-    fn table_by_name(&self, name: &str) -> Option<&Table> {
-        self.tables.get(self.names.get(name)?)
+    fn table_by_name(&self, name: &str, not_found_code: ErrorCode) -> Result<&Table, ServiceError> {
+        let table = self.names.get(name).and_then(|id| self.tables.get(id));
+        table.ok_or_else(|| table_not_found(not_found_code, name))
     }
 }
 

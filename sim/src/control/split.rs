@@ -14,11 +14,7 @@ impl Control {
         if table.state != TableState::Active {
             return;
         }
-        let partition = table
-            .partitions
-            .iter_mut()
-            .find(|it| it.meta.group == group);
-        if let Some(partition) = partition
+        if let Some(partition) = table.partition_mut(group)
             && partition.split.is_none()
             && partition.meta.high > partition.meta.low
         {
@@ -32,10 +28,7 @@ impl Control {
         let Some(table) = self.tables.get_mut(&table) else {
             return;
         };
-        let partition = table
-            .partitions
-            .iter_mut()
-            .find(|it| it.meta.group == group);
+        let partition = table.partition_mut(group);
         let Some(partition) = partition else { return };
         let Some((left, right, None)) = partition.split else {
             return;

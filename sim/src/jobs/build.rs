@@ -8,11 +8,10 @@ use crate::sometimes::Activity;
 
 impl Job {
     pub(super) async fn build_backup(&self, arn: &str) -> Option<()> {
-        let backup =
-            super::inspect_control_plane(&self.storage, |it| it.backups.get(arn).cloned())??;
+        let backup = self.inspect(|it| it.backups.get(arn).cloned())??;
         let table = self.table(backup.table)?;
         let table = planted::incarnation(self, PlantedBug::BackupOfAnotherIncarnation, table)?;
-        let coverage = &self.storage.host.world.coverage;
+        let coverage = &self.world().coverage;
         let _building = coverage.begin_activity(Activity::Build(backup.table));
         // The SYSTEM backup of a deleted table holds its final items, so its whole log is replayed.
         let at_us = if backup.system {
@@ -24,13 +23,7 @@ impl Job {
         // Serializing to memory cannot fail.
         let bytes = serde_json::to_vec(&items).unwrap_or_default();
         let name = archive::backup_name(backup.table, arn);
-        self.storage
-            .host
-            .world
-            .object_store
-            .put(&name, bytes)
-            .await
-            .ok()?;
+        self.world().object_store.put(&name, bytes).await.ok()?;
         self.record_done(ControlCommand::Built(arn.to_owned()))
             .await
     }

@@ -9,11 +9,7 @@ use crate::partition::PartitionCommand;
 impl Job {
     pub(super) async fn close(&self, id: u64) -> Option<()> {
         let table = self.table(id)?;
-        for partition in table
-            .partitions
-            .iter()
-            .filter(|partition| partition.is_serving())
-        {
+        for partition in table.serving_partitions() {
             match self
                 .propose(&partition.meta, PartitionCommand::Close)
                 .await?
@@ -28,7 +24,7 @@ impl Job {
                 _ => return None,
             }
         }
-        let plan = &self.storage.host.world.plan;
+        let plan = &self.world().plan;
         if plan.plants(PlantedBug::ArchiveForgottenTooEarly) {
             self.delete_archive(&table).await?;
         }

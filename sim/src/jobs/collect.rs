@@ -12,7 +12,7 @@ use crate::world::World;
 impl Job {
     pub(super) async fn collect_garbage(&self, id: u64) -> Option<()> {
         let table = self.table(id)?;
-        let oldest_us = super::inspect_control_plane(&self.storage, |it| it.oldest_needed_us(id))?;
+        let oldest_us = self.inspect(|it| it.oldest_needed_us(id))?;
         for partition in &table.partitions {
             self.collect_partition_garbage(partition.meta.group, oldest_us)
                 .await?;
@@ -28,23 +28,14 @@ impl Job {
     }
 
     pub(super) async fn delete_archive(&self, table: &Table) -> Option<()> {
-        let world = &self.storage.host.world;
+        let world = self.world();
+        let objects = &world.object_store;
         for partition in &table.partitions {
             let group = partition.meta.group;
-            let mut obsolete = world
-                .object_store
-                .list(&archive::segment_prefix(group))
-                .await
-                .ok()?;
-            obsolete.extend(
-                world
-                    .object_store
-                    .list(&archive::snapshot_prefix(group))
-                    .await
-                    .ok()?,
-            );
+            let mut obsolete = objects.list(&archive::segment_prefix(group)).await.ok()?;
+            obsolete.extend(objects.list(&archive::snapshot_prefix(group)).await.ok()?);
             if !obsolete.is_empty() {
-                world.object_store.delete(&obsolete).await.ok()?;
+                objects.delete(&obsolete).await.ok()?;
                 world.coverage.count(Sometimes::ArchiveForgotten);
             }
         }
@@ -53,7 +44,7 @@ impl Job {
 
     /// Deletes a partition's segments and snapshots that no restore to `oldest_us` or later needs.
     async fn collect_partition_garbage(&self, group: GroupId, oldest_us: i64) -> Option<()> {
-        let world = &self.storage.host.world;
+        let world = self.world();
         let objects = &world.object_store;
         let snapshots = objects.list(&archive::snapshot_prefix(group)).await.ok()?;
         let mut oldest_kept_snapshot = None;
@@ -91,11 +82,8 @@ impl Job {
 
 /// The segments that end at or before record `last`.
 async fn segments_through(world: &World, group: GroupId, last: u64) -> Option<Vec<String>> {
-    let mut names = world
-        .object_store
-        .list(&archive::segment_prefix(group))
-        .await
-        .ok()?;
+    let objects = &world.object_store;
+    let mut names = objects.list(&archive::segment_prefix(group)).await.ok()?;
     names.retain(|name| archive::last_record_number(name).is_some_and(|it| it <= last));
     Some(names)
 }

@@ -14,9 +14,8 @@ use crate::sometimes::{Activity, Sometimes};
 
 impl Job {
     pub(super) async fn export(&self, arn: &str) -> Option<()> {
-        let export =
-            super::inspect_control_plane(&self.storage, |it| it.exports.get(arn).cloned())??;
-        let world = &self.storage.host.world;
+        let export = self.inspect(|it| it.exports.get(arn).cloned())??;
+        let world = self.world();
         let table = self.table(export.table)?;
         let _building = world.coverage.begin_activity(Activity::Build(export.table));
         let last_us = match export.span {
@@ -86,7 +85,7 @@ impl Job {
         from_us: i64,
         to_us: i64,
     ) -> Option<Vec<Change>> {
-        let world = &self.storage.host.world;
+        let world = self.world();
         let mut old = self.items_before(table, partition, from_us).await?;
         let point = planted::new_images_point(self, to_us - 1);
         let new = self.items_of_partition(partition, point).await?;

@@ -15,7 +15,7 @@ const ITEMS_PER_COMMAND_MAX: usize = 50;
 impl Job {
     pub(super) async fn load_restored_items(&self, id: u64) -> Option<()> {
         let table = self.table(id)?;
-        let world = &self.storage.host.world;
+        let world = self.world();
         let _restoring = world.coverage.begin_activity(Activity::Restore(id));
         if world.plan.plants(PlantedBug::ActiveBeforeItsItems) {
             self.record_done(ControlCommand::Loaded(id)).await?;
@@ -23,14 +23,8 @@ impl Job {
         let items = self.items_to_restore(&table).await?;
         for partition in &table.partitions {
             // The partition's range of key hashes.
-            let (low, high) = (partition.meta.low, partition.meta.high);
-            // Storage keys begin with the hash in hexadecimal, and `g` sorts after every hexadecimal digit.
-            let (low, high) = (format!("{low:08x}"), format!("{high:08x}g"));
-            let partition_items = items.iter();
-            let partition_items = partition_items
-                .filter(|(storage_key, _)| **storage_key >= low && **storage_key < high);
-            let partition_items: Vec<AnswerItem> =
-                partition_items.map(|(_, item)| item.clone()).collect();
+            let held = items.iter().filter(|(key, _)| partition.meta.holds(key));
+            let partition_items: Vec<AnswerItem> = held.map(|(_, item)| item.clone()).collect();
             for items in partition_items.chunks(ITEMS_PER_COMMAND_MAX) {
                 let command = PartitionCommand::Load(items.to_vec());
                 if !matches!(self.propose(&partition.meta, command).await?, Outcome::Done) {
@@ -56,29 +50,14 @@ impl Job {
                     .await
             }
             Origin::Backup(arn) => {
-                let backup = super::inspect_control_plane(&self.storage, |it| {
-                    it.backups.get(arn).cloned()
-                })??;
-                if self
-                    .storage
-                    .host
-                    .world
-                    .plan
-                    .plants(PlantedBug::RestoreReadsTheSource)
-                {
+                let backup = self.inspect(|it| it.backups.get(arn).cloned())??;
+                if self.world().plan.plants(PlantedBug::RestoreReadsTheSource) {
                     return self
                         .table_items_at(&self.table(backup.table)?, i64::MAX)
                         .await;
                 }
                 let name = archive::backup_name(backup.table, arn);
-                let bytes = self
-                    .storage
-                    .host
-                    .world
-                    .object_store
-                    .get(&name)
-                    .await
-                    .ok()??;
+                let bytes = self.world().object_store.get(&name).await.ok()??;
                 serde_json::from_slice(&bytes).ok()
             }
         }

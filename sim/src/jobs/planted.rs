@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 use lookback_protocol::time::SECOND_US;
 use lookback_protocol::wire::AnswerItem;
 
-use super::{Job, RestorePoint, inspect_control_plane};
+use super::{Job, RestorePoint};
 use crate::bugs::PlantedBug;
 use crate::control::{Source, Table};
 
 fn bug(job: &Job) -> Option<PlantedBug> {
-    job.storage.host.world.plan.planted_bug()
+    job.world().plan.planted_bug()
 }
 
 fn start_of_second_us(at_us: i64) -> i64 {
@@ -22,9 +22,7 @@ pub(super) fn incarnation(job: &Job, bug_of_caller: PlantedBug, table: Table) ->
     if bug(job) != Some(bug_of_caller) {
         return Some(table);
     }
-    inspect_control_plane(&job.storage, |it| {
-        it.tables.values().find(|it| it.name == table.name).cloned()
-    })?
+    job.inspect(|it| it.tables.values().find(|it| it.name == table.name).cloned())?
 }
 
 pub(super) fn backup_time(job: &Job, at_us: i64) -> i64 {

@@ -3,10 +3,7 @@
 
 use super::Job;
 use crate::control::ControlCommand;
-use crate::message::{Answer, Rpc};
-
-/// Timeout for removing a replica.
-const RPC_TIMEOUT_US: i64 = 1_000_000;
+use crate::message::Rpc;
 
 impl Job {
     pub(super) async fn remove_replicas(&self, id: u64) -> Option<()> {
@@ -16,14 +13,9 @@ impl Job {
         }
         // A split partition is removed before its children: if its node restarted, it would recreate them.
         for partition in &table.partitions {
-            for node in &partition.meta.replicas {
-                let rpc = Rpc::DropGroup(partition.meta.group);
-                let dropped = self.storage.host.call(*node, rpc, RPC_TIMEOUT_US).await?;
-                if !matches!(dropped, Answer::Done) {
-                    return None;
-                }
-            }
-            self.storage.host.world.remove_group(partition.meta.group);
+            let rpc = Rpc::DropGroup(partition.meta.group);
+            self.call_replicas(&partition.meta, rpc).await?;
+            self.world().remove_group(partition.meta.group);
         }
         self.record_done(ControlCommand::ReplicasRemoved(id)).await
     }

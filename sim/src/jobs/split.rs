@@ -7,13 +7,9 @@ use crate::partition::PartitionCommand;
 use crate::sometimes::Activity;
 
 impl Job {
-    pub(super) async fn split(&self, id: u64, group: GroupId) -> Option<()> {
-        self.ensure_split(id, group).await
-    }
-
     /// Splits a partition unless it is split already, and records the split.
     pub(super) async fn ensure_split(&self, id: u64, group: GroupId) -> Option<()> {
-        let coverage = &self.storage.host.world.coverage;
+        let coverage = &self.world().coverage;
         let _splitting = coverage.begin_activity(Activity::Split(id));
         let table = self.table(id)?;
         let partition = table.partition(group)?;

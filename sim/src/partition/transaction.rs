@@ -131,10 +131,7 @@ impl Partition {
             if skips_checks && matches!(action.write, WriteRequest::Check(_)) {
                 continue;
             }
-            let existing = self
-                .items
-                .get(&storage_key)
-                .and_then(|slot| slot.item.clone());
+            let existing = self.item(&storage_key);
             match evaluate(&rules, existing.as_deref(), &action.write, item_or_key) {
                 Ok(evaluated) => {
                     if let Some(change) = evaluated.change {

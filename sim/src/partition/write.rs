@@ -76,10 +76,7 @@ impl Partition {
         if let Some(lock) = lock.filter(|_| bug != Some(PlantedBug::WriteThroughALock)) {
             return Outcome::Locked(lock);
         }
-        let existing = self
-            .items
-            .get(&storage_key)
-            .and_then(|slot| slot.item.clone());
+        let existing = self.item(&storage_key);
         match evaluate(&rules, existing.as_deref(), request, item_or_key) {
             Err(error) => rejected(error),
             Ok(evaluated) => {
@@ -105,8 +102,7 @@ pub fn evaluate_early(
     let rules = partition.rules()?;
     let item_or_key = item_from_wire(write.item_or_key().clone()).ok()?;
     let storage_key = storage_key_of(&rules, &item_or_key)?;
-    let existing = partition.items.get(&storage_key);
-    let existing = existing.and_then(|slot| slot.item.clone());
+    let existing = partition.item(&storage_key);
     let evaluated = match evaluate(&rules, existing.as_deref(), write, item_or_key) {
         Ok(evaluated) => evaluated,
         Err(error) => return Some(Err(error)),

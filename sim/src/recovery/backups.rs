@@ -50,7 +50,7 @@ impl Backup {
 
 impl Client {
     pub fn backup(&self, id: Id) -> Option<Backup> {
-        self.driver.state.borrow().backups.get(&id).cloned()
+        self.state().backups.get(&id).cloned()
     }
 
     /// Creates a backup while other clients write shortly before and after the request, and saves it under `id`.
@@ -65,8 +65,8 @@ impl Client {
         let backup = body
             .get("BackupDetails")
             .and_then(|it| Backup::new(it, table));
-        let backup = self.driver.required(backup, "BackupDetails")?;
-        self.driver.state.borrow_mut().backups.insert(id, backup);
+        let backup = self.required(backup, "BackupDetails")?;
+        self.state().backups.insert(id, backup);
         Some(())
     }
 
@@ -110,12 +110,8 @@ impl Client {
                     .restore_backup(&backup, PROBE_TABLE_NUMBER, Overrides::None)
                     .await
                 {
-                    Some(_) => client
-                        .driver
-                        .count_if(sign < 0, CoveragePoint::RestoreBeforeExpiry),
-                    None => client
-                        .driver
-                        .count_if(sign > 0, CoveragePoint::GoneAfterExpiry),
+                    Some(_) => client.count_if(sign < 0, CoveragePoint::RestoreBeforeExpiry),
+                    None => client.count_if(sign > 0, CoveragePoint::GoneAfterExpiry),
                 }
             });
         }
@@ -140,14 +136,8 @@ impl Client {
             .await?;
         let source = self.table(backup.table)?;
         let has_same_name = |it: &Table| it.name == source.name && !it.is_deleted;
-        let was_source_recreated = source.is_deleted
-            && self
-                .driver
-                .state
-                .borrow()
-                .tables
-                .values()
-                .any(has_same_name);
+        let was_source_recreated =
+            source.is_deleted && self.state().tables.values().any(has_same_name);
         let input = merged(input, overrides.members());
         let reply = self
             .call_with(
@@ -157,15 +147,13 @@ impl Client {
             )
             .await?;
         let restored_table = self.scan_restored_table(&reply, &source).await?;
-        self.driver
-            .count_if(was_source_recreated, CoveragePoint::RestoreAfterRecreation);
+        self.count_if(was_source_recreated, CoveragePoint::RestoreAfterRecreation);
         if backup.is_system {
-            self.driver.count(CoveragePoint::SystemBackupRestored);
+            self.count(CoveragePoint::SystemBackupRestored);
         } else {
-            self.driver.count(CoveragePoint::UserBackupRestored);
-            self.driver
-                .count_if(source.is_deleted, CoveragePoint::RestoreAfterDeletion);
-            self.driver.count_if(
+            self.count(CoveragePoint::UserBackupRestored);
+            self.count_if(source.is_deleted, CoveragePoint::RestoreAfterDeletion);
+            self.count_if(
                 now_us() - backup.created_us > RETENTION_US,
                 CoveragePoint::OldBackupRestored,
             );
@@ -198,7 +186,7 @@ impl Client {
             )
             .await?;
         let restored_table = self.scan_restored_table(&reply, &source).await?;
-        self.driver.count(CoveragePoint::RestoredToTime);
+        self.count(CoveragePoint::RestoredToTime);
         Some(restored_table)
     }
 
@@ -219,9 +207,7 @@ impl Client {
     /// Scans the table of a restore, if the restore was accepted.
     async fn scan_restored_table(&self, restore: &Reply, source: &Table) -> Option<Table> {
         let body = restore.body()?;
-        let name = self
-            .driver
-            .required(string_at(&body, "/TableDescription/TableName"), "TableName")?;
+        let name = self.required(string_at(&body, "/TableDescription/TableName"), "TableName")?;
         let restored_table = self
             .wait_for_new_table(name.to_owned(), &source.data)
             .await?;
@@ -258,12 +244,12 @@ impl Client {
         let reply = self.call_with(operation, input, allowed_errors).await?;
         if reply.result.is_err() {
             let violation_message = "a time inside the recovery window is rejected (PITR-CFG-015)";
-            self.driver.ensure(
+            self.ensure(
                 self.is_before_recovery_window(table, at_us).await?,
                 violation_message,
                 &table.name,
             )?;
-            self.driver.count(CoveragePoint::OutsideRecoveryWindow);
+            self.count(CoveragePoint::OutsideRecoveryWindow);
         }
         Some(reply)
     }
@@ -271,7 +257,7 @@ impl Client {
     /// Describes the recovery window of each table, and asks for restores just outside it or just inside its start. The
     /// checker knows the correct responses.
     pub async fn probe_recovery_windows(&self) -> Option<()> {
-        let tables = self.driver.state.borrow().tables.clone();
+        let tables = self.state().tables.clone();
         for table in tables.values().filter(|it| !it.is_deleted) {
             let body = self.describe_recovery(table).await?;
             let earliest_us = timestamp_us_at(&body, EARLIEST_POINTER);
@@ -297,7 +283,7 @@ impl Client {
                     client
                         .scan_restored_table(&Reply { id, result }, &table)
                         .await?;
-                    client.driver.count(CoveragePoint::OldestTimeRestored);
+                    client.count(CoveragePoint::OldestTimeRestored);
                     Some(())
                 });
             }
@@ -316,7 +302,7 @@ impl Client {
     /// that window.
     pub async fn is_before_recovery_window(&self, table: &Table, at_us: i64) -> Option<bool> {
         let earliest_us = timestamp_us_at(&self.describe_recovery(table).await?, EARLIEST_POINTER);
-        Some(at_us < self.driver.required(earliest_us, EARLIEST_POINTER)? + SECOND_US)
+        Some(at_us < self.required(earliest_us, EARLIEST_POINTER)? + SECOND_US)
     }
 
     /// Sends more simultaneous calls than the rate limit allows, and a second later exactly as many as it allows.
@@ -341,7 +327,7 @@ impl Client {
         join_all((0..burst.calls()).map(call)).await;
         sleep_us(SECOND_US + MILLISECOND_US).await;
         let responses = join_all((0..calls_per_second_max).map(call)).await;
-        self.driver.count_if(
+        self.count_if(
             responses.iter().all(Option::is_some),
             CoveragePoint::BurstAtLimit,
         );
@@ -351,7 +337,7 @@ impl Client {
     /// Restores the remaining USER backups if the scenario asks for it, then lists all backups and tables, so that the
     /// checker sees lost backups and the effects of throttled calls.
     pub async fn record_final_state(&self) {
-        let backups = self.driver.state.borrow().backups.clone();
+        let backups = self.state().backups.clone();
         for backup in backups
             .values()
             .filter(|it| !it.is_system && self.driver.scenario.final_restores)

@@ -8,7 +8,7 @@ use lookback_protocol::wire::Operation;
 use lookback_traffic::recovery::Place;
 use serde_json::{Value, json};
 
-use super::client::{Client, Reply, epoch_seconds, merged, string_at};
+use super::client::{Client, body_of, epoch_seconds, merged, string_at};
 use super::exports::BUCKET;
 use crate::runtime::{Sleep, now_us, sleep_us};
 
@@ -77,27 +77,18 @@ impl Client {
         input: &Value,
     ) -> Option<Result<Value, ErrorCode>> {
         let request = self.request(operation, input)?;
-        Some(
-            match self
-                .driver
-                .store
-                .call_elsewhere(Place::OtherRegion, request)?
-            {
-                Ok(response) => Ok(Reply {
-                    id: None,
-                    result: Ok(response),
-                }
-                .body()?),
-                Err(error) => Err(error.code),
-            },
-        )
+        let store = &self.driver.store;
+        match store.call_elsewhere(Place::OtherRegion, request)? {
+            Ok(response) => body_of(&response).map(Ok),
+            Err(error) => Some(Err(error.code)),
+        }
     }
 
     pub(super) fn accepted(&self, operation: Operation, input: &Value) -> Option<Value> {
         self.outcome(operation, input)?.map_or_else(
             |code| {
                 let subject = format!("{} ({})", operation.name(), code.name());
-                self.driver.fail("a valid request is rejected", subject)
+                self.fail("a valid request is rejected", subject)
             },
             Some,
         )
@@ -109,7 +100,7 @@ impl Client {
         let is_deleted = self.accepted(Operation::Scan, &input)?.get("Count") == Some(&json!(1));
         let message =
             "two days after an expiry, a table has other than its unexpired items (TTL-006)";
-        self.driver.ensure(is_deleted, message, TABLE)?;
+        self.ensure(is_deleted, message, TABLE)?;
         let body = self.accepted(Operation::DescribeTable, &input)?;
         // The table and its index both hold the two keys of one item.
         let key_bytes = ["pk", "kept", "group", "a"].concat().len() as u64;
@@ -120,10 +111,10 @@ impl Client {
             let number = |member| body.pointer(&format!("{owner}/{member}"))?.as_u64();
             let is_right = number("ItemCount") == Some(1) && number(size) >= Some(key_bytes);
             let message = "a count or size is wrong six hours after the last change (TABLE-019)";
-            self.driver.ensure(is_right, message, owner)?;
+            self.ensure(is_right, message, owner)?;
         }
         let arn = string_at(&body, "/Table/TableArn").map(str::to_owned);
-        self.driver.required(arn, "TableArn")
+        self.required(arn, "TableArn")
     }
 
     fn check_request_validation(&self, arn: &str) -> Option<()> {
@@ -157,7 +148,7 @@ impl Client {
         ] {
             let is_rejected =
                 self.outcome(operation, &input)? == Err(ErrorCode::ValidationException);
-            self.driver.ensure(
+            self.ensure(
                 is_rejected,
                 "an invalid request is not rejected as such",
                 subject,
@@ -189,12 +180,11 @@ impl Client {
                     false => "a restore is rejected while fewer than 50 run (RESTORE-028)",
                 };
                 let expected = is_full.then_some(ErrorCode::LimitExceededException);
-                self.driver.ensure(error == expected, message, &target)?;
+                self.ensure(error == expected, message, &target)?;
                 if !is_full {
                     break;
                 }
-                self.driver
-                    .ensure(now_us() < deadline_us, "no restore ends", TABLE)?;
+                self.ensure(now_us() < deadline_us, "no restore ends", TABLE)?;
                 sleep_us(MINUTE_US).await;
             }
             running.push(target);

@@ -69,10 +69,14 @@ pub(super) struct Reply {
 impl Reply {
     /// The JSON body, if the call succeeded.
     pub fn body(&self) -> Option<Value> {
-        let mut body = Vec::new();
-        self.result.as_ref().ok()?.to_json(&mut body);
-        serde_json::from_slice(&body).ok()
+        body_of(self.result.as_ref().ok()?)
     }
+}
+
+pub(super) fn body_of(response: &Response) -> Option<Value> {
+    let mut body = Vec::new();
+    response.to_json(&mut body);
+    serde_json::from_slice(&body).ok()
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -119,9 +123,7 @@ impl Client {
     pub fn request(&self, operation: Operation, input: &Value) -> Option<Request> {
         match Request::parse(operation, input.to_string().as_bytes()) {
             Ok(request) => Some(request),
-            Err(error) => self
-                .driver
-                .fail("a generated request is invalid", format!("{error:?}")),
+            Err(error) => self.fail("a generated request is invalid", format!("{error:?}")),
         }
     }
 
@@ -143,11 +145,7 @@ impl Client {
         let fault = self.pick_network_fault(id, starts_job);
         // The request may still arrive later, so no new table may reuse this name.
         if let Some(table) = table.filter(|_| fault.is_some()) {
-            driver
-                .state
-                .borrow_mut()
-                .retired_names
-                .insert(table.to_owned());
+            self.state().retired_names.insert(table.to_owned());
         }
         let result = runtime::within_us(TIMEOUT_US, self.transmit(request, fault, table.is_some()))
             .await
@@ -167,8 +165,8 @@ impl Client {
         log.event(&name, operation.name(), format_args!("{outcome}"));
         log.trace(&name, "response", format_args!("{result:?}"));
         if matches!(&result, Some(Err(error)) if error.code == ErrorCode::ThrottlingException) {
-            driver.count(CoveragePoint::Throttled);
-            driver.count_if(
+            self.count(CoveragePoint::Throttled);
+            self.count_if(
                 operation == Operation::CreateBackup,
                 CoveragePoint::BackupThrottled,
             );
@@ -228,7 +226,7 @@ impl Client {
         let latency = || sleep_us(self.rng.between(200, 3_000));
         let deliver = |request| Rc::clone(&self.driver.store).call(self.number, request);
         let never_respond = |point| {
-            self.driver.count(point);
+            self.count(point);
             std::future::pending()
         };
         if let Role::Direct = self.role {
@@ -253,7 +251,7 @@ impl Client {
                 deliver(request).await
             }
             Some(NetworkFault::Duplicated) => {
-                self.driver.count(CoveragePoint::Duplicated);
+                self.count(CoveragePoint::Duplicated);
                 let first = deliver(request.clone()).await;
                 if may_arrive_late {
                     self.deliver_later(request, 0);
@@ -297,21 +295,15 @@ impl Client {
     ) -> Option<Reply> {
         let started_us = now_us();
         loop {
-            match self.send(self.request(operation, &input())?, None).await {
-                (id, Some(Ok(response))) => {
-                    return Some(Reply {
-                        id,
-                        result: Ok(response),
-                    });
+            let (id, result) = self.send(self.request(operation, &input())?, None).await;
+            let reply = |result| Some(Reply { id, result });
+            match result {
+                Some(Ok(response)) => return reply(Ok(response)),
+                Some(Err(error)) if allowed_errors.contains(&error.code) => {
+                    return reply(Err(error.code));
                 }
-                (id, Some(Err(error))) if allowed_errors.contains(&error.code) => {
-                    return Some(Reply {
-                        id,
-                        result: Err(error.code),
-                    });
-                }
-                (_, Some(Err(error))) if !TRANSIENT_ERRORS.contains(&error.code) => {
-                    return self.driver.fail(
+                Some(Err(error)) if !TRANSIENT_ERRORS.contains(&error.code) => {
+                    return self.fail(
                         "a valid request is rejected",
                         format!("{} ({error})", operation.name()),
                     );
@@ -359,7 +351,7 @@ impl Client {
             pages.extend(reply.result);
             let Some(next) = next else { return Some(pages) };
             if pages.len() > 10_000 {
-                return self.driver.fail("the pages do not end", operation.name());
+                return self.fail("the pages do not end", operation.name());
             }
             input.as_object_mut()?.insert(cursor.1.to_owned(), next);
         }
@@ -369,9 +361,7 @@ impl Client {
     async fn back_off(&self, operation: Operation, started_us: i64) -> Option<()> {
         let elapsed_us = now_us() - started_us;
         if elapsed_us > DEADLINE_US {
-            self.driver
-                .state
-                .borrow_mut()
+            self.state()
                 .unfinished
                 .push(format!("waiting on {}", operation.name()));
             return None;

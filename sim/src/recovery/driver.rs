@@ -1,6 +1,6 @@
 //! Executes the steps of a generated test program, and holds the state that the clients share.
 
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, RefCell, RefMut};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
@@ -98,7 +98,7 @@ pub(super) async fn run(
             .event("program", "step", format_args!("{step:?}"));
         let completed = client.execute(step).await.is_some();
         completed_in_a_row = if completed { completed_in_a_row + 1 } else { 0 };
-        driver.check_invariants();
+        client.check_invariants();
         let mut admin_stats = driver.admin_stats.borrow_mut();
         admin_stats.begun += 1;
         admin_stats.ended += u32::from(completed);
@@ -111,7 +111,7 @@ pub(super) async fn run(
     if scenario.seed % 4 == 1 {
         client.check_bounds().await;
     }
-    driver.check_invariants();
+    client.check_invariants();
     WorkloadResult {
         unfinished: driver.state.take().unfinished,
         admin_stats: driver.admin_stats.take(),
@@ -135,6 +135,13 @@ impl Driver {
             task.await;
         }
     }
+}
+
+impl Client {
+    /// The state that all clients share. It must be released before the next `await`.
+    pub fn state(&self) -> RefMut<'_, State> {
+        self.driver.state.borrow_mut()
+    }
 
     /// Counts an occurrence of an edge case, for coverage.
     pub fn count(&self, point: CoveragePoint) {
@@ -143,11 +150,8 @@ impl Driver {
 
     /// Counts an occurrence of an edge case if the condition holds.
     pub fn count_if(&self, condition: bool, point: CoveragePoint) {
-        *self
-            .coverage_counts
-            .borrow_mut()
-            .entry(point.name())
-            .or_default() += u64::from(condition);
+        let mut counts = self.driver.coverage_counts.borrow_mut();
+        *counts.entry(point.name()).or_default() += u64::from(condition);
     }
 
     /// Reports a violation. `subject` says where it occurred, such as a table or an ARN. Returns `None`, which abandons
@@ -157,7 +161,7 @@ impl Driver {
         violation_message: &'static str,
         subject: impl Into<String>,
     ) -> Option<T> {
-        let mut admin_stats = self.admin_stats.borrow_mut();
+        let mut admin_stats = self.driver.admin_stats.borrow_mut();
         admin_stats.add_violation(violation_message, subject.into());
         None
     }
@@ -183,13 +187,11 @@ impl Driver {
     }
 
     fn check_invariants(&self) {
-        if let Some(violation) = self.store.violated_invariant() {
+        if let Some(violation) = self.driver.store.violated_invariant() {
             self.fail::<()>("an invariant of the store is violated", violation);
         }
     }
-}
 
-impl Client {
     async fn execute(&self, step: &Step) -> Option<()> {
         match *step {
             Step::CreateTable {
@@ -286,7 +288,7 @@ impl Client {
 
     /// Reports a step that the simulation does not implement.
     pub fn unsupported(&self, step: &impl std::fmt::Debug) -> Option<()> {
-        self.driver.fail(
+        self.fail(
             "the simulation does not implement this step",
             format!("{step:?}"),
         )
@@ -308,11 +310,9 @@ impl Client {
         first.and(second)?;
         if let [Step::Export { .. }, other] = steps {
             let is_deletion = matches!(other, Step::DeleteTable { .. });
-            self.driver
-                .count_if(is_deletion, CoveragePoint::DeletedDuringExport);
+            self.count_if(is_deletion, CoveragePoint::DeletedDuringExport);
             let is_change = matches!(other, Step::SetRecovery { .. });
-            self.driver
-                .count_if(is_change, CoveragePoint::RecoveryChangedDuringExport);
+            self.count_if(is_change, CoveragePoint::RecoveryChangedDuringExport);
         }
         Some(())
     }
@@ -334,11 +334,6 @@ impl Client {
 
     /// The time that an earlier step saved under this id.
     pub fn saved_time_us(&self, saved_time_id: Id) -> Option<i64> {
-        self.driver
-            .state
-            .borrow()
-            .saved_times_us
-            .get(&saved_time_id)
-            .copied()
+        self.state().saved_times_us.get(&saved_time_id).copied()
     }
 }

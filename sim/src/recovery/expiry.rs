@@ -81,7 +81,7 @@ impl Client {
         self.switch_expiry(true).await?;
         let message = "an expired item stays after time to live was enabled again (TTL-006)";
         self.expect_after_deletions(&kept, message).await?;
-        self.driver.count(CoveragePoint::ExpiryRenewed);
+        self.count(CoveragePoint::ExpiryRenewed);
         Some(())
     }
 
@@ -121,7 +121,6 @@ impl Client {
         }));
         keys.sort_unstable();
         let subject = format!("{TABLE} has {keys:?} instead of {expected:?}");
-        self.driver
-            .ensure(keys == expected, violation_message, &subject)
+        self.ensure(keys == expected, violation_message, &subject)
     }
 }

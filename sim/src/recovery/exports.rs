@@ -58,7 +58,7 @@ impl Export {
 
 impl Client {
     pub fn completed_export(&self, id: Id) -> Option<Export> {
-        self.driver.state.borrow().exports.get(&id).cloned()
+        self.state().exports.get(&id).cloned()
     }
 
     /// Runs a full, filtered or incremental export, and saves the result under `id` for later steps.
@@ -90,7 +90,7 @@ impl Client {
             }
             _ => return self.unsupported(&scope),
         }?;
-        self.driver.state.borrow_mut().exports.insert(id, export);
+        self.state().exports.insert(id, export);
         Some(())
     }
 
@@ -158,7 +158,7 @@ impl Client {
                 .iter()
                 .any(|it| it.get(FILTER_ATTRIBUTE) == Some(&value))
         };
-        self.driver.ensure(
+        self.ensure(
             settled_us.iter().all(is_exported),
             "an export lacks an item that matches its filter (EXPORT-FULL-023)",
             &export.arn,
@@ -167,7 +167,7 @@ impl Client {
             .items()
             .iter()
             .all(|item| item.contains_key(FILTER_ATTRIBUTE));
-        self.driver.ensure(
+        self.ensure(
             all_match_filter,
             "an exported item does not match the filter (EXPORT-FULL-023)",
             &export.arn,
@@ -208,7 +208,7 @@ impl Client {
         if reply.result.is_err() && (15 * MINUTE_US..=DAY_US).contains(&(to_us - from_us)) {
             let source = self.table(table)?;
             let violation_message = "a valid period is rejected (EXPORT-INCR-006, -007)";
-            self.driver.ensure(
+            self.ensure(
                 self.is_before_recovery_window(&source, from_us).await?,
                 violation_message,
                 &source.name,
@@ -221,7 +221,7 @@ impl Client {
         });
         let changes: Vec<_> = changes.collect();
         if let Some(violation_message) = broken_rule(&changes, (from_us, to_us)) {
-            return self.driver.fail(violation_message, export.arn);
+            return self.fail(violation_message, export.arn);
         }
         let has_last_times = changes.iter().all(|change| {
             let sent_us = change.new_image.as_deref().and_then(sent_us);
@@ -229,24 +229,20 @@ impl Client {
         });
         let violation_message =
             "a record's time precedes the write of its new image (EXPORT-INCR-017)";
-        self.driver
-            .ensure(has_last_times, violation_message, &export.arn)?;
+        self.ensure(has_last_times, violation_message, &export.arn)?;
         for at_us in self.exact_writes_us(table, from_us..to_us) {
-            self.driver.ensure(
+            self.ensure(
                 changes.iter().any(|it| it.write_timestamp_us == at_us),
                 "an incremental export lacks a write at an end of its period (EXPORT-INCR-003, -017)",
                 &export.arn,
             )?;
-            self.driver
-                .count_if(at_us == from_us, CoveragePoint::WriteAtPeriodStart);
-            self.driver
-                .count_if(at_us == to_us - 1, CoveragePoint::WriteAtPeriodEnd);
+            self.count_if(at_us == from_us, CoveragePoint::WriteAtPeriodStart);
+            self.count_if(at_us == to_us - 1, CoveragePoint::WriteAtPeriodEnd);
         }
         if new_image_only {
             let has_none = changes.iter().all(|change| change.old_image.is_none());
             let violation_message = "an export of new images has old ones (EXPORT-INCR-005)";
-            self.driver
-                .ensure(has_none, violation_message, &export.arn)?;
+            self.ensure(has_none, violation_message, &export.arn)?;
         } else if let Some(items) = items_implied_by_old_images(&base.items(), &changes) {
             self.record_in_history(&export, "incremental-export", Some(from_us - 1), &items)?;
         }
@@ -257,7 +253,7 @@ impl Client {
             Some(to_us - 1),
             &apply_incremental_export(base.items(), changes),
         )?;
-        self.driver.count_if(
+        self.count_if(
             !export.records.is_empty(),
             CoveragePoint::IncrementalExportApplied,
         );
@@ -291,7 +287,7 @@ impl Client {
         format: Format,
     ) -> Option<Export> {
         let body = start_reply.body()?;
-        let arn = self.driver.required(
+        let arn = self.required(
             string_at(&body, "/ExportDescription/ExportArn"),
             "ExportArn",
         )?;
@@ -304,11 +300,10 @@ impl Client {
                 "/ExportStatus",
             )
             .await?;
-        let manifest = self
-            .driver
-            .required(string_at(&description, "/ExportManifest"), "ExportManifest")?;
+        let manifest =
+            self.required(string_at(&description, "/ExportManifest"), "ExportManifest")?;
         let Some(records) = self.read_records(manifest).await else {
-            return self.driver.fail(
+            return self.fail(
                 "the files of a completed export are missing or damaged (EXPORT-FORMAT-017)",
                 arn,
             );
@@ -350,9 +345,8 @@ impl Client {
             true => "an import fails without a fault",
             false => "an accepted export fails without a fault (EXPORT-FULL-018, EXPORT-FULL-019)",
         };
-        self.driver
-            .ensure(code == OBJECT_STORE_FAILURE, violation_message, code)?;
-        self.driver.count(CoveragePoint::ExportOrImportFailed);
+        self.ensure(code == OBJECT_STORE_FAILURE, violation_message, code)?;
+        self.count(CoveragePoint::ExportOrImportFailed);
         None
     }
 
@@ -388,7 +382,7 @@ impl Client {
     pub async fn read_export_again(&self, id: Id) -> Option<()> {
         let export = self.completed_export(id)?;
         let is_unchanged = self.read_records(&export.manifest).await == Some(export.records);
-        self.driver.ensure(
+        self.ensure(
             is_unchanged,
             "the files of an export have changed (SURVIVAL-011)",
             &export.arn,

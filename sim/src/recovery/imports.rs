@@ -49,7 +49,7 @@ impl Client {
             target,
         )
         .await?;
-        self.driver.count(CoveragePoint::ExportImported);
+        self.count(CoveragePoint::ExportImported);
         Some(())
     }
 
@@ -164,15 +164,14 @@ impl Client {
             .await?;
         let count = |member| description.get(member).and_then(Value::as_u64);
         let is_completed = string_at(&description, "/ImportStatus") == Some("COMPLETED");
-        self.driver.ensure(
+        self.ensure(
             is_completed == (bad_count == 0)
                 && count("ErrorCount") == Some(bad_count)
                 && count("ImportedItemCount") == Some(items.len() as u64),
             "the status or the counts of an import do not match its invalid items (IMPORT-016)",
             &name,
         )?;
-        self.driver
-            .count_if(bad_count > 0, CoveragePoint::BadItemsImported);
+        self.count_if(bad_count > 0, CoveragePoint::BadItemsImported);
         let table = self.wait_for_new_table(name, data).await?;
         self.check_indexes(&table.name, &self.scan(&table.name).await?)
             .await?;

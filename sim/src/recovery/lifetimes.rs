@@ -24,7 +24,7 @@ impl Client {
     fn accepted_text(&self, operation: Operation, input: &Value, pointer: &str) -> Option<String> {
         let body = self.accepted(operation, input)?;
         let text = string_at(&body, pointer).map(str::to_owned);
-        self.driver.required(text, pointer)
+        self.required(text, pointer)
     }
 
     async fn check_transaction_token(&self) -> Option<()> {
@@ -41,7 +41,7 @@ impl Client {
             self.accepted(Operation::TransactWriteItems, &write)?;
             let count = self.accepted_text(Operation::GetItem, &read, "/Item/n/N")?;
             let message = "the token of a transaction does not last ten minutes (ITEM-019)";
-            self.driver.ensure(count == expected, message, TABLE)?;
+            self.ensure(count == expected, message, TABLE)?;
         }
         Some(())
     }
@@ -56,7 +56,7 @@ impl Client {
             let is_accepted = self.outcome(Operation::UpdateTimeToLive, &input)?.is_ok();
             let message =
                 "time to live is not locked for half an hour to an hour after a change (TTL-004)";
-            self.driver.ensure(is_accepted == is_due, message, TABLE)?;
+            self.ensure(is_accepted == is_due, message, TABLE)?;
         }
         Some(())
     }
@@ -74,12 +74,11 @@ impl Client {
         let backup = self.accepted(Operation::DescribeBackup, &json!({ "BackupArn": arn }))?;
         let size = backup.pointer("/BackupDescription/BackupDetails/BackupSizeBytes");
         let message = "a backup with an item has no size after half a day (BACKUP-DESCRIBE-013)";
-        self.driver
-            .ensure(size.and_then(Value::as_u64) > Some(0), message, &arn)?;
+        self.ensure(size.and_then(Value::as_u64) > Some(0), message, &arn)?;
         let table = self.accepted(Operation::DescribeTable, &json!({ "TableName": "sized" }))?;
         let is_counted = table.pointer("/Table/ItemCount") == Some(&json!(1));
         let message = "a restored table has a wrong item count after half a day (RESTORE-034)";
-        self.driver.ensure(is_counted, message, "sized")
+        self.ensure(is_counted, message, "sized")
     }
 
     async fn check_records_of_transfers(&self, table_arn: &str) -> Option<()> {
@@ -104,7 +103,7 @@ impl Client {
         for (pause_hours, is_remembered) in [(7, true), (9, false)] {
             sleep_us(pause_hours * HOUR_US).await;
             let message = "the token of an export does not last eight hours (EXPORT-API-003)";
-            self.driver.ensure(
+            self.ensure(
                 (export()? == export_arn) == is_remembered,
                 message,
                 &export_arn,
@@ -128,8 +127,7 @@ impl Client {
             sleep_us(pause_days * DAY_US).await;
             for (operation, input, not_found, message) in &records {
                 let error = self.outcome(*operation, input)?.err();
-                self.driver
-                    .ensure(error == is_gone.then_some(*not_found), message, TABLE)?;
+                self.ensure(error == is_gone.then_some(*not_found), message, TABLE)?;
             }
         }
         Some(())

@@ -50,23 +50,18 @@ fn global_indexes(description: &Value) -> impl Iterator<Item = &Value> {
 
 impl Client {
     pub fn table(&self, id: Id) -> Option<Table> {
-        self.driver.state.borrow().tables.get(&id).cloned()
+        self.state().tables.get(&id).cloned()
     }
 
     /// Saves a table's state. Always returns `Some`, so that a step can return the result.
     pub fn set_table(&self, id: Id, table: Table) -> Option<()> {
-        self.driver.state.borrow_mut().tables.insert(id, table);
+        self.state().tables.insert(id, table);
         Some(())
     }
 
     /// Changes a table's state, which an overlapping step may have changed too.
     fn update_table(&self, id: Id, change: impl FnOnce(&mut Table)) -> Option<()> {
-        self.driver
-            .state
-            .borrow_mut()
-            .tables
-            .get_mut(&id)
-            .map(change)
+        self.state().tables.get_mut(&id).map(change)
     }
 
     /// Reserves an unused table name, `table-{number}-{suffix}`. The suffix avoids the names of tables that unanswered
@@ -103,7 +98,6 @@ impl Client {
         Some(Table {
             name,
             arn: self
-                .driver
                 .required(string_at(&description, "/TableArn"), "TableArn")?
                 .to_owned(),
             data: data.clone(),
@@ -190,20 +184,12 @@ impl Client {
         self.set_table(id, table.clone());
         // Lets the writers' last calls return before the name is reused.
         sleep_us(SECOND_US).await;
-        self.driver
-            .state
-            .borrow_mut()
-            .used_names
-            .remove(&table.name);
+        self.state().used_names.remove(&table.name);
         if table.has_recovery {
             let backup = self
                 .find_system_backup(id, string_at(&description, "/TableId"))
                 .await?;
-            self.driver
-                .state
-                .borrow_mut()
-                .backups
-                .extend(system_backup.zip(Some(backup)));
+            self.state().backups.extend(system_backup.zip(Some(backup)));
         } else {
             // Shows the checker that no SYSTEM backup appears.
             let client = Client::new(&self.driver);
@@ -242,9 +228,7 @@ impl Client {
             if let Err(error) = self.driver.store.call_elsewhere(place, request)? {
                 let violation_message =
                     "a table name is not free in another region or account (TABLE-004)";
-                return self
-                    .driver
-                    .fail(violation_message, format!("{operation} ({error})"));
+                return self.fail(violation_message, format!("{operation} ({error})"));
             }
             // Every change of a table has ended by then.
             sleep_us(MINUTE_US).await;
@@ -255,7 +239,7 @@ impl Client {
     /// Compares the indexes of the tables that got one later with their items. No write may be under way.
     pub async fn check_changed_indexes(&self) -> Option<()> {
         sleep_us(MINUTE_US).await;
-        let tables = self.driver.state.borrow().tables.clone();
+        let tables = self.state().tables.clone();
         for table in tables
             .values()
             .filter(|it| it.has_changed_index && !it.is_deleted && !it.has_ttl)
@@ -285,7 +269,7 @@ impl Client {
             if let Some(difference) = TracedIndex::difference_of((&table, &items), (index, entries))
             {
                 let violation_message = "an index does not match its table (CONSISTENCY-008)";
-                return self.driver.fail(
+                return self.fail(
                     violation_message,
                     format!("an index of {name} {difference}"),
                 );

@@ -63,12 +63,7 @@ impl Client {
                 let input = json!({ "TableName": table.name, "Item": item });
                 let request = writer.request(Operation::PutItem, &input)?;
                 writer.send(request, Some(&table.name)).await.1?.ok()?;
-                writer
-                    .driver
-                    .state
-                    .borrow_mut()
-                    .exact_writes
-                    .push((id, at_us));
+                writer.state().exact_writes.push((id, at_us));
             }
             Some(())
         });
@@ -88,15 +83,11 @@ impl Client {
                         && offsets_ms == WINDOW_OFFSETS_MS
                     {
                         match (now_us() - nominal_us).div_euclid(SECOND_US) {
-                            -63..-60 => writer
-                                .driver
-                                .count(CoveragePoint::WriteBeforeToleranceWindow),
-                            -60..-57 | 57..60 => writer
-                                .driver
-                                .count(CoveragePoint::WriteInsideToleranceWindow),
-                            60..63 => writer
-                                .driver
-                                .count(CoveragePoint::WriteAfterToleranceWindow),
+                            -63..-60 => writer.count(CoveragePoint::WriteBeforeToleranceWindow),
+                            -60..-57 | 57..60 => {
+                                writer.count(CoveragePoint::WriteInsideToleranceWindow)
+                            }
+                            60..63 => writer.count(CoveragePoint::WriteAfterToleranceWindow),
                             _ => {}
                         }
                     }
@@ -124,11 +115,10 @@ impl Client {
         let is_write = operation != Operation::GetItem;
         match self.send(request, Some(&table.name)).await.1 {
             Some(Err(error)) if error.code == ErrorCode::ResourceNotFoundException => {
-                self.driver
-                    .count_if(is_write, CoveragePoint::WriteRacesDeletion);
+                self.count_if(is_write, CoveragePoint::WriteRacesDeletion);
                 None
             }
-            Some(Err(error)) => self.driver.fail(
+            Some(Err(error)) => self.fail(
                 "a valid request is rejected",
                 format!("{} ({error})", operation.name()),
             ),

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 use std::future::poll_fn;
-use std::pin::Pin;
 use std::rc::Rc;
 use std::task::Poll;
 
@@ -10,9 +9,8 @@ use futures::channel::oneshot;
 
 use super::{AWAKE_US, ELECTION_TIMEOUT_RANGE_US, HEARTBEAT_US, Replica, Storage};
 use crate::bugs::PlantedBug;
-use crate::machine::StateMachine;
 use crate::message::{Answer, Body, CONTROL_PLANE_GROUP, GroupId, RaftMessage};
-use crate::runtime::{self, Sleep};
+use crate::runtime::{self, Alarm};
 use crate::sometimes::Sometimes;
 
 impl Storage {
@@ -35,7 +33,7 @@ impl Storage {
 
     /// Waits for a message, a proposal, a timer, or work left over from the last round.
     async fn wait_for_work(&self) {
-        let mut alarm: Option<(i64, Sleep)> = None;
+        let mut alarm = Alarm::default();
         poll_fn(|context| {
             *self.waker.borrow_mut() = Some(context.waker().clone());
             let has_input = !self.inbox.borrow().is_empty()
@@ -45,19 +43,7 @@ impl Storage {
             if has_input {
                 return Poll::Ready(());
             }
-            let Some(due_us) = self.alarms.borrow().earliest_us() else {
-                return Poll::Pending;
-            };
-            if alarm
-                .as_ref()
-                .is_none_or(|(armed_us, _)| *armed_us != due_us)
-            {
-                alarm = Some((due_us, Sleep::until(due_us)));
-            }
-            match alarm.as_mut() {
-                Some((_, sleep)) => Pin::new(sleep).poll(context),
-                None => Poll::Pending,
-            }
+            alarm.poll_until(self.alarms.borrow().earliest_us(), context)
         })
         .await;
     }
@@ -68,15 +54,7 @@ impl Storage {
         let now_us = runtime::now_us();
         let mut replies = Vec::new();
         for (group, machine, reply) in self.new_groups.take() {
-            if self.inspect(group, |_| ()).is_none() {
-                let voters = match &machine {
-                    StateMachine::Partition(partition) => partition.meta.replicas.clone(),
-                    StateMachine::Control(_) => Vec::new(),
-                };
-                let starts_election = voters.first() == Some(&self.host.id);
-                let replica = Replica::new(group, self.host.id, &voters, machine);
-                self.add_replica(replica, Some(starts_election));
-            }
+            self.add_group(group, machine);
             replies.push(reply);
         }
         let mut groups = self.dirty_groups.take();

@@ -1,7 +1,6 @@
 //! A thread pool that delivers results in input order, so that output does not depend on the number of threads.
 
 use std::collections::BTreeMap;
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::mpsc;
 
@@ -27,12 +26,9 @@ pub fn run_in_order<W: Sync, T: Send>(
     let next = AtomicUsize::new(0);
     let stopped = AtomicBool::new(false);
     let (sender, receiver) = mpsc::channel();
-    let sender = Mutex::new(sender);
     let result = std::thread::scope(|scope| {
         for _ in 0..jobs.min(inputs.len()) {
-            let Ok(sender) = sender.lock().map(|sender| sender.clone()) else {
-                continue;
-            };
+            let sender = sender.clone();
             let (next, stopped, work) = (&next, &stopped, &work);
             scope.spawn(move || {
                 while !stopped.load(Ordering::Relaxed) && !interrupt.is_requested() {

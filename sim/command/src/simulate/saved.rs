@@ -1,6 +1,7 @@
 //! Saves a minimised failing run: its plan, and its recorded history and the checker's verdict in the format of
 //! `corpus/traces/`.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use lookback_checker::history::to_lines;
@@ -44,28 +45,16 @@ pub fn save(
         &String::from_utf8_lossy(&to_lines(&report.history)),
     )?;
     let verdict = path("verdict.json");
-    let mut rules: Vec<String> = report
-        .verdict
-        .violations
-        .iter()
-        .map(|it| it.rule.name().to_owned())
-        .collect();
+    let violated = report.verdict.violations.iter().map(|it| it.rule.name());
     // Also the rules that the checker could not decide.
-    rules.extend(
-        report
-            .verdict
-            .unknowns
-            .iter()
-            .map(|it| it.rule.name().to_owned()),
-    );
-    rules.sort();
-    rules.dedup();
+    let undecided = report.verdict.unknowns.iter().map(|it| it.rule.name());
+    let rules = BTreeSet::from_iter(violated.chain(undecided));
     let expected = ExpectedVerdict {
         about: lookback_sim::Finding::describe(result).unwrap_or_default(),
         // The contract is stored inline, not by name.
         contract: ContractRef::Whole(Box::new(plan.contract())),
         outcome: report.verdict.outcome().into(),
-        rules,
+        rules: rules.into_iter().map(str::to_owned).collect(),
     };
     let text = serde_json::to_string_pretty(&expected).unwrap_or_default();
     write(&verdict, &format!("{text}\n"))?;

@@ -197,38 +197,25 @@ impl AnyPlan {
     pub fn shrink(&self, finding: &Finding, budget: Budget<'_>) -> Result<ShrunkPlan, String> {
         Ok(match self {
             Self::Specimen(plan) => {
-                let shrink::ShrinkResult {
-                    plan,
-                    before,
-                    after,
-                    runs,
-                    finished,
-                } = shrink::shrink(&Specimen, plan, finding, budget)?;
+                let shrunk = shrink::shrink(&Specimen, plan, finding, budget)?;
                 ShrunkPlan {
-                    plan: Self::Specimen(Box::new(plan)),
-                    before,
-                    after,
-                    runs,
-                    finished,
+                    plan: Self::Specimen(Box::new(shrunk.plan)),
+                    before: shrunk.before,
+                    after: shrunk.after,
+                    runs: shrunk.runs,
+                    finished: shrunk.finished,
                 }
             }
             Self::Reference(plan) => {
-                let recovery::ShrunkScenario {
-                    scenario,
-                    before,
-                    after,
-                    runs,
-                    finished,
-                    ..
-                } = recovery::shrink(&plan.reference, &plan.scenario, finding, budget);
+                let shrunk = recovery::shrink(&plan.reference, &plan.scenario, finding, budget);
                 let mut plan = plan.clone();
-                plan.scenario = scenario;
+                plan.scenario = shrunk.scenario;
                 ShrunkPlan {
                     plan: Self::Reference(plan),
-                    before,
-                    after,
-                    runs,
-                    finished,
+                    before: shrunk.before,
+                    after: shrunk.after,
+                    runs: shrunk.runs,
+                    finished: shrunk.finished,
                 }
             }
         })

@@ -221,13 +221,7 @@ impl FaultyProxy {
         match (request, response) {
             (Request::CreateBackup(input), Response::CreateBackup(output)) => {
                 if let Some(details) = &output.backup_details {
-                    let table = json!({ "TableName": input.table_name });
-                    let indexes = call(
-                        service,
-                        "DescribeTable",
-                        &table,
-                        "/Table/GlobalSecondaryIndexes",
-                    );
+                    let indexes = described(service, &input.table_name, "GlobalSecondaryIndexes");
                     let backup = Backup {
                         is_of_backfilling_table: indexes
                             .iter()
@@ -357,13 +351,14 @@ fn scan(service: &mut Service, table: &str) -> Vec<Value> {
     )
 }
 
+/// The list `member` of a table's description.
+fn described(service: &mut Service, table: &str, member: &str) -> Vec<Value> {
+    let (input, pointer) = (json!({ "TableName": table }), format!("/Table/{member}"));
+    call(service, "DescribeTable", &input, &pointer)
+}
+
 fn replace_items(service: &mut Service, table: &str, items: Vec<Value>) {
-    let schema = call(
-        service,
-        "DescribeTable",
-        &json!({ "TableName": table }),
-        "/Table/KeySchema",
-    );
+    let schema = described(service, table, "KeySchema");
     for item in scan(service, table) {
         let names = schema
             .iter()
