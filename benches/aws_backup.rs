@@ -14,47 +14,28 @@ use serde_json::{Value, json};
 const ITEMS: u32 = 100_000;
 const COPY: &str = "AlbumsRestored";
 
-/// Makes a call, lets its work end, and returns the value at `pointer` in its response.
-fn call(model: &mut Model, target: &str, input: &Value, pointer: &str) -> Value {
-    let answer = model.answer(target, input.to_string().as_bytes());
-    let output: Value = serde_json::from_slice(&answer.body).expect("the response is JSON");
+/// Makes a call, lets its work end, and returns its response.
+fn call(model: &mut Model, target: &str, input: &Value) -> Value {
+    let output = model.call(target, input).expect("the call succeeds");
     model.advance_one_minute();
-    output.pointer(pointer).expect("the call succeeds").clone()
+    output
 }
 
 fn by_dynamodb(model: &mut Model) {
     let backup = json!({"TableName": TABLE, "BackupName": "bench"});
-    let arn = call(
-        model,
-        "DynamoDB_20120810.CreateBackup",
-        &backup,
-        "/BackupDetails/BackupArn",
-    );
+    let output = call(model, "DynamoDB_20120810.CreateBackup", &backup);
+    let arn = output.pointer("/BackupDetails/BackupArn");
     let restore = json!({"BackupArn": arn, "TargetTableName": COPY});
-    call(
-        model,
-        "DynamoDB_20120810.RestoreTableFromBackup",
-        &restore,
-        "/TableDescription",
-    );
+    call(model, "DynamoDB_20120810.RestoreTableFromBackup", &restore);
 }
 
 fn by_jobs(model: &mut Model) {
     let table = format!("arn:aws:dynamodb:us-east-1:111122223333:table/{TABLE}");
     let backup = json!({"BackupVaultName": "bench", "ResourceArn": table, "IamRoleArn": "role"});
-    let arn = call(
-        model,
-        "AWSBackup.StartBackupJob",
-        &backup,
-        "/RecoveryPointArn",
-    );
+    let output = call(model, "AWSBackup.StartBackupJob", &backup);
+    let arn = output.pointer("/RecoveryPointArn");
     let restore = json!({"RecoveryPointArn": arn, "IamRoleArn": "role", "Metadata": {"targetTableName": COPY}});
-    call(
-        model,
-        "AWSBackup.StartRestoreJob",
-        &restore,
-        "/RestoreJobId",
-    );
+    call(model, "AWSBackup.StartRestoreJob", &restore);
 }
 
 fn round_trips(criterion: &mut Criterion<CpuTime>) {
@@ -65,12 +46,8 @@ fn round_trips(criterion: &mut Criterion<CpuTime>) {
         ("AWS Backup", by_jobs),
     ] {
         let mut model = Model::with_items(ITEMS).expect("the table is filled");
-        call(
-            &mut model,
-            "AWSBackup.CreateBackupVault",
-            &json!({"BackupVaultName": "bench"}),
-            "/BackupVaultArn",
-        );
+        let vault = json!({"BackupVaultName": "bench"});
+        call(&mut model, "AWSBackup.CreateBackupVault", &vault);
         let (model, has_copy) = (RefCell::new(model), Cell::new(false));
         let remove_copy = || {
             if has_copy.replace(true) {
@@ -84,13 +61,9 @@ fn round_trips(criterion: &mut Criterion<CpuTime>) {
             let model = &mut *model.borrow_mut();
             round_trip(model);
             // The first request that finds the table ACTIVE copies its items.
-            let status = call(
-                model,
-                "DynamoDB_20120810.DescribeTable",
-                &json!({"TableName": COPY}),
-                "/Table/TableStatus",
-            );
-            assert_eq!(status, "ACTIVE");
+            let copy = json!({"TableName": COPY});
+            let output = call(model, "DynamoDB_20120810.DescribeTable", &copy);
+            assert_eq!(output.pointer("/Table/TableStatus"), Some(&json!("ACTIVE")));
         };
         group.bench_function(BenchmarkId::new(name, ITEMS), |bencher| {
             bencher.iter_batched(remove_copy, restore, BatchSize::PerIteration);

@@ -130,15 +130,12 @@ fn backup(call: u64, anchor_us: i64) -> Artefact {
     Artefact {
         id: call,
         kind: "on-demand-backup".to_owned(),
-        name: None,
         table: "music".to_owned(),
         call: Some(call),
         anchor_us: Some(anchor_us),
-        // No position in a log of writes, and no group of backups that were taken together.
-        position: None,
-        group: None,
         items: (0..100).map(|key| raw(item(key, call))).collect(),
-        indexes: Vec::new(),
+        // No position in a log of writes, and no group of backups that were taken together.
+        ..Artefact::default()
     }
 }
 

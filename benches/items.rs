@@ -8,7 +8,6 @@
 
 #![allow(clippy::expect_used)] // A bench may panic.
 
-use std::cell::RefCell;
 use std::hint::black_box;
 
 use criterion::{BatchSize, BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
@@ -29,17 +28,17 @@ const OPERATIONS: [Operation; 2] = [("PutItem", put_item), ("GetItem", get_item)
 
 fn items(criterion: &mut Criterion<CpuTime>) {
     for items in ITEMS {
-        let model = RefCell::new(Model::with_items(items).expect("the table is filled"));
+        let mut model = Model::with_items(items).expect("the table is filled");
         for (name, request) in OPERATIONS {
-            bench_typed(criterion, &model, items, name, request);
-            bench_json(criterion, &model, items, name, request);
+            bench_typed(criterion, &mut model, items, name, request);
+            bench_json(criterion, &mut model, items, name, request);
         }
     }
 }
 
 fn bench_typed(
     criterion: &mut Criterion<CpuTime>,
-    model: &RefCell<Model>,
+    model: &mut Model,
     items: u32,
     name: &str,
     request: fn(u32) -> Request,
@@ -50,10 +49,7 @@ fn bench_typed(
     group.bench_function(BenchmarkId::from_parameter(items), |bencher| {
         bencher.iter_batched(
             || request(item_numbers.next_number()),
-            |request| {
-                let response = model.borrow_mut().apply(request);
-                response.expect("the request is good")
-            },
+            |request| model.apply(request).expect("the request is good"),
             BATCH,
         );
     });
@@ -62,7 +58,7 @@ fn bench_typed(
 
 fn bench_json(
     criterion: &mut Criterion<CpuTime>,
-    model: &RefCell<Model>,
+    model: &mut Model,
     items: u32,
     name: &str,
     request: fn(u32) -> Request,
@@ -74,14 +70,14 @@ fn bench_json(
         request(number).to_json(&mut body);
         body
     };
-    let probe = model.borrow_mut().answer(&target, &body(0));
+    let probe = model.answer(&target, &body(0));
     assert_eq!(probe.status, 200, "{}", probe.body.escape_ascii());
     let mut group = criterion.benchmark_group(format!("{name}/json"));
     group.throughput(Throughput::Elements(1));
     group.bench_function(BenchmarkId::from_parameter(items), |bencher| {
         bencher.iter_batched_ref(
             || body(item_numbers.next_number()),
-            |body| black_box(model.borrow_mut().answer(&target, body)),
+            |body| black_box(model.answer(&target, body)),
             BATCH,
         );
     });

@@ -5,7 +5,6 @@
 
 #![allow(clippy::expect_used, clippy::panic)] // A bench may panic.
 
-use std::cell::RefCell;
 use std::time::Duration;
 
 use criterion::{BatchSize, BenchmarkId, Criterion, criterion_group, criterion_main};
@@ -85,80 +84,43 @@ impl Fixture {
     /// The requests to measure, each with its benchmark name.
     fn pages(&self) -> Vec<(&'static str, ListBackupsInput)> {
         let all = ListBackupsInput::default;
-        let start = |percent| Some(self.at_percentile(percent).0);
-        let table_name = |table: &str| Some(table.to_owned());
+        let of_table = |table: &str| ListBackupsInput {
+            table_name: Some(table.to_owned()),
+            ..all()
+        };
+        let after = |arn: &String, input| ListBackupsInput {
+            exclusive_start_backup_arn: Some(arn.clone()),
+            ..input
+        };
+        let within = |from, to, input| ListBackupsInput {
+            time_range_lower_bound: from,
+            time_range_upper_bound: to,
+            ..input
+        };
+        let system_backups = ListBackupsInput {
+            backup_type: Some("SYSTEM".to_owned()),
+            ..all()
+        };
+        let ((_, first_time), (middle, middle_time)) =
+            (self.at_percentile(0), self.at_percentile(50));
+        let later_time = Timestamp(middle_time.0 + 50 * INTERVAL_US);
+        let bounded = within(Some(middle_time), Some(later_time), of_table(TABLE));
         // Far enough from the end for a nearly full page.
-        let last = self.created_backups.len().saturating_sub(98);
+        let (last, _) = self.at_index(self.created_backups.len().saturating_sub(98));
         vec![
             ("first", all()),
-            (
-                "middle",
-                ListBackupsInput {
-                    exclusive_start_backup_arn: start(50),
-                    ..all()
-                },
-            ),
-            (
-                "last",
-                ListBackupsInput {
-                    exclusive_start_backup_arn: Some(self.at_index(last).0),
-                    ..all()
-                },
-            ),
-            (
-                "first of a table with many",
-                ListBackupsInput {
-                    table_name: table_name(TABLE),
-                    ..all()
-                },
-            ),
+            ("middle", after(&middle, all())),
+            ("last", after(&last, all())),
+            ("first of a table with many", of_table(TABLE)),
             (
                 "middle of a table with many",
-                ListBackupsInput {
-                    table_name: table_name(TABLE),
-                    exclusive_start_backup_arn: start(50),
-                    ..all()
-                },
+                after(&middle, of_table(TABLE)),
             ),
-            (
-                "of a table with few",
-                ListBackupsInput {
-                    table_name: table_name(OTHER_TABLE),
-                    ..all()
-                },
-            ),
-            (
-                "from a time on",
-                ListBackupsInput {
-                    time_range_lower_bound: Some(self.at_percentile(50).1),
-                    ..all()
-                },
-            ),
-            (
-                "up to a time",
-                ListBackupsInput {
-                    time_range_upper_bound: Some(self.at_percentile(0).1),
-                    ..all()
-                },
-            ),
-            (
-                "of a table, between two times",
-                ListBackupsInput {
-                    table_name: table_name(TABLE),
-                    time_range_lower_bound: Some(self.at_percentile(50).1),
-                    time_range_upper_bound: Some(Timestamp(
-                        self.at_percentile(50).1.0 + 50 * INTERVAL_US,
-                    )),
-                    ..all()
-                },
-            ),
-            (
-                "SYSTEM backups",
-                ListBackupsInput {
-                    backup_type: Some("SYSTEM".to_owned()),
-                    ..all()
-                },
-            ),
+            ("of a table with few", of_table(OTHER_TABLE)),
+            ("from a time on", within(Some(middle_time), None, all())),
+            ("up to a time", within(None, Some(first_time), all())),
+            ("of a table, between two times", bounded),
+            ("SYSTEM backups", system_backups),
         ]
     }
 }
@@ -168,9 +130,9 @@ fn pages(criterion: &mut Criterion<CpuTime>) {
     for backups in BACKUPS {
         let fixture = Fixture::with_backups(backups);
         let pages = fixture.pages();
-        let model = RefCell::new(fixture.model);
+        let mut model = fixture.model;
         for (name, input) in pages {
-            let response = model.borrow_mut().apply(Request::from(input.clone()));
+            let response = model.apply(Request::from(input.clone()));
             let Response::ListBackups(response) = response.expect("a page") else {
                 panic!("ListBackups answers a list");
             };
@@ -179,7 +141,7 @@ fn pages(criterion: &mut Criterion<CpuTime>) {
             group.bench_function(BenchmarkId::new(label, backups), |bencher| {
                 bencher.iter_batched(
                     || Request::from(input.clone()),
-                    |request| model.borrow_mut().apply(request).expect("a page"),
+                    |request| model.apply(request).expect("a page"),
                     BATCH,
                 );
             });

@@ -5,8 +5,6 @@
 
 #![allow(clippy::expect_used, clippy::panic)] // A bench may panic.
 
-use std::cell::RefCell;
-
 use criterion::{BatchSize, BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
 use lookback_benches::reading::{
     ReadMode, create_collection_table, put_in_collection, query_page, scan_page,
@@ -31,26 +29,23 @@ fn reads(criterion: &mut Criterion<CpuTime>) {
         for number in 0..items {
             model.apply(put_in_collection(number)).expect("an item");
         }
-        let model = RefCell::new(model);
         for (name, mode) in READ_MODES {
-            bench_first_page(criterion, &model, items, &format!("Scan/{name}"), || {
-                scan_page(mode)
-            });
-            bench_first_page(criterion, &model, items, &format!("Query/{name}"), || {
-                query_page(mode)
-            });
+            for (operation, request) in [("Scan", scan_page(mode)), ("Query", query_page(mode))] {
+                let name = format!("{operation}/{name}");
+                bench_first_page(criterion, &mut model, items, &name, &request);
+            }
         }
     }
 }
 
 fn bench_first_page(
     criterion: &mut Criterion<CpuTime>,
-    model: &RefCell<Model>,
+    model: &mut Model,
     items: u32,
     name: &str,
-    request: impl Fn() -> Request,
+    request: &Request,
 ) {
-    let probe = model.borrow_mut().apply(request());
+    let probe = model.apply(request.clone());
     let scanned = match probe.expect("the request is good") {
         Response::Scan(output) => output.scanned_count,
         Response::Query(output) => output.scanned_count,
@@ -64,11 +59,8 @@ fn bench_first_page(
     group.throughput(Throughput::Elements(scanned));
     group.bench_function(BenchmarkId::from_parameter(items), |bencher| {
         bencher.iter_batched(
-            &request,
-            |request| {
-                let response = model.borrow_mut().apply(request);
-                response.expect("the request is good")
-            },
+            || request.clone(),
+            |request| model.apply(request).expect("the request is good"),
             BatchSize::NumIterations(1),
         );
     });

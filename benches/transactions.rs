@@ -4,8 +4,6 @@
 
 #![allow(clippy::expect_used)] // A bench may panic.
 
-use std::cell::RefCell;
-
 use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_main};
 use lookback_benches::reading::transact_write;
 use lookback_benches::request::RandomItemNumbers;
@@ -15,7 +13,7 @@ const ITEMS: u32 = 10_000;
 const ACTIONS: u32 = 25;
 
 fn transactions(criterion: &mut Criterion<CpuTime>) {
-    let model = RefCell::new(Model::with_items(ITEMS).expect("the table is filled"));
+    let mut model = Model::with_items(ITEMS).expect("the table is filled");
     let mut item_numbers = RandomItemNumbers::below(ITEMS - ACTIONS);
     let mut group = criterion.benchmark_group("TransactWriteItems");
     group.throughput(Throughput::Elements(u64::from(ACTIONS)));
@@ -25,10 +23,7 @@ fn transactions(criterion: &mut Criterion<CpuTime>) {
                 let first = item_numbers.next_number();
                 transact_write(first..first + ACTIONS)
             },
-            |request| {
-                let response = model.borrow_mut().apply(request);
-                response.expect("the request is good")
-            },
+            |request| model.apply(request).expect("the request is good"),
             BatchSize::NumIterations(16),
         );
     });

@@ -1,9 +1,12 @@
 //! The reference model (an in-memory DynamoDB) with one table, and a clock that moves a little with every call.
 
+use std::error::Error;
+
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::time::SECOND_US;
 use lookback_protocol::wire::{Request, Response};
 use lookback_reference::{Answer, Caller, Service, Settings};
+use serde_json::Value;
 
 use crate::request::{
     TABLE, create_backup, create_table, delete_backup, delete_table, get_item, put_item, restore,
@@ -65,6 +68,15 @@ impl Model {
         self.now_us += 1;
         self.service
             .answer(self.now_us, &self.caller, Some(target), body)
+    }
+
+    /// Like [`Self::answer`], with parsed JSON. The body of a rejection is the error.
+    pub fn call(&mut self, target: &str, input: &Value) -> Result<Value, Box<dyn Error>> {
+        let answer = self.answer(target, input.to_string().as_bytes());
+        match answer.status {
+            200 => Ok(serde_json::from_slice(&answer.body)?),
+            _ => Err(String::from_utf8_lossy(&answer.body).into()),
+        }
     }
 
     /// Advances the clock by a minute, which completes pending operations.

@@ -5,12 +5,11 @@ use std::ops::Range;
 
 use lookback_protocol::wire::item::PutItemInput;
 use lookback_protocol::wire::query::{QueryInput, ScanInput};
-use lookback_protocol::wire::table::{AttributeDefinition, CreateTableInput, KeySchemaElement};
 use lookback_protocol::wire::transaction::{Put, TransactWriteItem, TransactWriteItemsInput};
 use lookback_protocol::wire::{Request, WireItem, WireValue};
 
 use crate::item::{HASH_ATTRIBUTE, item};
-use crate::request::TABLE;
+use crate::request::{TABLE, create_table_with_keys};
 
 /// The name of the table whose items all share one partition key value.
 const COLLECTION_TABLE: &str = "Shelves";
@@ -47,21 +46,7 @@ impl ReadMode {
 /// CreateTable of a table whose items form one item collection: they share their partition key value.
 pub fn create_collection_table() -> Request {
     let keys = [(PARTITION_ATTRIBUTE, "HASH"), (HASH_ATTRIBUTE, "RANGE")];
-    let definition = |(name, _): (&str, _)| AttributeDefinition {
-        attribute_name: name.to_owned(),
-        attribute_type: "S".to_owned(),
-    };
-    let element = |(name, role): (&str, &str)| KeySchemaElement {
-        attribute_name: name.to_owned(),
-        key_type: role.to_owned(),
-    };
-    Request::from(CreateTableInput {
-        table_name: COLLECTION_TABLE.to_owned(),
-        attribute_definitions: Some(keys.map(definition).to_vec()),
-        key_schema: Some(keys.map(element).to_vec()),
-        billing_mode: Some("PAY_PER_REQUEST".to_owned()),
-        ..CreateTableInput::default()
-    })
+    create_table_with_keys(COLLECTION_TABLE, &keys)
 }
 
 fn partition_key_value() -> WireValue {

@@ -6,7 +6,6 @@ use lookback_protocol::wire::continuous_backups::{
     PointInTimeRecoverySpecification, UpdateContinuousBackupsInput,
 };
 use lookback_protocol::wire::item::{GetItemInput, PutItemInput};
-use lookback_protocol::wire::query::ScanInput;
 use lookback_protocol::wire::restore::RestoreTableFromBackupInput;
 use lookback_protocol::wire::table::{
     AttributeDefinition, CreateTableInput, DeleteTableInput, KeySchemaElement,
@@ -19,10 +18,23 @@ pub const TABLE: &str = "Albums";
 
 /// CreateTable: a hash key, no index, on-demand billing.
 pub fn create_table(table: &str) -> Request {
+    create_table_with_keys(table, &[(HASH_ATTRIBUTE, "HASH")])
+}
+
+/// CreateTable with these key attributes, which are strings: the name and the role of each.
+pub(crate) fn create_table_with_keys(table: &str, keys: &[(&str, &str)]) -> Request {
+    let definition = |&(name, _): &(&str, &str)| AttributeDefinition {
+        attribute_name: name.to_owned(),
+        attribute_type: "S".to_owned(),
+    };
+    let element = |&(name, role): &(&str, &str)| KeySchemaElement {
+        attribute_name: name.to_owned(),
+        key_type: role.to_owned(),
+    };
     Request::from(CreateTableInput {
         table_name: table.to_owned(),
-        attribute_definitions: Some(vec![text_attribute(HASH_ATTRIBUTE)]),
-        key_schema: Some(hash_key(HASH_ATTRIBUTE)),
+        attribute_definitions: Some(keys.iter().map(definition).collect()),
+        key_schema: Some(keys.iter().map(element).collect()),
         billing_mode: Some("PAY_PER_REQUEST".to_owned()),
         ..CreateTableInput::default()
     })
@@ -43,14 +55,6 @@ pub fn get_item(number: u32) -> Request {
         table_name: TABLE.to_owned(),
         key: key(number),
         ..GetItemInput::default()
-    })
-}
-
-/// Scan of the whole table.
-pub fn scan() -> Request {
-    Request::from(ScanInput {
-        table_name: TABLE.to_owned(),
-        ..ScanInput::default()
     })
 }
 
@@ -104,20 +108,6 @@ pub fn delete_table(table: &str) -> Request {
     Request::from(DeleteTableInput {
         table_name: table.to_owned(),
     })
-}
-
-fn text_attribute(name: &str) -> AttributeDefinition {
-    AttributeDefinition {
-        attribute_name: name.to_owned(),
-        attribute_type: "S".to_owned(),
-    }
-}
-
-fn hash_key(attribute: &str) -> Vec<KeySchemaElement> {
-    vec![KeySchemaElement {
-        attribute_name: attribute.to_owned(),
-        key_type: "HASH".to_owned(),
-    }]
 }
 
 /// Deterministic pseudo-random item numbers, which defeat CPU caches.

@@ -14,35 +14,24 @@ const TURNS: usize = 5;
 
 type Outcome<T> = Result<T, Box<dyn Error>>;
 
-fn call(model: &mut Model, target: &str, input: &Value) -> Outcome<Value> {
-    let answer = model.answer(target, input.to_string().as_bytes());
-    match answer.status {
-        200 => Ok(serde_json::from_slice(&answer.body)?),
-        _ => Err(String::from_utf8_lossy(&answer.body).into()),
-    }
+fn vault() -> Value {
+    json!({"BackupVaultName": "bench"})
 }
 
 /// A service with the vault and the tables, and the body of a StartBackupJob for each table.
 fn prepared(lifecycle: &Value) -> Outcome<(Model, Vec<String>)> {
     let (mut model, mut requests) = (Model::with_empty_table()?, Vec::new());
-    call(
-        &mut model,
-        "AWSBackup.CreateBackupVault",
-        &json!({"BackupVaultName": "bench"}),
-    )?;
+    model.call("AWSBackup.CreateBackupVault", &vault())?;
     for name in (0..TABLES).map(|it| format!("planned-{it}")) {
         let table = json!({
             "TableName": name, "BillingMode": "PAY_PER_REQUEST", "KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}],
             "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "S"}],
         });
-        let created = call(&mut model, "DynamoDB_20120810.CreateTable", &table)?;
+        let created = model.call("DynamoDB_20120810.CreateTable", &table)?;
         model.advance_one_minute();
         for id in 0..ITEMS {
-            call(
-                &mut model,
-                "DynamoDB_20120810.PutItem",
-                &json!({"TableName": name, "Item": {"id": {"S": id.to_string()}}}),
-            )?;
+            let put = json!({"TableName": name, "Item": {"id": {"S": id.to_string()}}});
+            model.call("DynamoDB_20120810.PutItem", &put)?;
         }
         let arn = created.pointer("/TableDescription/TableArn");
         requests.push(json!({"BackupVaultName": "bench", "ResourceArn": arn, "IamRoleArn": "role", "Lifecycle": lifecycle}).to_string());
@@ -57,17 +46,11 @@ fn measure(is_planned: bool, days: i64, lifecycle: &Value) -> Outcome<(u64, Valu
     if is_planned {
         let rule =
             json!({"RuleName": "daily", "TargetBackupVaultName": "bench", "Lifecycle": lifecycle});
-        let plan = call(
-            &mut model,
-            "AWSBackup.CreateBackupPlan",
-            &json!({"BackupPlan": {"BackupPlanName": "bench", "Rules": [rule]}}),
-        )?;
+        let input = json!({"BackupPlan": {"BackupPlanName": "bench", "Rules": [rule]}});
+        let plan = model.call("AWSBackup.CreateBackupPlan", &input)?;
         let selection = json!({"SelectionName": "all", "IamRoleArn": "role", "Resources": ["arn:aws:dynamodb:*:*:table/planned-*"]});
-        call(
-            &mut model,
-            "AWSBackup.CreateBackupSelection",
-            &json!({"BackupPlanId": plan.get("BackupPlanId"), "BackupSelection": selection}),
-        )?;
+        let input = json!({"BackupPlanId": plan.get("BackupPlanId"), "BackupSelection": selection});
+        model.call("AWSBackup.CreateBackupSelection", &input)?;
         model.advance(days * DAY_US);
     } else {
         for _ in 0..days {
@@ -77,11 +60,7 @@ fn measure(is_planned: bool, days: i64, lifecycle: &Value) -> Outcome<(u64, Valu
             model.advance(DAY_US);
         }
     }
-    let vault = call(
-        &mut model,
-        "AWSBackup.DescribeBackupVault",
-        &json!({"BackupVaultName": "bench"}),
-    )?;
+    let vault = model.call("AWSBackup.DescribeBackupVault", &vault())?;
     let point_count = vault.get("NumberOfRecoveryPoints").cloned();
     Ok((process_cpu_ns() - start_ns, point_count.unwrap_or_default()))
 }

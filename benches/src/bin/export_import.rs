@@ -133,6 +133,15 @@ struct Timing {
     cpu_ns: u64,
 }
 
+impl Timing {
+    fn median(timings: &[Self]) -> Self {
+        Self {
+            wall_ns: median(timings.iter().map(|it| it.wall_ns).collect()),
+            cpu_ns: median(timings.iter().map(|it| it.cpu_ns).collect()),
+        }
+    }
+}
+
 fn timed<T>(work: impl FnOnce() -> T) -> (T, Timing) {
     let (started, cpu_ns) = (Instant::now(), process_cpu_ns());
     let result = work();
@@ -243,61 +252,36 @@ fn measure(items: u32, folder: &Path) -> Result<(), Box<dyn Error>> {
     }
     let import_timing = import_again(&model, &store, &first_data_file, items, runtime)?;
 
-    let median_of =
-        |timings: &[Timing], field: fn(&Timing) -> u64| median(timings.iter().map(field).collect());
-    let ratio = |field: fn(&Timing) -> u64| {
-        median_of(&compressions, field) as f64 / median_of(&exports, field) as f64
-    };
-    let (cpu_ratio, wall_ratio) = (
-        ratio(|timing| timing.cpu_ns),
-        ratio(|timing| timing.wall_ns),
-    );
-    let items_per_second = |ns: u64| f64::from(items) * 1e9 / ns as f64;
+    let (export, gzip) = (Timing::median(&exports), Timing::median(&compressions));
+    let cpu_ratio = gzip.cpu_ns as f64 / export.cpu_ns as f64;
+    let wall_ratio = gzip.wall_ns as f64 / export.wall_ns as f64;
+    let [wall_rate, cpu_rate] =
+        [import_timing.wall_ns, import_timing.cpu_ns].map(|ns| f64::from(items) * 1e9 / ns as f64);
+    let compression = uncompressed_bytes as f64 / stored_bytes as f64;
     let mut figures = Figures::of("export_import");
     figures.add("items", items);
     figures.add("threads", threads);
     figures.add("plain_bytes", uncompressed_bytes);
-    figures.add(
-        "compression",
-        uncompressed_bytes as f64 / stored_bytes as f64,
-    );
-    figures.add(
-        "export_wall_ms",
-        median_of(&exports, |timing| timing.wall_ns) / 1_000_000,
-    );
-    figures.add(
-        "export_cpu_ms",
-        median_of(&exports, |timing| timing.cpu_ns) / 1_000_000,
-    );
-    figures.add(
-        "gzip_wall_ms",
-        median_of(&compressions, |timing| timing.wall_ns) / 1_000_000,
-    );
-    figures.add(
-        "gzip_cpu_ms",
-        median_of(&compressions, |timing| timing.cpu_ns) / 1_000_000,
-    );
+    figures.add("compression", compression);
+    figures.add("export_wall_ms", export.wall_ns / 1_000_000);
+    figures.add("export_cpu_ms", export.cpu_ns / 1_000_000);
+    figures.add("gzip_wall_ms", gzip.wall_ns / 1_000_000);
+    figures.add("gzip_cpu_ms", gzip.cpu_ns / 1_000_000);
     figures.add("export_to_gzip_by_cpu", cpu_ratio);
     figures.add("export_to_gzip_by_wall", wall_ratio);
     figures.add("export_peak_bytes", peak_bytes);
-    figures.add(
-        "import_items_per_s",
-        items_per_second(import_timing.wall_ns),
-    );
-    figures.add(
-        "import_items_per_cpu_s",
-        items_per_second(import_timing.cpu_ns),
-    );
+    figures.add("import_items_per_s", wall_rate);
+    figures.add("import_items_per_cpu_s", cpu_rate);
     figures.report(&format!(
         "{items} items, {} MB, gzip shrinks them {:.1} times: export {:.2} of gzip by processor time, {:.2} by the clock, \
          {} MB beside the table; import {:.0} items/s by processor time, {:.0} by the clock",
         uncompressed_bytes / 1_000_000,
-        uncompressed_bytes as f64 / stored_bytes as f64,
+        compression,
         cpu_ratio,
         wall_ratio,
         peak_bytes / 1_000_000,
-        items_per_second(import_timing.cpu_ns),
-        items_per_second(import_timing.wall_ns),
+        cpu_rate,
+        wall_rate,
     ))
 }
 

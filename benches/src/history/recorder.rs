@@ -80,15 +80,11 @@ impl<F: FnMut(Entry)> Recorder<F> {
         (self.emit)(Entry::Artefact(Artefact {
             id: self.calls,
             kind: "on-demand-backup".to_owned(),
-            name: None,
             table: "t".to_owned(),
-            call: None,
             anchor_us: Some(anchor_us),
-            // No position in a log of writes, and no group of backups that were taken together.
-            position: None,
-            group: None,
             items: items.into_iter().map(raw).collect::<Result<_, _>>()?,
-            indexes: Vec::new(),
+            // No position in a log of writes, and no group of backups that were taken together.
+            ..Artefact::default()
         }));
         Ok(())
     }
