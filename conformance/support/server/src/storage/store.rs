@@ -77,11 +77,14 @@ impl Store {
     /// # Errors
     /// The folder cannot be created.
     pub fn open(location: &Location) -> Result<Self, OpenError> {
-        let buckets = Buckets::open(location)?;
+        Buckets::open(location).map(Self::new)
+    }
+
+    fn new(buckets: Buckets) -> Self {
         // These subfolders cannot clash with buckets, because a bucket name cannot start with a dot.
         let annotations =
             |name| Annotations::saved_in(buckets.folder().map(|folder| folder.join(name)));
-        Ok(Self {
+        Self {
             etags: annotations(".lookback-etags"),
             digests: Annotations::default(),
             attributes: annotations(".lookback-attributes"),
@@ -90,7 +93,7 @@ impl Store {
             clock_us: AtomicI64::new(-1),
             rules: rules::RulesByBucket::default(),
             buckets,
-        })
+        }
     }
 
     /// Buckets in memory.
@@ -100,16 +103,7 @@ impl Store {
 
     /// Keeps buckets as top-level folders of `objects`. Only buckets created through this store exist.
     pub fn within(objects: Arc<dyn ObjectStore>) -> Self {
-        Self {
-            buckets: Buckets::within(objects),
-            etags: Annotations::default(),
-            digests: Annotations::default(),
-            attributes: Annotations::default(),
-            encryptions: Annotations::default(),
-            times: Annotations::default(),
-            clock_us: AtomicI64::new(-1),
-            rules: rules::RulesByBucket::default(),
-        }
+        Self::new(Buckets::within(objects))
     }
 
     /// Tells the time of the service's clock, which dates the objects and buckets that are created from now on.

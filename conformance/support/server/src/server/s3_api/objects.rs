@@ -180,21 +180,7 @@ impl Objects {
         Ok(response)
     }
 
-    pub async fn delete_object(
-        &self,
-        request: S3Request<DeleteObjectInput>,
-    ) -> S3Result<S3Response<DeleteObjectOutput>> {
-        let input = request.input;
-        self.delete(
-            (&input.bucket, &input.key),
-            input.version_id.is_some(),
-            input.if_match,
-        )
-        .await?;
-        Ok(S3Response::new(DeleteObjectOutput::default()))
-    }
-
-    async fn delete(
+    pub async fn delete(
         &self,
         (bucket, key): (&str, &str),
         names_version: bool,

@@ -302,7 +302,12 @@ impl S3 for Operations {
         &self,
         request: S3Request<DeleteObjectInput>,
     ) -> S3Result<S3Response<DeleteObjectOutput>> {
-        self.objects.delete_object(request).await
+        let input = request.input;
+        let (object, names_version) = ((&*input.bucket, &*input.key), input.version_id.is_some());
+        self.objects
+            .delete(object, names_version, input.if_match)
+            .await?;
+        Ok(S3Response::new(DeleteObjectOutput::default()))
     }
 
     async fn delete_objects(
