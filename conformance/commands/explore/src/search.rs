@@ -5,3 +5,6 @@ pub(crate) mod items;
 mod machine;
 mod recovery;
 pub(crate) mod regressions;
+
+#[cfg(test)]
+mod tests;

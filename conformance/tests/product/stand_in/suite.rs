@@ -15,6 +15,7 @@ use lookback_reference::{Choices, Settings, Throttling};
 use lookback_runner::recording::{Recorder, Recording};
 
 use crate::hooks::modified_target::{Hooks, ModifiedTarget};
+use crate::hooks::proxy::edit_json;
 use crate::stand_in::command::{CommandOutput, isolated_lookback, table_name_with_age};
 use crate::stand_in::gateway::{ACCOUNT, Gateway, TOKEN};
 
@@ -137,6 +138,18 @@ async fn a_run_and_a_sweep_stay_below_the_prefix_of_a_shared_bucket() {
 
 const SOAK: &str = "soak --seed 1 --profile steady --seconds 1 --clients 2";
 const EXPLORE: &str = "explore --seed 1 --steps 20 --small-data --max-wait 20";
+
+#[tokio::test]
+async fn a_violation_in_a_soak_is_put_down_to_the_model() {
+    let gateway = Gateway::start("eu-west-1", Settings::default()).await;
+    gateway.after(|operation, _, answer| {
+        if operation == "GetItem" && answer.status == 200 {
+            edit_json(answer, |it| *it = serde_json::json!({}));
+        }
+    });
+    let output = gateway.lookback(SOAK).wait_for_exit().await;
+    output.assert_exit(1, &["probably the model that is wrong", "--history"]);
+}
 
 #[tokio::test]
 async fn a_soak_and_an_exploration_run_within_the_policy_and_leave_nothing() {

@@ -22,7 +22,7 @@ use lookback_checker::history::Header;
 use lookback_command::{CommandError, INTERRUPTED, Signals, columns, print, print_diagnostic};
 use lookback_gate::files::write_report;
 use lookback_reference_server::ChoiceMode;
-use lookback_service::aws::{Location, confirm_cost};
+use lookback_service::aws::{Location, MODEL_IS_SUSPECT, confirm_cost};
 use lookback_soak::run::Progress;
 use lookback_soak::{MissingCapabilities, Report};
 use lookback_traffic::Profile;
@@ -320,6 +320,12 @@ fn write_reports(
         evidence.add(FAULTS, report.coverage_of_faults());
     }
     print(&report::text(report, args.verbose));
+    // Another contract may be stricter than what AWS promises.
+    if location.is_some() && args.contract.is_none() && report.worst().is_some() {
+        print(&format!(
+            "{MODEL_IS_SUSPECT}\nPlease send us the file that --history writes. It may name your account.\n"
+        ));
+    }
     gate.results.set_last_lines(evidence.last_lines(columns()));
     if let Some((path, json)) = json {
         write_report(path, &Location::add_to_json(location, json))?;
