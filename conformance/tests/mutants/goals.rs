@@ -7,7 +7,9 @@ use lookback_cases::program::Program;
 use lookback_cases::tier::Tier;
 use lookback_conformance::case::load;
 use lookback_conformance::run::{Options, Verdict, judge_program};
+use lookback_conformance::target::model::Model;
 use lookback_machine::{Goal, Group, Plan};
+use lookback_reference::{Choices, Settings};
 use lookback_reproduce::{Failure, Limits, reproduce};
 
 use crate::model::unmodified;
@@ -21,6 +23,7 @@ const LATEST: &str =
 /// Each defect with its goal, the clause of its first finding, and the title of its shrunk case.
 fn rows() -> Vec<(Mutant, &'static str, &'static str, &'static str)> {
     let reported_time = "the items at the reported latest restorable time";
+    let latest = "point in time: wrong items with UseLatestRestorableTime";
     let restores_present = mutant("latest-is-the-present", "")
         .on("RestoreTableToPointInTime")
         .without_members("RestoreDateTime")
@@ -71,27 +74,32 @@ fn rows() -> Vec<(Mutant, &'static str, &'static str, &'static str)> {
         .on("ListExports")
         .hides("/NextToken");
     vec![
-        (restores_present, reported_time, "PITR-RESTORE-008", ""),
-        (reports_present, reported_time, "PITR-RESTORE-008", ""),
+        (restores_present, reported_time, "PITR-RESTORE-008", latest),
+        (reports_present, reported_time, "PITR-RESTORE-008", latest),
         (
             keeps_rejected,
             "UpdateContinuousBackups with a period for disabled recovery",
             "PITR-CFG-015",
-            "",
+            "DescribeContinuousBackups returns a wrong PointInTimeRecoveryStatus",
         ),
         (
             clamps,
             "ExportTableToPointInTime with a time in the future",
             "EXPORT-FULL-007",
-            "",
+            "ExportTableToPointInTime succeeds instead of InvalidExportTimeException",
         ),
         (
             swaps,
             "UpdateTable/GlobalSecondaryIndexUpdates/Update/ProvisionedThroughput",
             "TABLE-005",
-            "",
+            "DescribeTable returns a wrong GlobalSecondaryIndexes after UpdateTable",
         ),
-        (forwards, "a second page of Query", "ITEM-020", ""),
+        (
+            forwards,
+            "a second page of Query",
+            "ITEM-020",
+            "Query with ScanIndexForward of an index returns wrong items",
+        ),
         (
             one_page,
             "a second page of ListExports",
@@ -151,6 +159,20 @@ async fn check(defect: &Mutant, goal: &str, clause: &str, title: &str) {
         })
         .await
         .unwrap();
+        // A correct service whose latest restorable time is the present.
+        let choices = Choices {
+            restorable_lag_us: 0,
+            ..Choices::exact()
+        };
+        let correct = Model::new(Settings {
+            choices,
+            ..Settings::default()
+        });
+        let program = shrunk.case().unwrap().program();
+        let result = judge_program(&correct, &program, 0, &Options::new())
+            .await
+            .unwrap();
+        assert_ne!(result.verdict, Verdict::Fail, "{}", shrunk.outline());
         assert_eq!(
             (shrunk.title().as_str(), shrunk.deserves_test()),
             (title, true),

@@ -101,7 +101,7 @@ fn no_type_of_the_runner_is_implemented_in_more_than_five_files() {
 /// Whatever searches the JSON of a case also finds the texts of its items and notes. Everything else asks its program.
 #[test]
 fn only_loading_saving_and_checksums_read_the_json_of_a_case() {
-    const ALLOWED: [&str; 10] = [
+    const ALLOWED: [&str; 11] = [
         "cases/src/case.rs",
         "cases/src/case/load.rs",
         "cases/src/case/names.rs",
@@ -111,6 +111,7 @@ fn only_loading_saving_and_checksums_read_the_json_of_a_case() {
         "explore/src/save/drafts.rs",
         "explore/src/save/entry.rs",
         "explore/src/save/findings.rs",
+        "explore/src/shrink/assertion.rs",
         "reproduce/src/literal.rs",
     ];
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");

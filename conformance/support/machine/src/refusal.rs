@@ -202,8 +202,11 @@ impl Obstacle {
             Self::ExpiredBackup => backup(input, false, true),
             Self::SystemBackup => backup(input, true, true),
             // No time of such a table is in its window, which would be a second obstacle.
-            Self::NoRecovery if [FROM].iter().chain(&TIMES).any(|it| input.has(it)) => None,
+            Self::NoRecovery if input.has(FROM) || input.has("ExportTime") => None,
             Self::NoRecovery => {
+                if input.unset("RestoreDateTime").is_some() {
+                    input.set("UseLatestRestorableTime", true);
+                }
                 let (name, position) = state
                     .names
                     .iter()

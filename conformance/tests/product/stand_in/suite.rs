@@ -143,8 +143,8 @@ const EXPLORE: &str = "explore --seed 1 --steps 20 --small-data --max-wait 20";
 async fn a_violation_in_a_soak_is_put_down_to_the_model() {
     let gateway = Gateway::start("eu-west-1", Settings::default()).await;
     gateway.after(|operation, _, answer| {
-        if operation == "GetItem" && answer.status == 200 {
-            edit_json(answer, |it| *it = serde_json::json!({}));
+        if operation == "Scan" && answer.status == 200 {
+            edit_json(answer, |it| it["Items"] = serde_json::json!([]));
         }
     });
     let output = gateway.lookback(SOAK).wait_for_exit().await;

@@ -102,11 +102,16 @@ pub fn without_options(sequence: &Sequence) -> Vec<Edit> {
                     .map(move |(name, _)| child(map, name))
             });
             let prune = || edit_step(position, expressions::prune_placeholders);
-            edits.extend(
-                options
-                    .chain(entries)
-                    .map(|it| both(remove(position, &it), prune())),
-            );
+            edits.extend(options.chain(entries).map(|option| {
+                // A step may ask for the echo of an option, to learn whether the service offers it.
+                let echo = step.expectation().and_then(|it| it.body.as_ref());
+                let mut described = echo.into_iter().flat_map(|it| it.fields(""));
+                let rest = match step.excuse().is_some() && described.any(|it| it.1.has(&option)) {
+                    true => both(prune(), edit_step(position, Step::remove_checks)),
+                    false => prune(),
+                };
+                both(remove(position, &option), rest)
+            }));
         }
         if step.marks.has_open_end {
             edits.push(edit_step(position, |it| it.marks.has_open_end = false));

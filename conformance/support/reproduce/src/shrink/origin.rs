@@ -37,7 +37,10 @@ impl<S: Fn(Program) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S
             if wrong.is_some() || self.has_ended() {
                 break;
             }
-            if let Some((sequence, _)) = self.heard(oracle::completed(sequence).await)? {
+            // Which items a restore of the latest time has depends on the service's lag, so the model's are no measure.
+            if let Some((sequence, _)) = self.heard(oracle::completed(sequence).await)?
+                && oracle::passes_without_lag(&sequence).await
+            {
                 let seen = self.run_once(&sequence, &best.failure, true).await?;
                 let mut failures = seen.same.into_iter().chain(seen.unlike);
                 wrong = failures
