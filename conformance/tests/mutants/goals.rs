@@ -23,7 +23,6 @@ const LATEST: &str =
 /// Each defect with its goal, the clause of its first finding, and the title of its shrunk case.
 fn rows() -> Vec<(Mutant, &'static str, &'static str, &'static str)> {
     let reported_time = "the items at the reported latest restorable time";
-    let latest = "point in time: wrong items with UseLatestRestorableTime";
     let restores_present = mutant("latest-is-the-present", "")
         .on("RestoreTableToPointInTime")
         .without_members("RestoreDateTime")
@@ -74,8 +73,18 @@ fn rows() -> Vec<(Mutant, &'static str, &'static str, &'static str)> {
         .on("ListExports")
         .hides("/NextToken");
     vec![
-        (restores_present, reported_time, "PITR-RESTORE-008", latest),
-        (reports_present, reported_time, "PITR-RESTORE-008", latest),
+        (
+            restores_present,
+            reported_time,
+            "PITR-RESTORE-008",
+            "DescribeContinuousBackups returns a wrong LatestRestorableDateTime with UseLatestRestorableTime",
+        ),
+        (
+            reports_present,
+            reported_time,
+            "PITR-RESTORE-008",
+            "point in time: wrong items with UseLatestRestorableTime",
+        ),
         (
             keeps_rejected,
             "UpdateContinuousBackups with a period for disabled recovery",
@@ -104,7 +113,7 @@ fn rows() -> Vec<(Mutant, &'static str, &'static str, &'static str)> {
             one_page,
             "a second page of ListExports",
             "EXPORT-API-010",
-            "",
+            "ListExports with MaxResults has another result",
         ),
     ]
 }

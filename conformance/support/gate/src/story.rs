@@ -77,9 +77,12 @@ impl Story {
         (self.facts).extend((!text.is_empty()).then(|| (label.to_owned(), text)));
     }
 
-    /// Adds what was `expected` and what came. If their [plain] forms would be equal, they stay as they are.
+    /// Adds what was `expected` and what came. If their [plain] forms would hide the difference, they stay as they are.
     pub fn sides(&mut self, expected: &str, others: &[(&str, &str)]) {
-        let is_like = |it: &(&str, &str)| plain::text(expected).ends_with(&plain::text(it.1));
+        let is_like = |it: &(&str, &str)| {
+            plain::text(expected).ends_with(&plain::text(it.1))
+                || plain::has_namesakes([expected, it.1])
+        };
         let is_raw = others.last().is_some_and(is_like);
         for (label, raw) in [("expected", expected)].iter().chain(others) {
             let plain = plain::text(raw);

@@ -51,6 +51,16 @@ pub fn names(text: &str) -> String {
     replaced.map_or_else(|| text.to_owned(), Into::into)
 }
 
+/// Whether two texts have different backups or jobs that would get the same short name.
+pub(super) fn has_namesakes(texts: [&str; 2]) -> bool {
+    let [first, second] = texts.map(|text| {
+        let found = NAMES.iter().flat_map(|it| it.captures_iter(text));
+        let arns = found.filter_map(|it| it.get(2).and(it.get(0)).map(|it| it.as_str()));
+        Vec::from_iter(arns.map(|it| (names(it), it.rsplit('/').next())))
+    });
+    (first.iter()).any(|a| second.iter().any(|b| a.0 == b.0 && a.1 != b.1))
+}
+
 fn position(list: &str, name: &str) -> Option<usize> {
     list.split(' ').position(|it| it == name)
 }

@@ -33,6 +33,18 @@ fn two_sides_never_look_the_same() {
     let mut story = Story::default();
     story.sides(&expected, &[("got", &got)]);
     assert!(story.body(None).contains("ax\"}") && story.body(None).contains("ay\"}"));
+
+    let arn = |id| format!("arn:aws:dynamodb:us-east-1:1:table/music/export/{id}");
+    let (expected, got) = (
+        json!({ "ExportArn": arn("01-a") }),
+        json!([{ "ExportArn": arn("02-b") }]),
+    );
+    let mut story = Story::default();
+    story.sides(
+        &format!("an element {expected}"),
+        &[("got", &got.to_string())],
+    );
+    assert!(story.body(None).contains("01-a") && story.body(None).contains("02-b"));
 }
 
 #[test]
