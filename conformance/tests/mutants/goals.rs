@@ -72,7 +72,27 @@ fn rows() -> Vec<(Mutant, &'static str, &'static str, &'static str)> {
     let one_page = mutant("exports-have-one-page", "")
         .on("ListExports")
         .hides("/NextToken");
+    let compares_text = mutant("batch-compares-numeric-keys-as-text", "")
+        .on("BatchWriteItem")
+        .edits_request(|body| {
+            for list in body["RequestItems"]
+                .as_object_mut()
+                .into_iter()
+                .flat_map(|it| it.values_mut())
+            {
+                let texts = [0, 1].map(|it| list[it].to_string());
+                if texts[0] != texts[1] && texts[0] == texts[1].replace(".0\"", "\"") {
+                    *list = json!([list[1]]);
+                }
+            }
+        });
     vec![
+        (
+            compares_text,
+            "BatchWriteItem with one key twice",
+            "ITEM-016",
+            "BatchWriteItem succeeds instead of ValidationException",
+        ),
         (
             restores_present,
             reported_time,

@@ -35,6 +35,7 @@ pub enum Obstacle {
     OtherTimeToLive,
     SecondStream,
     NewIndex,
+    RepeatedKey,
     // These four are operations of their own, and no edits.
     Protection,
     UsedToken,
@@ -51,7 +52,7 @@ const FROM: &str = "/IncrementalExportSpecification/ExportFromTime";
 const TO: &str = "/IncrementalExportSpecification/ExportToTime";
 
 #[rustfmt::skip]
-pub(super) const REFUSALS: [Refusal; 29] = {
+pub(super) const REFUSALS: [Refusal; 31] = {
     use Obstacle::*;
     [
         Refusal(MissingTable, "CreateBackup UpdateContinuousBackups RestoreTableToPointInTime ExportTableToPointInTime", "TableNotFoundException", "ERRORS-001"),
@@ -76,6 +77,8 @@ pub(super) const REFUSALS: [Refusal; 29] = {
         Refusal(OtherTimeToLive, "UpdateTimeToLive", INVALID, "TTL-003"),
         Refusal(SecondStream, "UpdateTable", INVALID, "TABLE-024"),
         Refusal(NewIndex, "RestoreTableFromBackup RestoreTableToPointInTime", INVALID, "RESTORE-020"),
+        Refusal(RepeatedKey, "BatchWriteItem", INVALID, "ITEM-016"),
+        Refusal(RepeatedKey, "TransactWriteItems", INVALID, "ITEM-018"),
         Refusal(Protection, "DeleteTable", "", "TABLE-014"),
         Refusal(UsedToken, "TransactWriteItems", "", "ITEM-019"),
         Refusal(UsedToken, "ExportTableToPointInTime", "", "EXPORT-API-002"),
@@ -130,6 +133,7 @@ impl Obstacle {
             Self::OtherTimeToLive => ("another attribute", None),
             Self::SecondStream => ("a second stream", Some(Feature::Streams)),
             Self::NewIndex => ("an index that its source lacks", Some(Feature::Overrides)),
+            Self::RepeatedKey => ("one key twice", None),
             Self::Protection => ("a protected table", Some(Feature::DeletionProtection)),
             Self::UsedToken => ("the token of another request", None),
             Self::FalseCondition => ("a false condition", None),
@@ -278,6 +282,25 @@ impl Obstacle {
                     &["/GlobalSecondaryIndexOverride/0/Projection"],
                     |_| projection,
                 )
+            }
+            Self::RepeatedKey => {
+                let list = match input.get_mut("RequestItems") {
+                    Some(tables) => tables.as_object_mut()?.values_mut().next()?,
+                    None => input.get_mut("TransactItems")?,
+                };
+                let mut second = list.get(0)?.clone();
+                let action = second.as_object_mut()?.values_mut().next()?;
+                // Equal numbers are one key, however they are written.
+                for pointer in ["/Item/pk/N", "/Item/sk/N", "/Key/pk/N", "/Key/sk/N"] {
+                    if action
+                        .text(pointer)
+                        .is_some_and(|it| it.parse::<i64>().is_ok())
+                    {
+                        replace(action, &[pointer], |it| format!("{it}.0").into());
+                    }
+                }
+                *list = json!([list.get(0)?, second]);
+                Some(())
             }
             Self::Protection | Self::UsedToken | Self::FalseCondition | Self::InvalidWrite => None,
         }

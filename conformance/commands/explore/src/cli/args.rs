@@ -414,8 +414,8 @@ impl ExploreArgs {
         let unsupported = self.unsupported()?;
         // Recovery programs get a tenth of the steps if item programs run too, and by default on a real clock. Restarts take time.
         let divisor = match (self.focus()?, self.steps, has_movable_clock) {
-            (Focus::All, ..) | (_, None, false) => 10,
             (_, None, true) if !self.faults().is_empty() => 3,
+            (Focus::All, ..) | (_, None, false) => 10,
             _ => 1,
         };
         let mut settings = settings::Settings::default();

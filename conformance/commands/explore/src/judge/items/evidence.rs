@@ -139,6 +139,8 @@ mod tests {
         );
         let put = r#"{"TableName":"t","Item":{"a":{"L":[]},"b":{"S":""}}}"#;
         let syntax = "ValidationException: Invalid ConditionExpression: Syntax error";
+        let consistent =
+            "ValidationException: Consistent reads are not supported on global secondary indexes";
         for (operation, kind, at, [expected, found], request, has_evidence) in [
             ("UntagResource", Refused, "", [ok, invalid], untag, true),
             (
@@ -178,6 +180,7 @@ mod tests {
             ("PutItem", Accepted, "", [condition, ok], put, true),
             ("PutItem", Accepted, "", [invalid, ok], put, false),
             ("PutItem", Accepted, "", [syntax, ok], put, true),
+            ("Scan", Accepted, "", [consistent, ok], "{}", true),
             ("PutItem", Error, "", [syntax, condition], put, true),
             ("PutItem", Message, "", [syntax, invalid], put, false),
             (
