@@ -91,7 +91,7 @@ fn rows() -> Vec<(Mutant, &'static str, &'static str, &'static str)> {
             compares_text,
             "BatchWriteItem with one key twice",
             "ITEM-016",
-            "BatchWriteItem succeeds instead of ValidationException",
+            "BatchWriteItem accepts an invalid request with the number 1.0 in a key",
         ),
         (
             restores_present,
@@ -174,7 +174,7 @@ async fn check(defect: &Mutant, goal: &str, clause: &str, title: &str) {
         let Some(findings) = judge(behaviour, case.program()).await.failure else {
             continue;
         };
-        let failure = Failure::all_of(&findings).remove(0);
+        let failure = Failure::without_consequences(Failure::all_of(&findings)).remove(0);
         assert_eq!(script.origins[failure.0.step.index.unwrap()].clause, clause);
         let limits = Limits {
             tries_max: 200,
