@@ -285,12 +285,10 @@ impl Writes {
             };
             let bounds =
                 |it: &Write| reading_s(it.reading) - slack_s..=reading_s(it.reading + 1) + slack_s;
-            let may_have_expired = self.has_expiry && new.is_none();
-            let from_s = *bounds(first).start();
-            let to_s = if may_have_expired {
-                end_s + slack_s
-            } else {
-                *bounds(last).end()
+            // An item may expire before a delete, which then changes nothing, or after the last write.
+            let (from_s, to_s) = match self.has_expiry && new.is_none() {
+                true => (0.0, end_s + slack_s),
+                false => (*bounds(first).start(), *bounds(last).end()),
             };
             let at_s = record.get("at_s").and_then(Value::as_f64);
             let (pattern, variable) = match at_s {
@@ -326,5 +324,33 @@ impl Writes {
             return Ok(vec![finding(&pointer, row.clause, wanted, got, assertion)]);
         }
         so_far
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_item_may_expire_before_it_is_deleted() {
+        let key = json!({ "pk": { "S": "a" } });
+        let export =
+            json!({ "TableArn": "t", "IncrementalExportSpecification": { "ExportToTime": 9000 } });
+        let deleted_early = [json!({ "keys": key, "at_s": 3000 })];
+        for (has_expiry, finding_count) in [(true, 0), (false, 1)] {
+            let mut writes = Writes {
+                has_expiry,
+                ..Writes::default()
+            };
+            let steps = [("PutItem", "Item", 1000.0), ("DeleteItem", "Key", 5000.0)];
+            for (step, (operation, field, at_s)) in steps.into_iter().enumerate() {
+                let request = Request::of(operation, &json!({ "TableName": "t", field: key }));
+                writes.note_time(at_s);
+                writes.note(step, &request, true);
+                writes.note_time(at_s);
+            }
+            let findings = writes.first_wrong_time(2, &export, &deleted_early, 0.0);
+            assert_eq!(findings.unwrap().len(), finding_count);
+        }
     }
 }

@@ -40,7 +40,7 @@ fn any_partition<'i>(
     items: &[&'i Item],
 ) -> Option<(bool, Vec<&'i Item>)> {
     let hash = |item: &Item| item.get(index.keys.first()?.0).map(canonical);
-    let partitions = rng.sample(items.to_vec(), 4).into_iter().map(|member| {
+    let partitions = rng.sample(items.to_vec(), 8).into_iter().map(|member| {
         let mut partition =
             Vec::from_iter(items.iter().copied().filter(|it| hash(it) == hash(member)));
         (sort(&mut partition, index.keys.get(1)), partition)
@@ -85,18 +85,21 @@ impl Machine {
         let rng = &mut SeededRng::new(self.seed, self.next_number() as u64);
         let mut items = Vec::from_iter(entries.certain_items());
         (1..=QUERIED_MAX).contains(&items.len()).then_some(())?;
+        // A copy may have lost the order of its index, which a whole partition shows best.
+        let is_copy = self.origin.path.is_some();
+        let varies = |rng: &mut SeededRng, one_in| !is_copy && rng.below(one_in) == 0;
         // An expression may name any attribute.
-        let expressions = [4, 5].map(|it| index.included.is_none() && rng.below(it) == 0);
+        let expressions = [4, 5].map(|it| index.included.is_none() && varies(rng, it));
         let mut keys = [&definition.keys[..], &index.keys].concat();
         keys.sort();
         keys.dedup();
         let mut selection = Selection::any(rng, expressions, &keys);
-        let (is_query, mut is_ordered, mut is_forward) = (rng.below(5) > 0, false, None);
+        let (is_query, mut is_ordered, mut is_forward) = (!varies(rng, 5), false, None);
         if is_query {
             (is_ordered, items) = any_partition(rng, index, &items)?;
             let hash = index.keys.first()?.0;
             selection = selection.in_partition(hash, items.first()?.get(hash)?);
-            if is_ordered && rng.below(4) == 0 {
+            if is_ordered && varies(rng, 4) {
                 narrow(rng, &mut selection, *index.keys.get(1)?, &mut items)?;
             }
             is_forward = rng.pick(None, &[Some(true), Some(false)]);
@@ -113,7 +116,7 @@ impl Machine {
             "TableName": table,
             "IndexName": index.name,
             "ScanIndexForward": is_forward,
-            "Limit": (rng.below(2) == 0).then(|| items.len() as u64 / rng.between(2, 4) + 1),
+            "Limit": varies(rng, 2).then(|| items.len() as u64 / rng.between(2, 4) + 1),
             "Select": rng.pick(None, &[None, Some(select)]),
             "ConsistentRead": rng.pick(None, &[None, Some(index.is_local)]),
             "ReturnConsumedCapacity": rng.choose(&["NONE", "TOTAL", "INDEXES"]).filter(|_| rng.below(3) == 0),

@@ -104,7 +104,8 @@ impl Draw {
         let mut index = self.any_index(name, &definition.keys)?;
         index.maxima = (self.maybe(SETTINGS, 25) && definition.capacity_units.is_none())
             .then_some(index.units);
-        let change = Configure(table, Setting::ToggleIndex(index, self.chance(60)));
+        // A run creates few indexes, and the request that defines only their own attributes is the harder one.
+        let change = Configure(table, Setting::ToggleIndex(index, self.chance(85)));
         // No twin repeats a race, so on a copy its path would be blamed.
         let races = self.world.has_table_races && !self.machine.state.table(table)?.is_copy;
         self.amid_writes(table, if races { 100 } else { 0 }, change)
