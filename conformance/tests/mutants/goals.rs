@@ -214,11 +214,28 @@ async fn check(defect: &Mutant, goal: &str, clause: &str, title: &str) {
     panic!("no program finds it");
 }
 
+/// The state machine alone says which refusal is due, so its programs are held against the model.
+async fn pass_on_the_model() {
+    let model = unmodified();
+    for seed in 0..20 {
+        // The first programs for fields and for refusals.
+        for turn in [8, 9] {
+            let program = Plan::of_turn(seed, turn, true, &[]).script().program;
+            let result = judge_program(&*runner::model(&model), &program, 0, &Options::new()).await;
+            let failure = result.unwrap().failure;
+            assert!(failure.is_none(), "seed {seed}, turn {turn}: {failure:?}");
+        }
+    }
+}
+
 pub fn trials() -> Vec<Trial> {
     let trials = rows().into_iter().map(|(defect, goal, clause, title)| {
         trial(format!("goals-{}", defect.name), move || {
             runner::runtime().block_on(check(&defect, goal, clause, title))
         })
     });
-    trials.collect()
+    let of_model = trial("goals-pass-on-the-model", || {
+        runner::runtime().block_on(pass_on_the_model())
+    });
+    trials.chain([of_model]).collect()
 }

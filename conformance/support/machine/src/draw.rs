@@ -27,7 +27,7 @@ use bursts::Burst;
 use values::World;
 pub(super) use values::{large_text, plain};
 
-use super::goal::{Api, Group};
+use super::goal::{Api, Goal, Group};
 use super::operation::{Name, Operation};
 use super::refusal::Obstacle;
 use super::state::{DAY_S, HOUR_S, RETENTION_DAYS, State};
@@ -170,6 +170,10 @@ impl Plan {
         // A service that accepts an impossible request ends the program, so few of the long ones have any.
         if self.number % 8 == 2 {
             draw.reach(Group::Refusals.goals(), 3);
+        }
+        // Chance rarely gives an index a long partition, and a short run ends before the programs that aim at goals.
+        if self.number.is_multiple_of(64) && self.wait_s_max.is_none() {
+            draw.reach(Goal::orders().collect(), usize::MAX);
         }
         draw.finish(self.burst.is_some_and(Burst::keeps_its_items));
         match self.burst {

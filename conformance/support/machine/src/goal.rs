@@ -10,15 +10,20 @@ use lookback_cases::case::fault::{Fault, Load};
 use lookback_cases::json::Json;
 use lookback_cases::program::Action;
 use lookback_client::access::Access;
+use lookback_client::ledger::created_table_pointer;
 use lookback_protocol::shape::{self, Kind, Shape};
 use serde_json::{Value, json};
 
+use crate::invariant::LOCAL_INDEX;
 use crate::refusal::{Obstacle, REFUSALS};
 use crate::step::call;
 use crate::{Feature, Known, Origin, Script};
 
 /// The name of an operation of the API.
 pub(super) type Api = &'static str;
+
+/// Fewer items are too often in the right order by chance.
+const ORDERED_MIN: usize = 4;
 
 /// The operations that have goals, each with the feature that it needs.
 pub(super) const OPERATIONS: [(Api, Option<Feature>); 21] = [
@@ -93,6 +98,8 @@ pub enum Goal {
     After(Fault, Api),
     Refusal(Api, Obstacle),
     SecondPage(Api),
+    /// A Query shows the order of a global index that the operation has made, alone or with its table.
+    Order(Api),
     /// The items of a restore are compared with the latest restorable time that the service reports.
     ReportedTime,
     /// The path of a field, which ends with `=` and a value if that is one of an enumeration.
@@ -158,6 +165,23 @@ fn fields(operation: Api, input: Option<&Value>) -> Vec<Goal> {
         .collect()
 }
 
+/// Whether a step makes the index of a Query, or its table.
+fn makes_index(step: &Action, query: &Value) -> bool {
+    let Some((operation, input)) = step.request().filter(|_| !step.wants_error()) else {
+        return false;
+    };
+    let is_named = |pointer, field| input.text(pointer) == query.text(field);
+    match created_table_pointer(operation) {
+        Some(pointer) => is_named(pointer, "TableName"),
+        None => {
+            is_named(
+                "/GlobalSecondaryIndexUpdates/0/Create/IndexName",
+                "IndexName",
+            ) && is_named("TableName", "TableName")
+        }
+    }
+}
+
 impl Group {
     /// The groups of these faults. A restart comes at rest and during jobs.
     pub(super) fn of_faults(faults: &[Fault]) -> Vec<Self> {
@@ -195,6 +219,7 @@ impl Group {
                 let fields = OPERATIONS.iter().flat_map(|it| fields(it.0, None));
                 fields
                     .chain(reads.into_iter().map(Goal::SecondPage))
+                    .chain(Goal::orders())
                     .chain([Goal::ReportedTime])
                     .collect()
             }
@@ -214,12 +239,21 @@ impl Goal {
             .collect()
     }
 
+    pub(super) fn orders() -> impl Iterator<Item = Self> {
+        let operations = OPERATIONS.iter().map(|it| it.0);
+        operations
+            .filter(|it| created_table_pointer(it).is_some() || *it == "UpdateTable")
+            .map(Self::Order)
+    }
+
     pub fn group(&self) -> Group {
         match *self {
             Self::During(fault, _) => Group::During(fault),
             Self::After(fault, _) => Group::After(fault),
             Self::Refusal(..) => Group::Refusals,
-            Self::SecondPage(_) | Self::ReportedTime | Self::Field(..) => Group::Requests,
+            Self::SecondPage(_) | Self::Order(_) | Self::ReportedTime | Self::Field(..) => {
+                Group::Requests
+            }
         }
     }
 
@@ -229,6 +263,7 @@ impl Goal {
             | Self::After(_, it)
             | Self::Refusal(it, _)
             | Self::SecondPage(it)
+            | Self::Order(it)
             | Self::Field(it, _) => it,
             Self::ReportedTime => "RestoreTableToPointInTime",
         }
@@ -238,6 +273,7 @@ impl Goal {
         let (path, of_obstacle) = match self {
             Self::Field(_, path) => (path.as_str(), None),
             Self::Refusal(_, obstacle) => ("", obstacle.described().1),
+            Self::Order(_) => ("", Some(Feature::GlobalIndexes)),
             _ => ("", None),
         };
         let of_operation = OPERATIONS
@@ -312,6 +348,14 @@ impl Goal {
                         Self::Field(operation, format!("/{}", pages.as_input)),
                     ]);
                 }
+                let is_global = operation == "Query" && !pages.input.is("IndexName", LOCAL_INDEX);
+                if is_global && pattern.list("").len() >= ORDERED_MIN {
+                    let maker = steps
+                        .get(..position)?
+                        .iter()
+                        .rfind(|it| makes_index(it, &pages.input));
+                    goals.extend(maker.and_then(known).map(Self::Order));
+                }
                 goals
             }
             _ => return None,
@@ -328,6 +372,7 @@ impl fmt::Display for Goal {
                 write!(out, "{operation} with {}", obstacle.described().0)
             }
             Self::SecondPage(operation) => write!(out, "a second page of {operation}"),
+            Self::Order(operation) => write!(out, "the order of an index after {operation}"),
             Self::ReportedTime => write!(out, "the items at the reported latest restorable time"),
             Self::Field(operation, path) => write!(out, "{operation}{path}"),
         }

@@ -178,6 +178,10 @@ impl Obstacle {
                 variable("backup", number).into()
             })
         };
+        // A draw may go on to export another table, which has another recovery window.
+        if let Some(arn) = input.text("/TableArn") {
+            (arn == variable("arn", *state.names.get(table)?)).then_some(())?;
+        }
         match self {
             Self::MissingTable if let Some(tables) = input.get_mut("RequestItems") => {
                 let first = tables.fields("").next()?.1.get(0)?.clone();

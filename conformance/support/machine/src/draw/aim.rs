@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use lookback_cases::case::fault::{Fault, Load};
 
 use super::turns::Aim;
-use super::values::numbered_key;
+use super::values::{numbered_key, plain};
 use super::{Choice, Draw};
 use crate::definition::Attribute;
 use crate::goal::{Api, Goal, Group};
@@ -17,6 +17,7 @@ use crate::operation::Operation::{self, Await, Configure, Wait};
 use crate::operation::{Name, Restart, Setting, Source, Writer};
 use crate::refusal::Obstacle;
 use crate::state::{BAND_S, DAY_S, EXPIRY_WAIT_S, HOUR_S, PERIOD_S_MIN, RETENTION_DAYS};
+use crate::write::Action;
 
 /// How often a goal is drawn before it is left open.
 const TRIES_MAX: usize = 24;
@@ -64,7 +65,9 @@ impl Draw {
         let (mut open, mut count) = (BTreeSet::from_iter(goals.clone()), 0);
         let mut goals = self.rng.sample(goals, usize::MAX);
         // Any wait would outlast the token of a transaction whose copy is still on its way.
-        goals.sort_by_key(|it| *it == Goal::During(Fault::Disconnect, "TransactWriteItems"));
+        let last = Goal::During(Fault::Disconnect, "TransactWriteItems");
+        // Fields are many, and most of them come with other goals.
+        goals.sort_by_key(|it| *it == last || matches!(it, Goal::Field(..)));
         for goal in goals {
             if count == count_max || !open.contains(&goal) {
                 continue;
@@ -214,6 +217,12 @@ impl Draw {
                 let key = self.counter(table, 9)?;
                 self.apply(Operation::CheckReportedTime(table, key))
             }
+            Goal::Order(_) => {
+                let table = self.table_to_sort(operation != "UpdateTable")?;
+                self.prepare_for(operation, table);
+                self.perform(operation, table);
+                self.apply(Wait(BAND_S))
+            }
             Goal::SecondPage(_) | Goal::Field(..) => {
                 self.prepare_for(operation, table);
                 self.perform(operation, table)
@@ -326,6 +335,34 @@ impl Draw {
             Obstacle::Protection => self.apply(Configure(table, Setting::ToggleProtection)),
             _ => None,
         }
+    }
+
+    /// A new table with items that share a partition of an index, where they sort in another order than by their keys.
+    fn table_to_sort(&mut self, has_indexes: bool) -> Option<Name> {
+        let percent = if has_indexes { 100 } else { 0 };
+        let percent = std::mem::replace(&mut self.world.index_percent, percent);
+        let created = self.create_table("");
+        self.world.index_percent = percent;
+        let table = created.and_then(|()| self.newest_table())?;
+        let schema = self
+            .machine
+            .state
+            .table(table)?
+            .shape
+            .definition
+            .keys
+            .clone();
+        let puts = [3, 10, 1, 20, 2]
+            .into_iter()
+            .zip(200..)
+            .map(|(rank, number)| {
+                let mut item = numbered_key(&schema, number, 5);
+                let values = self.world.index_keys.into_iter().zip([20, rank]);
+                item.extend(values.map(|(it, value)| (it.0.to_owned(), plain(it.1, value))));
+                Action::Put(item)
+            });
+        self.send_batches(table, &Vec::from_iter(puts));
+        Some(table)
     }
 
     fn large_import(&mut self) -> Option<()> {

@@ -26,7 +26,7 @@ pub(crate) fn table(all: BTreeSet<Goal>, reached: &BTreeSet<Goal>) -> Table {
         let kind = match goal {
             Goal::During(..) | Goal::After(..) => Kind::Faults,
             Goal::Refusal(..) => Kind::Refusals,
-            Goal::SecondPage(_) | Goal::ReportedTime => Kind::Reads,
+            Goal::SecondPage(_) | Goal::Order(_) | Goal::ReportedTime => Kind::Reads,
             Goal::Field(..) => Kind::Fields,
         };
         table
