@@ -128,7 +128,7 @@ impl Machine {
             variable("until", number)
         });
         let optional = json!({
-            "Limit": (rng.below(4) > 0).then_some(listed.len() / 2 + 1),
+            "Limit": (rng.below(4) > 0).then_some(listed.len().div_ceil(2)),
             "BackupType": rng.pick(None, &[None, Some("USER"), Some("ALL")]),
             "TimeRangeUpperBound": until,
         });
