@@ -123,6 +123,14 @@ fn is_routine(line: &str) -> bool {
     words.any(|it| ["INFO", "DEBUG", "TRACE"].contains(&it))
 }
 
+/// After the message of a crash, a runtime may print indented frames and its version. The exit status comes last.
+fn last_words(printed: &[String], is_crash: bool) -> Vec<&String> {
+    let is_frame = |it: &str| is_crash && it.starts_with([' ', '\t', '}']);
+    let mut lines = Vec::from_iter(printed.iter().filter(|it| !is_routine(it) && !is_frame(it)));
+    let count = PRINTED_LINES_MAX + usize::from(is_crash);
+    lines.split_off(lines.len().saturating_sub(count))
+}
+
 /// Everything but the promise and the command, which depend on its case.
 pub fn of(finding: &Finding) -> Story {
     let mut story = Story::new(severity(finding), title(finding));
@@ -135,9 +143,23 @@ pub fn of(finding: &Finding) -> Story {
     // Beside an ordinary response, a service prints only its log of requests.
     let has_failed = finding.got.reply().is_some_and(|it| it.status >= 500);
     if has_failed || story.severity == Severity::Crash || finding.insight.is_some() {
-        let mut lines = Vec::from_iter(finding.printed.iter().filter(|it| !is_routine(it)));
-        let last = lines.split_off(lines.len().saturating_sub(PRINTED_LINES_MAX));
-        last.iter().for_each(|it| story.fact("printed", it.trim()));
+        for line in last_words(&finding.printed, story.severity == Severity::Crash) {
+            story.fact("printed", line.trim());
+        }
     }
     story
+}
+
+#[cfg(test)]
+mod tests {
+    use super::last_words;
+
+    #[test]
+    fn a_crash_shows_the_message_above_its_frames() {
+        let output =
+            "ready\nError: aborted\n    at close (http:796) {\n}\nNode.js v20\n(exit status 1)";
+        let printed = Vec::from_iter(output.lines().map(str::to_owned));
+        let expected = ["Error: aborted", "Node.js v20", "(exit status 1)"];
+        assert_eq!(last_words(&printed, true), expected);
+    }
 }

@@ -103,8 +103,8 @@ impl Summary {
         let not_tried = match (named.join(", "), others.len()) {
             _ if all.is_empty() => return Ok(()),
             (named, _) if named.is_empty() => named,
-            (named, 0) => format!("; open: {named}"),
-            (named, count) => format!("; open: {named} and {count} more (--json has all)"),
+            (named, 0) => format!("; not tried: {named}"),
+            (named, count) => format!("; not tried: {named} and {count} more (--json has all)"),
         };
         writeln!(
             out,

@@ -110,8 +110,9 @@ impl Instance {
     pub async fn revive(&self) -> bool {
         let _replacing = self.replacing.lock().await;
         if let Some(Outage { output, .. }) = self.crash() {
-            // Shrinking repeats a crash many times, and needs only one warning.
-            if lock(&self.history.last_warning).replace(output.clone()) != Some(output.clone()) {
+            // Shrinking repeats a crash many times, and needs only one warning. The first lines may name the port.
+            let end = Vec::from_iter(output.iter().skip(output.len() / 2).cloned());
+            if lock(&self.history.last_warning).replace(end.clone()) != Some(end) {
                 let (name, output) = (&self.description.name, output.join("\n"));
                 tracing::warn!(
                     "{name} has ended, and is started again. Its output ends with:\n{output}"
