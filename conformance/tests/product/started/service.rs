@@ -408,9 +408,13 @@ impl Front {
                     let mut actions = input["TransactItems"][0].as_object().unwrap().values();
                     let action = actions.next().unwrap();
                     let mut key = action.get("Key").unwrap_or(&action["Item"]).clone();
-                    key.as_object_mut().unwrap().retain(|name, _| {
-                        action.get("Key").is_some() || ["pk", "sk"].contains(&&**name)
-                    });
+                    let names = match key.get("user.id") {
+                        Some(_) => ["user.id", "name"],
+                        None => ["pk", "sk"],
+                    };
+                    key.as_object_mut()
+                        .unwrap()
+                        .retain(|name, _| action.get("Key").is_some() || names.contains(&&**name));
                     let check = json!({
                         "TableName": action["TableName"], "Key": key, "ConditionExpression": "attribute_not_exists(absent)",
                     });
