@@ -340,10 +340,8 @@ impl Draw {
     /// A new table with items that share a partition of an index, where they sort in another order than by their keys.
     fn table_to_sort(&mut self, has_indexes: bool) -> Option<Name> {
         let percent = if has_indexes { 100 } else { 0 };
-        let percent = std::mem::replace(&mut self.world.index_percent, percent);
-        let created = self.create_table("");
-        self.world.index_percent = percent;
-        let table = created.and_then(|()| self.newest_table())?;
+        self.with_indexes(percent, |it| it.create_table(""))?;
+        let table = self.newest_table()?;
         let schema = self
             .machine
             .state
@@ -367,20 +365,30 @@ impl Draw {
 
     fn large_import(&mut self) -> Option<()> {
         let schema = [Attribute("pk", "S")];
-        let items = self.numbered_items(&schema, IMPORTED_ITEMS, 1);
-        self.import_items(
-            &schema,
-            Encoding::of(Format::Json, None),
-            &items,
-            usize::MAX,
-        )
+        let mut items = self.numbered_items(&schema, IMPORTED_ITEMS, 1);
+        // Indexes that hold every item make it last longer, and give a restart more to break.
+        let [_, Attribute(name, kind)] = self.world.index_keys;
+        for item in &mut items {
+            item.insert(name.to_owned(), plain(kind, 1));
+        }
+        let encoding = Encoding::of(Format::Json, None);
+        self.with_indexes(100, |it| {
+            it.import_items(&schema, encoding, &items, usize::MAX)
+        })
+    }
+
+    /// Draws with another chance for each index of a new table.
+    fn with_indexes<T>(&mut self, percent: u32, draw: impl FnOnce(&mut Self) -> T) -> T {
+        let usual = std::mem::replace(&mut self.world.index_percent, percent);
+        let drawn = draw(self);
+        self.world.index_percent = usual;
+        drawn
     }
 
     fn restart_under_load(&mut self, fault: Fault, writer: Writer) -> Option<()> {
         let (schema, _) = self.rng.choose(&self.world.schemas)?;
-        let percent = std::mem::replace(&mut self.world.index_percent, 100);
-        let mut definition = self.definition(&schema);
-        (self.world.index_percent, definition.capacity_units) = (percent, None);
+        let mut definition = self.with_indexes(100, |it| it.definition(&schema));
+        definition.capacity_units = None;
         let load = Some((writer, definition));
         self.apply(Operation::Restart(Restart {
             fault,
