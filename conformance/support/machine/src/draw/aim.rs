@@ -171,6 +171,10 @@ impl Draw {
             }
             Goal::During(fault, _) => {
                 self.prepare_for(operation, table);
+                // A stop that fails to save shows only in what has changed since the last one.
+                if fault.shutdown().is_some() {
+                    self.batch(table);
+                }
                 self.machine.disturbance = Some((fault, operation));
                 match operation {
                     "ImportTable"
