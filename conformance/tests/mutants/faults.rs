@@ -1,5 +1,6 @@
 //! Faults: each check fails a broken service and passes correct ones, as a case, in `explore`, and as a written test.
 
+mod import;
 mod service;
 
 use std::path::Path;
@@ -454,6 +455,9 @@ pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
         }),
         trial("faults-are-named-where-needed", || {
             run(a_finding_names_its_fault_only_if_it_needs_one())
+        }),
+        trial("faults-meet-the-middle-of-an-import", || {
+            run(import::a_restart_meets_the_middle_of_an_import())
         }),
         // It needs a Python with pytest, boto3 and ruff, and curl.
         trial("written-tests-with-faults", || {

@@ -20,6 +20,16 @@ pub const RESTART: &str = "$restart";
 /// An import of so many lines lasts long enough to be seen at work, so its restart waits for that. Any other comes at once.
 pub const LARGE_IMPORT_LINES: usize = 1_000;
 
+/// How many items of a source with so many lines are processed before the restart. At the first item, a service has next to no
+/// unfinished work to store. Near the last, the import may end while the service is still stopping.
+#[doc(hidden)]
+pub fn items_before_restart(line_count: usize) -> usize {
+    match line_count {
+        LARGE_IMPORT_LINES.. => line_count / 3,
+        _ => 0,
+    }
+}
+
 /// What goes wrong during a call. The client then tries again, so the call has to take effect once.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,

@@ -84,13 +84,17 @@ def job_arn(response: Any) -> Any:
     return export or optional(response, ["ImportTableDescription", "ImportArn"])
 
 
+# The restart comes when the import has processed so many items.
+ITEMS_BEFORE_RESTART = 0
+
+
 def with_restart(ddb: Client, signal: str, call: Any, *arguments: Any, **request: Any) -> Any:
     """Restarts the emulator during a job, which may then fail or vanish. If it does, starts it again."""
     first = call(*arguments, **request)
     # only with: lookback_large_import
-    for _ in range(300 if "ImportTableDescription" in first else 0):  # until the import is at work
+    for _ in range(300 if "ImportTableDescription" in first else 0):
         job = describe_job(ddb, first)
-        if not in_progress(job) or job["ImportTableDescription"].get("ProcessedItemCount"):
+        if not in_progress(job) or job["ImportTableDescription"].get("ProcessedItemCount", 0) >= ITEMS_BEFORE_RESTART:
             break
         time.sleep(0.01)
     restart(ddb, signal)

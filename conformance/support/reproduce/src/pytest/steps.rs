@@ -5,7 +5,7 @@ mod time;
 
 use std::collections::BTreeSet;
 
-use lookback_cases::case::fault::LARGE_IMPORT_LINES;
+use lookback_cases::case::fault::items_before_restart;
 use lookback_cases::finding::{Finding, Got};
 use serde_json::{Value, json};
 
@@ -106,7 +106,11 @@ pub fn body(sequence: &Sequence, finding: Option<&Finding>) -> Body {
     }
     writer.is_check = false;
     writer.steps(&sequel);
+    let line_count = sequence.iter().map(|it| it.sent().len()).max();
+    let item_count = items_before_restart(line_count.unwrap_or_default());
+    (writer.words).extend((item_count > 0).then(|| "lookback_large_import".to_owned()));
     let constants = [
+        ("ITEMS_BEFORE_RESTART", json!(item_count)),
         ("TRANSIENT_ERRORS", json!(writer.transient_errors)),
         (
             "REPETITION_ERRORS: list[str]",
@@ -323,11 +327,7 @@ impl Writer<'_> {
             }
             Action::Items(it) => self.items(step, it),
             Action::Export(it) => self.export(step, it),
-            Action::Put(it) => {
-                let is_large = step.sent().len() >= LARGE_IMPORT_LINES;
-                (self.words).extend(is_large.then(|| "lookback_large_import".to_owned()));
-                self.put(step, it);
-            }
+            Action::Put(it) => self.put(step, it),
             Action::Object(it) => {
                 let [bucket, key] = [&it.bucket, &it.object].map(|it| self.names.text(it));
                 let request = format!("describe_object(s3, {bucket}, {key})");

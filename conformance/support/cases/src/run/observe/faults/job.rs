@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::restart::{active_tables, check_tables, stop_and_start};
 use super::{has_error_among, is_not_found};
-use crate::case::fault::{LARGE_IMPORT_LINES, errors_of_repetition, token_field};
+use crate::case::fault::{errors_of_repetition, items_before_restart, token_field};
 use crate::finding::{Got, Harm};
 use crate::journal::Stop;
 use crate::json::{Json, anywhere, body_of};
@@ -71,7 +71,7 @@ pub async fn interrupt(
         ))
     });
     let describe = of_arn.unwrap_or_else(|| describe_table(&table));
-    if operation == "ImportTable" && has_large_source(session.env.program) {
+    if operation == "ImportTable" {
         await_progress(session, &describe).await?;
     }
     stop_and_start(session.env, shutdown).await?;
@@ -106,20 +106,24 @@ pub async fn interrupt(
     )
 }
 
-fn has_large_source(program: &Program) -> bool {
-    program.steps.iter().any(|it| match it {
-        Action::Put(put) => put.lines.as_ref().map(Vec::len) >= Some(LARGE_IMPORT_LINES),
-        _ => false,
-    })
+fn lines_of_largest_source(program: &Program) -> usize {
+    let counts = program.steps.iter().filter_map(|it| match it {
+        Action::Put(put) => put.lines.as_ref().map(Vec::len),
+        _ => None,
+    });
+    counts.max().unwrap_or_default()
 }
 
-/// Waits in real time until an import has processed an item, or has ended. One that only a moved clock advances never does.
+/// Waits in real time until a large import is well under way, or has ended. One that only a moved clock advances never is.
 async fn await_progress(session: &mut Session<'_>, describe: &Request) -> Result<(), Stop> {
+    let wanted = items_before_restart(lines_of_largest_source(session.env.program)) as u64;
     let started = Instant::now();
-    while session.env.target.describe().http && started.elapsed() < PROGRESS_WAIT_MAX {
+    while wanted > 0 && session.env.target.describe().http && started.elapsed() < PROGRESS_WAIT_MAX
+    {
         let answer = session.send(describe.clone()).await?;
         let count = answer.at("/ImportTableDescription/ProcessedItemCount");
-        if count.and_then(Value::as_u64) > Some(0) || work_in_progress("", &answer).is_none() {
+        if count.and_then(Value::as_u64) >= Some(wanted) || work_in_progress("", &answer).is_none()
+        {
             break;
         }
         tokio::time::sleep(PROGRESS_PAUSE).await;
