@@ -52,7 +52,7 @@ impl Wrapper for Importing {
 
     fn stop_and_start(&self, _: Shutdown) -> Option<Pending<'_, (), String>> {
         Some(Box::pin(async {
-            let middle = LINES / 4..3 * LINES / 4;
+            let middle = LINES / 10..3 * LINES / 4;
             if self.is_broken && middle.contains(&self.processed.load(Ordering::Relaxed)) {
                 let restart = Request::of(RESTART, &json!({}));
                 self.inner().call(&restart).await.unwrap();

@@ -25,7 +25,7 @@ pub const LARGE_IMPORT_LINES: usize = 1_000;
 #[doc(hidden)]
 pub fn items_before_restart(line_count: usize) -> usize {
     match line_count {
-        LARGE_IMPORT_LINES.. => line_count / 3,
+        LARGE_IMPORT_LINES.. => line_count / 5,
         _ => 0,
     }
 }
