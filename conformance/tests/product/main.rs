@@ -30,6 +30,7 @@ mod explore_internal_error;
 mod explore_interrupted;
 mod explore_recovery;
 mod faulty_cases;
+mod flaky_cases;
 mod gates;
 mod guard;
 mod guarded;

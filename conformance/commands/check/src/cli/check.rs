@@ -7,6 +7,7 @@ mod disagreement;
 mod evidence;
 mod execute;
 mod failed;
+mod flaky;
 mod options;
 pub(super) mod output;
 mod own_cases;
@@ -338,6 +339,22 @@ impl<'a> Check<'a> {
         })
     }
 
+    /// Runs a case once more, alone.
+    async fn run_again(
+        &self,
+        setup: &TargetSetup,
+        case: &Case,
+        completion: &mut Completion,
+    ) -> Result<Vec<CaseResult>, CommandError> {
+        let options = self.args.options_without_reruns(self.corpus, setup)?;
+        let watch = execute::Watch::of(Progress::of(None, 1, &options));
+        let signals = (listen()?, listen()?);
+        let (runs, end) =
+            execute::run_cases(self.args, setup, &[case], &options, watch, signals).await?;
+        completion.interrupted |= end.interrupted;
+        Ok(runs)
+    }
+
     /// Adds the checks that go beyond the cases, prints and writes the report, and returns the exit status.
     async fn report(
         &mut self,
@@ -345,6 +362,7 @@ impl<'a> Check<'a> {
         mut results: Results,
         soak: impl Future<Output = Result<u8, CommandError>>,
     ) -> Result<u8, CommandError> {
+        self.repeat_flaky(setup, &mut results).await?;
         let update_message = match results.completion.is_complete() {
             true => self.update_expectations(&results.runs, &results.options),
             false => Ok(String::new()),

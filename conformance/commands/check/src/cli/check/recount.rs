@@ -2,12 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use crate::cli::progress::Progress;
-use lookback_command::{CommandError, counted, listen, print_diagnostic};
+use lookback_command::{CommandError, counted, print_diagnostic};
 use lookback_service::setup::TargetSetup;
 
-use super::execute::Watch;
-use super::{Check, Results, execute};
+use super::{Check, Results};
 use crate::check::{RECOUNTS, needs_recount, varies_by_chance};
 use crate::expectations::Standing;
 
@@ -41,15 +39,7 @@ impl Check<'_> {
                     "progress: {} has another loss than expected in {count}",
                     case.id
                 ));
-                let (options, signals) = (
-                    args.options_without_reruns(self.corpus, setup)?,
-                    (listen()?, listen()?),
-                );
-                let watch = Watch::of(Progress::of(None, 1, &options));
-                let (more, completion) =
-                    execute::run_cases(args, setup, &[case], &options, watch, signals).await?;
-                results.completion.interrupted |= completion.interrupted;
-                runs.extend(more);
+                runs.extend(self.run_again(setup, case, &mut results.completion).await?);
             }
             if !is_of_chance(&runs) {
                 break;
