@@ -209,6 +209,36 @@ async fn a_file_and_its_function_have_one_unique_name() {
 }
 
 #[tokio::test]
+async fn an_edit_that_makes_a_race_rare_is_not_kept() {
+    let key = json!({ "pk": { "S": "a" } });
+    let input = json!({ "TableName": "${t}", "Key": key, "UpdateExpression": "ADD v :v", "ExpressionAttributeValues": { ":v": { "N": "1" } } });
+    let add = json!({ "call": "UpdateItem", "in": input });
+    let mut slow = add.clone();
+    slow["in"]["ReturnValues"] = json!("ALL_NEW");
+    let sum = json!({ "items": "${t}", "are": [{ "pk": { "S": "a" }, "v": { "N": "2" } }] });
+    let mut file = own(vec![add, slow, sum]).source;
+    file["together"] = json!({ "0": 1 });
+    let case = load::parse("file/own", "own.json", &file.to_string()).unwrap();
+    let failure = failure(&case, ADDS_ITEM).await;
+    // Without the option, a case loses the race in one run of five, beginning with its first.
+    let earlier = std::sync::Mutex::new(Vec::new());
+    let service = |case: Program| {
+        let (file, mut earlier) = (case.file().to_string(), earlier.lock().unwrap());
+        let run_count = earlier.iter().filter(|it| **it == file).count();
+        let is_lost =
+            file.contains("together") && (file.contains("ALL_NEW") || run_count.is_multiple_of(5));
+        earlier.push(file);
+        let defect: Defect = if is_lost { ADDS_ITEM } else { |_, _, _, _| {} };
+        run(case, defect)
+    };
+    let shrunk = Box::pin(reproduce(&case, &failure, LIMITS, service))
+        .await
+        .unwrap();
+    let calls = shrunk.calls().to_string();
+    assert!(calls.contains("ALL_NEW"), "{calls}");
+}
+
+#[tokio::test]
 async fn a_race_repeats_and_keeps_only_writes_whose_order_does_not_matter() {
     let key = json!({ "pk": { "S": "a" } });
     let input = json!({ "TableName": "${t}", "Key": key, "UpdateExpression": "ADD v :v", "ExpressionAttributeValues": { ":v": { "N": "1" } } });

@@ -23,6 +23,7 @@ use crate::symptom::Failure;
 use crate::tidy::tidied;
 
 pub use attributes::{Item, sent_items};
+pub use faults::{feeds_interrupted_job, without_faults};
 pub use statements::as_transaction;
 pub use values::{is_plain, plainest};
 

@@ -119,6 +119,13 @@ impl Sequence {
         self.any(|it| it.group().is_some())
     }
 
+    /// Whether timing may decide what a service does with it.
+    pub fn is_race(&self) -> bool {
+        self.is_concurrent()
+            || self.any(|it| it.is_under_load() || it.fault() == Some(Fault::Duplicate))
+            || self.any(|it| crate::edit::feeds_interrupted_job(self, it))
+    }
+
     /// How often it restarts the service.
     pub fn restart_count(&self) -> u32 {
         let faults = self.steps.iter().filter_map(|it| it.fault());

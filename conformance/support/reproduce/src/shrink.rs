@@ -13,7 +13,6 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
 use lookback_cases::case::Case;
-use lookback_cases::case::fault::Fault;
 use lookback_cases::program::Program;
 use lookback_cases::run::CaseResult;
 
@@ -260,10 +259,7 @@ impl<S: Fn(Program) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S
             *index = failing.sequence.setup().len();
         }
         // A race that is always lost here may be won on another machine.
-        let is_race = failing.sequence.is_concurrent()
-            || failing
-                .sequence
-                .any(|it| it.is_under_load() || it.fault() == Some(Fault::Duplicate));
+        let is_race = failing.sequence.is_race();
         let runs = runs.or(is_race.then_some(chance::TEST_RUNS_MIN));
         Reproduction {
             test: failing.sequence.clone(),
@@ -356,7 +352,10 @@ impl<S: Fn(Program) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S
         };
         match seen.same {
             _ if seen.earlier.len() > best.earlier.len() => Judged::Rejected,
-            Some(same) if self.is_legal(&sequence).await => {
+            Some(same)
+                if self.is_legal(&sequence).await
+                    && self.is_as_reliable(&sequence, &same).await =>
+            {
                 Judged::Better(failing(sequence, same, seen.earlier))
             }
             Some(_) => Judged::Rejected,

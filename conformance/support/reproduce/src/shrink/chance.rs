@@ -4,6 +4,8 @@ use lookback_cases::program::Program;
 use lookback_cases::run::CaseResult;
 
 use super::{Failing, NotReproduced, Shrinker};
+use crate::sequence::Sequence;
+use crate::symptom::Failure;
 
 /// So many failures in a row make a case reliable: before it is shrunk, and afterwards.
 pub const FIRST_RUNS: u32 = 2;
@@ -50,6 +52,18 @@ impl Rate {
 }
 
 impl<S: Fn(Program) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
+    /// Whether a candidate that has failed once may replace the best case. An edit can make a race rare, and one lucky run would then
+    /// trade a case that always fails for one that seldom does.
+    pub(super) async fn is_as_reliable(&self, candidate: &Sequence, like: &Failure) -> bool {
+        let is_at_risk = self.repeats == 1 && candidate.is_race();
+        for _ in (0..FIRST_RUNS).filter(|_| is_at_risk) {
+            if self.run(candidate, like, true).await.same.is_none() {
+                return false;
+            }
+        }
+        true
+    }
+
     /// Runs a case until it has failed so many times.
     pub(super) async fn measure(
         &self,
