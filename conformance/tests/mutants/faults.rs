@@ -215,13 +215,17 @@ impl Row {
     }
 
     async fn shrunk(&self) -> Reproduction {
+        self.reproduced(200).await
+    }
+
+    async fn reproduced(&self, tries_max: u32) -> Reproduction {
         let (case, service) = (self.case(), |case| judge(self.1, Choices::typical(), case));
         let findings = service(case.program())
             .await
             .failure
             .expect("the case passes");
         let limits = Limits {
-            tries_max: 200,
+            tries_max,
             has_movable_clock: true,
             has_forced_clock: false,
             stops: &|| false,
@@ -262,7 +266,7 @@ impl Row {
 
 /// Its twin gets the same writes, but no restart.
 async fn a_write_that_a_restart_spoils_is_not_blamed_on_the_path_of_its_table() {
-    let steps = |name| rows().into_iter().find(|it| it.0 == name).unwrap().2;
+    let steps = |name| row(name).2;
     let mut restored = steps("disconnect").as_array().unwrap().clone();
     restored
         .iter_mut()
@@ -282,6 +286,36 @@ async fn a_write_that_a_restart_spoils_is_not_blamed_on_the_path_of_its_table() 
         .unwrap();
     let wrong = findings.0.iter().find(|it| it.shows_wrong_items()).unwrap();
     assert_eq!(wrong.recovery_path(), None);
+}
+
+fn row(name: &str) -> Row {
+    rows().into_iter().find(|it| it.0 == name).unwrap()
+}
+
+async fn the_title_of_an_unshrunk_case_names_only_a_fault_that_it_needs() {
+    for (defect, is_needed) in [
+        (Defect::ForgetsTokens, true),
+        (Defect::IgnoresTokens, false),
+    ] {
+        let row = Row("token", defect, row("token").2, "");
+        let title = row.reproduced(0).await.title();
+        assert_eq!(title.contains("after a kill"), is_needed, "{title}");
+    }
+}
+
+async fn a_story_has_the_restart_during_the_job_of_another_table() {
+    let put = |number: u8| json!({ "call": "PutItem", "in": { "TableName": "${t}", "Item": { "pk": { "S": number.to_string() } } } });
+    let puts = Vec::from_iter((0..6).map(put));
+    let items = Vec::from_iter(puts.iter().map(|it| it["in"]["Item"].clone()));
+    let others = [
+        row("stuck").2[0].clone(),
+        json!({ "items": "${t}", "are": items }),
+    ];
+    let steps = json!([&puts[..], &others].concat());
+    let row = Row("other", Defect::Forgets("PutItem"), steps, "");
+    let result = judge(row.1, Choices::typical(), row.case().program()).await;
+    let story = lookback_cases::story::of(&result.failure.unwrap().0[0]).text(None);
+    assert!(story.contains("(kill, then a retry)"), "{story}");
 }
 
 /// `PROPTEST_RNG_SEED` gives other programs.
@@ -458,6 +492,12 @@ pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
         }),
         trial("faults-meet-the-middle-of-an-import", || {
             run(import::a_restart_meets_the_middle_of_an_import())
+        }),
+        trial("faults-are-in-a-title-only-where-needed", || {
+            run(the_title_of_an_unshrunk_case_names_only_a_fault_that_it_needs())
+        }),
+        trial("faults-of-other-tables-are-in-a-story", || {
+            run(a_story_has_the_restart_during_the_job_of_another_table())
         }),
         // It needs a Python with pytest, boto3 and ruff, and curl.
         trial("written-tests-with-faults", || {

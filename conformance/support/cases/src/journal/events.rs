@@ -158,7 +158,9 @@ fn leading_to<'s, 'j>(last: &Sent<'_>, earlier: &'s [Sent<'j>]) -> Vec<&'s Sent<
             }
         }
         changes.retain(|it| match &it.products()[..] {
-            [] => it.request.is_none() || names.iter().any(|name| it.mentions(name)),
+            // A restart concerns every table, whichever call it interrupts.
+            _ if it.request.is_none() || it.fault.and_then(Fault::shutdown).is_some() => true,
+            [] => names.iter().any(|name| it.mentions(name)),
             products => products.iter().any(|it| names.contains(it)),
         });
     }

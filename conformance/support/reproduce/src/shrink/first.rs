@@ -45,7 +45,10 @@ fn guesses(sequence: Sequence, failure: &Failure, is_flaky: bool) -> Vec<Sequenc
         let plain = it
             .calls("ExecuteStatement")
             .then(|| edit::without_statements(&it));
-        plain.flatten().into_iter().chain([it])
+        // A title names the fault of its case, even if that is never shrunk.
+        let calm = (!is_flaky).then(|| edit::applied(&it, &edit::without_faults(&it)));
+        let calm = calm.flatten().filter(|_| it.any(|it| it.fault().is_some()));
+        calm.into_iter().chain(plain.flatten()).chain([it])
     });
     let mut guesses = Vec::new();
     for guess in pairs {
