@@ -23,8 +23,8 @@ use crate::write::Action;
 const TRIES_MAX: usize = 24;
 /// About as many as a goal takes, without its preparation.
 const GOAL_OPERATIONS: usize = 4;
-/// Enough that a restart meets the import at work.
-const IMPORTED_ITEMS: u64 = 6_000;
+/// Enough that a fast import outlasts the tenths of a second that its service takes to stop.
+const IMPORTED_ITEMS: u64 = 12_000;
 
 impl Draw {
     pub(super) fn aim(&mut self, aim: &Aim, length: usize) {
