@@ -98,6 +98,24 @@ async fn a_crash_soon_after_a_fault_fails_explore_and_its_saved_case() {
 }
 
 #[test]
+fn no_case_runs_on_a_store_that_a_restart_has_damaged() {
+    let folder = tempfile::tempdir().unwrap();
+    let (starts, found) = (folder.path().join("starts"), folder.path().join("found"));
+    let forgetful = service::command("protocol");
+    let command = format!("echo {{port}} >> {}; {forgetful}", starts.display());
+    let options = format!(
+        "{EXPLORE} --persistent --clean-stops --steps 60 --shrink 1 --regressions {}",
+        found.display()
+    );
+    let ran = run("explore", &command, &options);
+    assert_fails_with(&ran, ["every table is lost", "after a clean stop"]);
+    // The shrunk case fails at least six times when its rate is measured, each time at its only restart.
+    let starts = std::fs::read_to_string(starts).unwrap();
+    let count_of = |port| starts.lines().filter(|it| *it == port).count();
+    assert!(starts.lines().all(|it| count_of(it) <= 6), "{starts}");
+}
+
+#[test]
 fn a_restore_that_never_ends_fails_where_a_plainer_one_does_end() {
     let options = "--case restore/indexes-hold-the-items --max-wait 31";
     let ran = run(

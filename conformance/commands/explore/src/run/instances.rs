@@ -4,7 +4,7 @@
 //! the programs that wait in real time overlap with those that work.
 
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 use std::time::{Duration, Instant};
 
 use futures::future::BoxFuture;
@@ -45,6 +45,7 @@ struct State {
     lent: Vec<Arc<Silence>>,
     /// Whether a further process would share the store of the first, or has failed to start.
     is_single: bool,
+    damaged: Vec<Weak<Instance>>,
 }
 
 /// Since when a program has sent nothing; `None` while it awaits a response, or its process.
@@ -91,6 +92,12 @@ impl Lease<'_> {
     pub fn instance(&self) -> Option<Arc<Instance>> {
         let own = self.process.clone().flatten();
         own.or_else(|| self.owner.first_instance.clone())
+    }
+
+    /// Has its process replaced, so that no later case inherits what a restart has done to its store.
+    pub fn note_damage(&self) {
+        let instance = self.process.iter().flatten().map(Arc::downgrade);
+        self.owner.state().damaged.extend(instance);
     }
 
     pub fn factory(&self) -> TargetFactory {
@@ -254,7 +261,10 @@ impl Instances {
                 None => false,
             };
             if let Some(instance) = current.as_ref().filter(|_| is_up) {
-                let is_spent = instance.is_too_far_ahead() && !self.state().is_single;
+                let own = Arc::downgrade(instance);
+                let is_damaged = self.state().damaged.iter().any(|it| it.ptr_eq(&own));
+                let is_spent =
+                    (is_damaged || instance.is_too_far_ahead()) && !self.state().is_single;
                 if !is_spent || !self.are_independent(launcher, instance).await {
                     return Ok(lease);
                 }

@@ -67,6 +67,10 @@ impl Manner {
     };
 }
 
+fn restarts(case: &Program) -> bool {
+    case.faults().any(|it| it.shutdown().is_some())
+}
+
 impl Explorer {
     pub(crate) fn is_interrupted(&self) -> bool {
         self.settings.shared.interrupted.load(Ordering::Relaxed)
@@ -85,7 +89,6 @@ impl Explorer {
             ..Manner::default()
         };
         // A restart would hit the other cases of its process.
-        let restarts = |it: &Program| it.faults().any(|it| it.shutdown().is_some());
         let width = if cases.iter().any(restarts) {
             1
         } else {
@@ -172,7 +175,7 @@ impl Explorer {
                 return Ok(unrun.collect());
             }
         };
-        let instance = lease.instance();
+        let (instance, has_restart) = (lease.instance(), cases.iter().any(restarts));
         let (factory, cases, jobs) = (lease.factory(), cases.to_vec(), self.settings.jobs);
         let (sender, mut finished) = tokio::sync::mpsc::unbounded_channel();
         // In the caller's task, comparing the items of one program would hold up all others. Dropping the set ends the task.
@@ -190,6 +193,9 @@ impl Explorer {
             .await
         });
         while let Some(run) = finished.recv().await {
+            if has_restart && run.failure.is_some() {
+                lease.note_damage();
+            }
             on_finished(&run);
         }
         task.join_all().await.pop().unwrap_or(Ok(Vec::new()))
