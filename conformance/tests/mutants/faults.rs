@@ -379,6 +379,11 @@ async fn a_finding_names_its_fault_only_if_it_needs_one() {
         causes(&forgotten).contains(&"after a clean stop: live table: changed items"),
         "{forgotten}"
     );
+    // Another defect with the same symptom must not hide behind that one.
+    let (defect, typical) = (Defect::Forgets("BatchWriteItem"), |_| Choices::typical());
+    let interrupted = explore(defect, typical, &ALL_FAULTS[..1], &recovery).await;
+    let has_job = |it: &&str| it.ends_with("items (a job was interrupted)");
+    assert!(causes(&interrupted).iter().any(has_job), "{interrupted}");
     let ignored = explore(Defect::IgnoresTokens, exact, &ALL_FAULTS[..1], &recovery).await;
     assert!(
         !ignored.findings.is_empty() && !ignored.to_string().contains("after a"),

@@ -50,6 +50,13 @@ impl Execution {
             (finding.cause, finding.is_of_live_table) = (cause, true);
             "ITEM-024".clone_into(&mut finding.clause);
         }
+        // A store that is sound at rest may still fail while a job writes to it. Each defect needs its own case.
+        let earlier = self.case.steps.iter().take(finding.step.unwrap_or(0));
+        let restart = earlier.rev().find(|it| it.fault().is_some());
+        let is_of_job = fault.shutdown().is_some() && restart.is_some_and(|it| it.call().is_some());
+        if is_of_job && finding.has_wrong_items && own.is_none_or(|it| it.harm().is_none()) {
+            finding.cause += " (a job was interrupted)";
+        }
         finding.fault = Some((fault, finding.cause.clone()));
         (finding.cause, finding.former_cause) = (after(&finding.cause), None);
         finding.title = finding.title.as_deref().map(after);

@@ -12,7 +12,7 @@ use crate::case::fault::{errors_of_repetition, items_before_restart, token_field
 use crate::finding::{Got, Harm};
 use crate::journal::Stop;
 use crate::json::{Json, anywhere, body_of};
-use crate::program::{Action, Program};
+use crate::program::Action;
 use crate::run::Answer;
 use crate::run::observe::overtime::work_in_progress;
 use crate::run::observe::poll::Poll;
@@ -106,24 +106,19 @@ pub async fn interrupt(
     )
 }
 
-fn lines_of_largest_source(program: &Program) -> usize {
-    let counts = program.steps.iter().filter_map(|it| match it {
+/// Waits in real time until a large import is well under way, or has ended. One that only a moved clock advances never is.
+async fn await_progress(session: &mut Session<'_>, describe: &Request) -> Result<(), Stop> {
+    let line_counts = session.env.program.steps.iter().filter_map(|it| match it {
         Action::Put(put) => put.lines.as_ref().map(Vec::len),
         _ => None,
     });
-    counts.max().unwrap_or_default()
-}
-
-/// Waits in real time until a large import is well under way, or has ended. One that only a moved clock advances never is.
-async fn await_progress(session: &mut Session<'_>, describe: &Request) -> Result<(), Stop> {
-    let wanted = items_before_restart(lines_of_largest_source(session.env.program)) as u64;
-    let started = Instant::now();
-    while wanted > 0 && session.env.target.describe().http && started.elapsed() < PROGRESS_WAIT_MAX
-    {
+    let wanted = line_counts.max().map_or(0, items_before_restart) as u64;
+    let (started, is_remote) = (Instant::now(), session.env.target.describe().http);
+    while wanted > 0 && is_remote && started.elapsed() < PROGRESS_WAIT_MAX {
         let answer = session.send(describe.clone()).await?;
         let count = answer.at("/ImportTableDescription/ProcessedItemCount");
-        if count.and_then(Value::as_u64) >= Some(wanted) || work_in_progress("", &answer).is_none()
-        {
+        let is_under_way = count.and_then(Value::as_u64) >= Some(wanted);
+        if is_under_way || work_in_progress("", &answer).is_none() {
             break;
         }
         tokio::time::sleep(PROGRESS_PAUSE).await;
