@@ -116,7 +116,7 @@ impl Reproduction {
         }
         if self.sequence.restart_count() > 0 {
             let name = pytest::RESTART_VARIABLE;
-            story.fact("note", &format!("for the test, set {name} to a command that stops the emulator by `kill -$SIGNAL`, and starts it again"));
+            story.fact("note", &format!("for the test, set {name} to a command that stops the emulator by `kill -$SIGNAL`, waits for its end, and starts it on the same data"));
         }
         story
     }

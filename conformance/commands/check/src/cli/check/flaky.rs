@@ -22,14 +22,14 @@ impl Check<'_> {
                 continue;
             };
             let count = case.found().and_then(|it| it.runs).unwrap_or(1);
-            for number in 2..=count {
+            for number in 1..count {
                 if run.verdict != Verdict::Pass || !results.completion.is_complete() {
                     break;
                 }
-                let id = &case.id;
-                print_diagnostic(&format!("progress: {id} is flaky, run {number} of {count}"));
-                let next = self.run_again(setup, case, &mut results.completion).await?;
-                for mut next in next {
+                let line = format!("progress: {} has passed {number} of {count} runs", case.id);
+                print_diagnostic(&line);
+                for mut next in self.run_again(setup, case, &mut results.completion).await? {
+                    results.took_s += next.took_s;
                     next.leftovers.append(&mut run.leftovers);
                     *run = next;
                 }
