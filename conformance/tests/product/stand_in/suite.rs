@@ -189,7 +189,9 @@ async fn a_soak_and_an_exploration_run_within_the_policy_and_leave_nothing() {
 
 #[tokio::test]
 async fn expired_credentials_end_a_run_at_once() {
-    for command_line in ["check --filter restore/*", SOAK, EXPLORE] {
+    // With its default of jobs, the requests in flight could alone exceed the limit below.
+    let explore = format!("{EXPLORE} --jobs 4");
+    for command_line in ["check --filter restore/*", SOAK, &explore] {
         let gateway = Gateway::start("eu-west-1", Settings::default()).await;
         gateway.log().requests_per_token_max = Some(15);
         let output = gateway.lookback(command_line).wait_for_exit().await;
