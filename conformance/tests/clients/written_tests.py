@@ -26,7 +26,7 @@ import boto3
 import botocore.session
 import pytest
 
-HELPERS = Path(__file__).parents[2] / "support/reproduce/src/pytest/helpers.py"
+HELPERS = Path(__file__).parents[2] / "harness/reproduce/src/pytest/helpers.py"
 # The options of `lookback serve` for each service without a mutation, and the faults of some.
 SERVERS = {
     "exact": [],

@@ -470,7 +470,7 @@ async fn written_tests_are_proven(corpus: &Corpus) {
         .unwrap()
         .map(|it| std::fs::read_to_string(it.unwrap().path()));
     let written = String::from_iter(files.flatten());
-    let helpers = include_str!("../../support/reproduce/src/pytest/faults.py").lines();
+    let helpers = include_str!("../../harness/reproduce/src/pytest/faults.py").lines();
     let unused =
         Vec::from_iter(helpers.filter(|it| it.starts_with("def ") && !written.contains(it)));
     assert!(unused.is_empty(), "no test uses {unused:?}");

@@ -204,7 +204,8 @@ fn no_command_depends_on_another() {
     let package = |manifest: &str| manifest.split('"').nth(1).unwrap().to_owned();
     let commands = manifests("commands");
     let command_packages = Vec::from_iter(commands.iter().map(|it| package(it)));
-    for manifest in commands.iter().chain(&manifests("support")) {
+    let shared = ["harness", "services", "server", "support"].map(manifests);
+    for manifest in commands.iter().chain(shared.iter().flatten()) {
         let mut keys = manifest
             .lines()
             .filter_map(|it| it.split(['.', ' ']).next());

@@ -126,7 +126,8 @@ fn only_loading_saving_and_checksums_read_the_json_of_a_case() {
             || is_read_of("plain")
             || (code.contains("impl Case {") && is_read_of("self"))
     };
-    let crates = ["support", "commands"].map(|it| root.join(it).read_dir().unwrap());
+    let crates = ["commands", "harness", "services", "server", "support"]
+        .map(|it| root.join(it).read_dir().unwrap());
     let mut readers = Vec::from_iter(
         crates
             .into_iter()
