@@ -25,7 +25,7 @@ FAMILY = re.compile("Backup|Restore|Export|Import")
 GROUPS = "backup- list-backups restore pitr- export- import system-backup survival lifecycle infrastructure"
 # Members that no document or record fixes, and those that the cases cannot judge on ministack.
 EXCUSES = [
-    ROOT / "conformance/tests/product/unjudged_members.tsv",
+    ROOT / "conformance/tests/product/check/unjudged_members.tsv",
     Path(__file__).with_suffix(".tsv"),
 ]
 DUMMY_KEYS = {

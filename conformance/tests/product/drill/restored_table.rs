@@ -30,7 +30,7 @@ async fn a_restore_slower_than_the_limit_fails() {
 
 #[tokio::test]
 async fn the_slowest_restore_passes() {
-    let service = TestService::new(crate::slow_service::slowest(), 3_600.0).await;
+    let service = TestService::new(crate::all::slow_service::slowest(), 3_600.0).await;
     let report = service.drill(service.options(Origin::Latest)).await;
     assert_eq!(report.verdict(), Status::Passed, "{}", report.text());
 }

@@ -1,0 +1,119 @@
+//! `check --profile promises` as a command, and its table in the README. `tests/promises` has the defects of each promise.
+
+use lookback_conformance::corpus::{self, Source};
+use lookback_conformance::expectations::Expectations;
+use lookback_conformance::tier::Tier;
+use lookback_runner::check::Promise;
+use serde_json::Value;
+
+use crate::program::{lookback, program, run_to_end};
+
+#[test]
+fn legal_choices_keep_every_promise() {
+    for choices in [
+        "typical 1",
+        "adversarial 1",
+        "adversarial 2",
+        "adversarial 3",
+    ] {
+        let (choices, seed) = choices.split_once(' ').unwrap();
+        let line =
+            format!("check --profile promises --in-process --choices {choices} --seed {seed}");
+        let output = lookback(&Vec::from_iter(line.split(' ')));
+        assert!(
+            output.out.contains("all 6 promises are kept"),
+            "{}",
+            output.out
+        );
+        assert_eq!(output.status, Some(0));
+    }
+}
+
+#[test]
+fn every_report_has_the_rows() {
+    let folder = tempfile::tempdir().unwrap();
+    let line = "check --profile promises --in-process --lacks exports --json r.json --junit r.xml --html r.html";
+    let output = run_to_end(program().current_dir(&folder).args(line.split(' ')));
+    assert_eq!(output.status, Some(0), "{}", output.out);
+    assert!(
+        output.out.contains("5 of 6 promises are kept"),
+        "{}",
+        output.out
+    );
+    let read = |name: &str| std::fs::read_to_string(folder.path().join(name)).unwrap();
+    let report: Value = read("r.json").parse().unwrap();
+    let rows = report["promises"].as_array().unwrap();
+    let answers = Vec::from_iter(rows.iter().map(|it| it["answer"].as_str().unwrap()));
+    assert_eq!(
+        answers,
+        ["kept", "kept", "kept", "kept", "kept", "not-offered"]
+    );
+    for text in [output.out, read("r.xml"), read("r.html")] {
+        assert!(
+            Promise::all().iter().all(|it| text.contains(&it.text)),
+            "{text}"
+        );
+        assert!(text.contains("not offered"), "{text}");
+    }
+}
+
+#[test]
+fn a_run_that_judges_no_promise_does_not_pass() {
+    let line = "check --profile promises --in-process --filter never-a-later-put";
+    let output = lookback(&Vec::from_iter(line.split(' ')));
+    assert_eq!(output.status, Some(3), "{}", output.out);
+    assert!(!output.out.contains("kept"), "{}", output.out);
+}
+
+/// `.ci/run` compares that table with runs on the emulators.
+#[test]
+fn the_readme_calls_nothing_kept_that_the_whole_catalogue_breaks_with_wrong_data() {
+    let cells = |line: &'static str| Vec::from_iter(line.split('|').map(str::trim));
+    let row = |start: &str| {
+        let mut lines = include_str!("../../../../README.md").lines().map(cells);
+        lines.find(|it| it.get(1) == Some(&start)).unwrap()
+    };
+    let corpus = corpus::shared().unwrap();
+    for name in ["moto", "ministack", "roto"] {
+        let column = row("promise")
+            .iter()
+            .position(|it| it.starts_with(name))
+            .unwrap();
+        let known = Expectations::load(&Source::BuiltIn, name).unwrap().unwrap();
+        let breaks = |promise: &Promise| {
+            let cases = corpus
+                .cases
+                .iter()
+                .filter(|it| !corpus.strength(it).is_weak());
+            let mut cases =
+                cases.filter(|it| it.clauses.iter().any(|it| promise.clauses.contains(it)));
+            cases.find(|case| {
+                let mut entries = known
+                    .differences
+                    .get(&case.id)
+                    .into_iter()
+                    .flat_map(|it| it.entries());
+                entries.any(|it| {
+                    it.tier == Some(Tier::Data)
+                        && it.blamed.path() == promise.path
+                        && promise.path.is_some()
+                })
+            })
+        };
+        assert!(
+            Promise::all().iter().any(|it| breaks(it).is_some()),
+            "{name}"
+        );
+        for promise in Promise::all()
+            .iter()
+            .filter(|it| row(&it.text)[column] == "kept")
+        {
+            assert_eq!(
+                breaks(promise).map(|it| &it.id),
+                None,
+                "{name}: {}",
+                promise.text
+            );
+        }
+    }
+}

@@ -1,0 +1,10 @@
+//! `lookback explore`.
+
+#[cfg(unix)]
+mod baseline;
+mod drafts;
+mod folder;
+mod internal_error;
+mod interrupted;
+mod items;
+mod recovery;

@@ -1,0 +1,541 @@
+//! Runs recovery programs on correct and on broken services.
+
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use lookback_conformance::case::load;
+use lookback_conformance::explore::campaign::{CampaignResult, TargetFactory};
+use lookback_conformance::explore::expectations::Expectations;
+use lookback_conformance::explore::exploration::Exploration;
+use lookback_conformance::explore::recovery::{Explorer, Settings, Summary, load_regressions};
+use lookback_conformance::explore::report::{Report, RunInfo};
+use lookback_conformance::explore::sdk::SdkCheck;
+use lookback_conformance::run::{Options, Shared, UnsupportedCapabilities, Verdict, run_case};
+use lookback_conformance::target::model::Model;
+use lookback_conformance::target::{RawAnswer, Request, Target, Unreachable};
+use lookback_conformance::tier::Tier;
+use lookback_reference::{Buckets, Choices, Service};
+use serde_json::{Value, json};
+
+use crate::hooks::modified_backend::{ModifiedBackend, response};
+use crate::hooks::modified_target::{Hooks, ModifiedTarget};
+use crate::program::program;
+
+mod confirmation;
+
+/// An injected defect. Given the time, the operation and the request, it either edits the request
+/// or returns the status and body to respond with.
+type Defect = fn(i64, &str, &mut Value) -> Option<(u16, Value)>;
+
+/// Creates reference models that have this defect and support exports and imports.
+fn service(defect: Defect) -> TargetFactory {
+    Arc::new(move || {
+        let model = Service::new(Default::default()).with_buckets(Buckets::Served);
+        let backend = ModifiedBackend::new(model, move |mut call| {
+            match defect(call.now_us, call.operation, &mut call.input) {
+                Some((status, body)) => response(status, &body),
+                None => call.forward_input(),
+            }
+        });
+        Arc::new(Model::with(Box::new(backend)))
+    })
+}
+
+/// The same, with a clock that Lookback takes for a real one, although each wait only moves it.
+fn on_real_clock(defect: Defect) -> TargetFactory {
+    Arc::new(move || {
+        let mut target = ModifiedTarget::new(service(defect)());
+        target.description.movable_clock = false;
+        Arc::new(target)
+    })
+}
+
+const NO_DEFECT: Defect = |_, _, _| None;
+/// Restores the current state, whatever time is requested.
+const IGNORES_RESTORE_TIME: Defect = |now_us, _, request| {
+    *request.get_mut("RestoreDateTime")? = json!(now_us as f64 / 1e6 - 0.001);
+    None
+};
+
+fn settings(steps: u64) -> Settings {
+    let mut settings = Settings::default();
+    settings.seed = std::env::var("PROPTEST_RNG_SEED").map_or(7, |seed| seed.parse().unwrap());
+    settings.steps = steps;
+    settings.keeps_going = true;
+    settings.programs.has_small_data = true;
+    settings
+}
+
+async fn explore(target: TargetFactory, settings: Settings) -> Exploration {
+    let mut summary = Summary::default();
+    Explorer::new(target, settings).explore(&mut summary).await;
+    let info = RunInfo {
+        target: "test",
+        against: "model",
+        seed: 7,
+        took_s: 0.0,
+        command: "",
+    };
+    Exploration::new(Report::new(info, CampaignResult::default()), summary)
+}
+
+#[tokio::test]
+async fn every_legal_model_behaviour_passes_even_when_throttled() {
+    for choices in [
+        Choices::exact(),
+        Choices::typical(),
+        Choices::adversarial(7),
+    ] {
+        let model_settings = lookback_reference::Settings {
+            choices,
+            throttling: lookback_reference::Throttling::Documented,
+        };
+        let run = explore(
+            Arc::new(move || Arc::new(Model::new(model_settings.clone()))),
+            settings(800),
+        )
+        .await;
+        assert_eq!(run.exit_status(), 0, "{}", run.recovery);
+        assert!(
+            run.recovery.verified.len() >= 8 && run.recovery.left_out.is_empty(),
+            "{}",
+            run.recovery
+        );
+    }
+}
+
+#[tokio::test]
+async fn a_saved_finding_fails_until_the_service_is_fixed() {
+    let run = explore(service(IGNORES_RESTORE_TIME), settings(500)).await;
+    let finding = run
+        .recovery
+        .findings
+        .iter()
+        .find(|it| it.cause == "point in time: extra items")
+        .unwrap();
+    let shrunk = Explorer::new(service(IGNORES_RESTORE_TIME), settings(0))
+        .shrink(finding, 500, "test")
+        .await
+        .unwrap();
+    assert!(shrunk.program.steps().len() <= 10, "{}", shrunk.case_file);
+    assert!(!shrunk.case_file.contains("$write"), "{}", shrunk.case_file);
+    assert_eq!(
+        load::parse("a/b", "b.json", &shrunk.case_file)
+            .unwrap()
+            .clause(),
+        "PITR-RESTORE-011"
+    );
+    let folder = tempfile::tempdir().unwrap();
+    lookback_command::write(&folder.path().join("older/found.JSON"), &shrunk.case_file).unwrap();
+    for (defect, fails) in [(IGNORES_RESTORE_TIME, true), (NO_DEFECT, false)] {
+        let mut summary = Summary::default();
+        Explorer::new(service(defect), settings(0))
+            .replay(&load_regressions(folder.path()).unwrap(), &mut summary)
+            .await;
+        assert_eq!((summary.replayed, summary.has_new_findings()), (1, fails));
+    }
+}
+
+#[tokio::test]
+async fn a_saved_finding_keeps_its_tier() {
+    let lists_no_backups: Defect = |_, operation, _| {
+        (operation == "ListBackups").then(|| (200, json!({ "BackupSummaries": [] })))
+    };
+    let deletes_no_backup: Defect = |_, operation, _| {
+        (operation == "DeleteBackup")
+            .then(|| (400, json!({ "__type": "x#BackupNotFoundException" })))
+    };
+    for (defect, tier) in [
+        (lists_no_backups, Tier::Data),
+        (deletes_no_backup, Tier::Behaviour),
+    ] {
+        let (mut search, mut data_only) = (settings(500), settings(0));
+        search.seed = 7;
+        data_only.gate = Expectations::default().gate(Tier::Data);
+        let run = explore(service(defect), search).await;
+        let explorer = Explorer::new(service(defect), data_only);
+        let finding = run.recovery.findings.iter().find(|it| it.tier == tier);
+        let finding = finding.unwrap_or_else(|| panic!("{}", run.recovery));
+        let shrunk = explorer.shrink(finding, 50, "test").await.unwrap();
+        let case = load::parse("a/b", "b.json", &shrunk.case_file).unwrap();
+        let mut summary = Summary::default();
+        explorer.replay(&[case], &mut summary).await;
+        assert_eq!(summary.findings[0].tier, tier, "{}", shrunk.case_file);
+        assert_eq!(summary.has_new_findings(), tier == Tier::Data);
+    }
+}
+
+#[tokio::test]
+async fn the_first_programs_of_a_guided_run_judge_every_path() {
+    let mut settings = settings(0);
+    settings.is_guided = true;
+    let run = explore(service(IGNORES_RESTORE_TIME), settings)
+        .await
+        .recovery;
+    let rows = run.table_of_paths().into_iter().skip(1);
+    let rows = Vec::from_iter(
+        rows.map(|(name, it)| (name, it.unwrap().right.min(1), it.unwrap().wrong.min(1))),
+    );
+    let expected = [
+        ("backup", 1, 0),
+        ("SYSTEM backup", 1, 0),
+        // The restore to the latest time is right.
+        ("point in time", 1, 1),
+        ("full export", 1, 0),
+        ("incremental export", 1, 0),
+        ("import", 1, 0),
+    ];
+    assert_eq!(rows, expected);
+}
+
+#[tokio::test]
+async fn a_restore_of_the_present_is_found_on_a_real_clock_although_the_window_lags() {
+    let mut settings = settings(0);
+    settings.is_guided = true;
+    let run = explore(on_real_clock(IGNORES_RESTORE_TIME), settings)
+        .await
+        .recovery;
+    let causes = Vec::from_iter(run.findings.iter().map(|it| &it.cause));
+    let wrong_time = "RestoreTableToPointInTime has a wrong RestoreSummary/RestoreDateTime";
+    assert_eq!(causes, ["point in time: extra items", wrong_time], "{run}");
+}
+
+#[tokio::test]
+async fn a_service_may_reject_a_time_after_its_latest_restorable_one() {
+    let rejects_recent_times: Defect = |now_us, _, request| {
+        let is_recent = request.get("RestoreDateTime")?.as_f64()? > now_us as f64 / 1e6 - 300.0;
+        is_recent.then(|| (400, json!({ "__type": "x#InvalidRestoreTimeException" })))
+    };
+    let mut settings = settings(90);
+    settings.is_guided = true;
+    let run = explore(on_real_clock(rejects_recent_times), settings).await;
+    assert_eq!(run.exit_status(), 0, "{}", run.recovery);
+}
+
+#[tokio::test]
+async fn a_wrong_live_table_is_in_the_table_and_keeps_no_path_from_being_judged() {
+    let adds_attribute: Defect = |_, operation, request| {
+        (operation == "PutItem").then(|| request["Item"]["added"] = json!({ "BOOL": true }));
+        None
+    };
+    let mut settings = settings(0);
+    settings.is_guided = true;
+    let run = explore(service(adds_attribute), settings).await.recovery;
+    let [live, backup] = [0, 1].map(|row| run.table_of_paths()[row].1.unwrap());
+    assert!(live.wrong > 0 && live.right == 0, "{live:?}");
+    assert!(backup.right > 0 && backup.wrong == 0, "{backup:?}");
+}
+
+#[test]
+fn minutes_end_a_run_whose_report_begins_with_the_paths() {
+    let options = "explore --endpoint model --focus recovery --small-data --minutes 0.01";
+    let ran = crate::program::lookback(&Vec::from_iter(options.split(' ')));
+    assert_eq!(ran.status, Some(0), "{}", ran.out);
+    let rows = ran.out.lines().take(8);
+    let right = rows.filter(|it| it.contains("  right data in "));
+    assert!(
+        ran.out.starts_with("what comes back\n") && right.count() == 7,
+        "{}",
+        ran.out
+    );
+}
+
+#[tokio::test]
+async fn recorded_expectations_excuse_known_failures_but_not_new_ones() {
+    let baseline = explore(service(IGNORES_RESTORE_TIME), settings(400)).await;
+    assert_eq!(baseline.exit_status(), 1);
+    let mut with_expectations = settings(400);
+    // Accept the baseline's failures, and fail on any other difference in the data.
+    with_expectations.gate = Expectations::default().updated(&baseline).gate(Tier::Data);
+    assert_eq!(
+        explore(service(IGNORES_RESTORE_TIME), with_expectations.clone())
+            .await
+            .exit_status(),
+        0
+    );
+    let loses_backups: Defect = |_, operation, _| {
+        (operation == "RestoreTableFromBackup")
+            .then(|| (400, json!({ "__type": "x#BackupNotFoundException" })))
+    };
+    assert_eq!(
+        explore(service(loses_backups), with_expectations)
+            .await
+            .exit_status(),
+        1
+    );
+}
+
+#[tokio::test]
+async fn with_expectations_a_program_is_judged_after_its_first_loss() {
+    let count = |run: &Exploration| run.recovery.findings.iter().map(|it| it.count).sum::<u64>();
+    let mut settings = settings(200);
+    settings.seed = 7;
+    let plain = explore(service(IGNORES_RESTORE_TIME), settings.clone()).await;
+    settings.gate.judges_whole_programs = true;
+    let whole = explore(service(IGNORES_RESTORE_TIME), settings).await;
+    assert!(count(&whole) > count(&plain));
+    // A file that was written without the later steps must keep its verdict.
+    let gate = |run| Expectations::default().updated(run).gate(Tier::Data);
+    assert!(gate(&whole).judges_whole_programs && !gate(&plain).judges_whole_programs);
+}
+
+#[tokio::test]
+async fn a_program_with_a_finding_and_an_unsupported_call_is_reported_for_both() {
+    let drops_indexes_and_lacks_compression: Defect = |_, operation, request| {
+        if operation.starts_with("Restore") {
+            request["GlobalSecondaryIndexOverride"] = json!([]);
+        }
+        request
+            .get("InputCompressionType")
+            .map(|_| (501, json!({})))
+    };
+    for seed in 0..40 {
+        let mut one_program = settings(1);
+        one_program.seed = seed;
+        let run = explore(service(drops_indexes_and_lacks_compression), one_program)
+            .await
+            .recovery;
+        if !run.findings.is_empty() && !run.not_compared.is_empty() {
+            return;
+        }
+    }
+    panic!("no program is reported with both its finding and its unsupported import");
+}
+
+#[tokio::test]
+async fn a_missing_compression_can_be_declared_and_no_defect_gets_that_advice() {
+    let run = async |defect, lacks: &[String]| {
+        let mut probes = settings(0);
+        probes.is_guided = true;
+        probes.shared = Arc::new(Shared::with_unsupported(
+            UnsupportedCapabilities::declare(lacks, &[]).unwrap(),
+        ));
+        let run = explore(service(defect), probes).await;
+        (run.exit_status(), run.recovery.to_string())
+    };
+    let lacks_zstd: Defect = |_, _, request| {
+        let compression = request.get_mut("InputCompressionType");
+        *compression.filter(|it| *it == "ZSTD")? = json!("NONE");
+        None
+    };
+    let (status, report) = run(lacks_zstd, &[]).await;
+    assert!(
+        status == 1 && report.contains("ZSTD") && !report.contains("--lacks"),
+        "{report}"
+    );
+    assert_eq!(run(lacks_zstd, &["zstd".to_owned()]).await.0, 0);
+    let (status, report) = run(IGNORES_RESTORE_TIME, &[]).await;
+    assert!(status == 1 && !report.contains("--lacks"), "{report}");
+}
+
+#[test]
+fn expectations_without_a_seed_are_rejected() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(
+        &file,
+        r#"{"version": 1, "seed": null, "recovery": {}, "items": {}}"#,
+    )
+    .unwrap();
+    assert!(
+        Expectations::read(file.path())
+            .unwrap_err()
+            .0
+            .contains("`seed`")
+    );
+}
+
+/// Does not implement RestoreTableFromBackup.
+const CANNOT_RESTORE: Defect = |_, operation, _| {
+    (operation == "RestoreTableFromBackup")
+        .then(|| (400, json!({ "__type": "x#UnknownOperationException" })))
+};
+
+#[tokio::test]
+async fn a_withdrawn_feature_fails_and_one_that_was_never_offered_passes() {
+    for (baseline_defect, status) in [(NO_DEFECT, 1), (CANNOT_RESTORE, 0)] {
+        let baseline = explore(service(baseline_defect), settings(1)).await;
+        let mut with_expectations = settings(150);
+        with_expectations.gate = Expectations::default().updated(&baseline).gate(Tier::Data);
+        assert_eq!(
+            explore(service(CANNOT_RESTORE), with_expectations)
+                .await
+                .exit_status(),
+            status
+        );
+    }
+}
+
+#[tokio::test]
+async fn an_unimplemented_operation_does_not_count_as_an_expected_rejection() {
+    let text = include_str!("../../../../corpus/cases/restore/refusal-leaves-no-table.json");
+    let case = load::parse("restore/rejected", "rejected.json", text).unwrap();
+    for (defect, verdict) in [
+        (NO_DEFECT, Verdict::Pass),
+        (CANNOT_RESTORE, Verdict::Unsupported),
+    ] {
+        let run = run_case(&*service(defect)(), &case, 0, &Options::new())
+            .await
+            .unwrap();
+        assert_eq!(run.verdict, verdict);
+    }
+}
+
+#[tokio::test]
+async fn missing_operations_are_skipped_but_a_run_that_verifies_nothing_does_not_pass() {
+    fn unknown_operation_if(is_unknown: bool) -> Option<(u16, Value)> {
+        is_unknown.then(|| (400, json!({ "__type": "x#UnknownOperationException" })))
+    }
+    let run = explore(
+        service(|_, operation, _| unknown_operation_if(operation.contains("Export"))),
+        settings(300),
+    )
+    .await;
+    assert_eq!(
+        (
+            run.exit_status(),
+            Vec::from_iter(run.recovery.left_out.into_keys())
+        ),
+        (0, vec!["exports".to_owned()])
+    );
+    let run = explore(
+        service(|_, operation, _| {
+            unknown_operation_if(operation.starts_with("Restore") || operation == "ImportTable")
+        }),
+        settings(300),
+    )
+    .await;
+    assert_eq!(run.exit_status(), 3);
+}
+
+#[tokio::test]
+async fn shards_add_up_to_the_whole_run() {
+    let mut steps = Vec::new();
+    for shard in ["0/1", "0/2", "1/2"] {
+        let mut settings = settings(100);
+        settings.shard = shard.parse().unwrap();
+        steps.push(explore(service(NO_DEFECT), settings).await.recovery.steps);
+    }
+    assert!(
+        steps[0] == steps[1] + steps[2] && !steps.contains(&0),
+        "{steps:?}"
+    );
+}
+
+#[tokio::test]
+async fn the_sdk_finds_a_member_of_the_wrong_type() {
+    let check = SdkCheck::default();
+    let returns_date_as_text: Defect = |_, operation, _| {
+        (operation == "DeleteBackup").then(|| (200, json!({ "BackupDescription": { "BackupDetails": { "BackupCreationDateTime": "2026-01-01" } } })))
+    };
+    let mut run = explore(
+        check.wrap(service(returns_date_as_text)).unwrap(),
+        settings(0),
+    )
+    .await;
+    check.report(&mut run.recovery, &Default::default());
+    let causes = Vec::from_iter(run.recovery.findings.iter().map(|it| &it.cause));
+    assert_eq!(
+        causes,
+        ["aws-sdk-dynamodb cannot parse an answer to DeleteBackup"]
+    );
+}
+
+/// Throttles the first attempt of every restore, and accepts only requests of the SDK.
+struct SdkOnly;
+
+#[async_trait]
+impl Hooks for SdkOnly {
+    async fn call(&self, inner: &dyn Target, request: &Request) -> Result<RawAnswer, Unreachable> {
+        let attempt = request
+            .headers
+            .iter()
+            .find(|(name, _)| name == "amz-sdk-request");
+        let Some((_, Some(attempt))) = attempt else {
+            panic!(
+                "not from the SDK: {}",
+                String::from_utf8_lossy(&request.body)
+            );
+        };
+        if !request.operation.starts_with("Restore") || !attempt.contains("attempt=1") {
+            return inner.call(request).await;
+        }
+        Ok(RawAnswer {
+            status: 400,
+            body: json!({ "__type": "ThrottlingException" })
+                .to_string()
+                .into(),
+            ..RawAnswer::default()
+        })
+    }
+}
+
+#[tokio::test]
+async fn the_sdk_sends_and_retries_every_request_of_a_recovery_program() {
+    let check = SdkCheck::default();
+    let factory: TargetFactory = Arc::new(|| {
+        let model = service(NO_DEFECT)();
+        Arc::new(ModifiedTarget::with_hooks(model, Arc::new(SdkOnly)))
+    });
+    let mut run = explore(check.wrap(factory).unwrap(), settings(200)).await;
+    check.report(&mut run.recovery, &Default::default());
+    let Summary {
+        findings,
+        not_compared,
+        ..
+    } = &run.recovery;
+    assert!(
+        findings.is_empty() && not_compared.is_empty(),
+        "{:?}",
+        run.recovery
+    );
+}
+
+#[test]
+fn default_exploration_passes_on_the_reference_server_with_and_without_the_sdk() {
+    let folder = tempfile::tempdir().unwrap();
+    let run = |extra_args: &[&str]| {
+        let options = [
+            "explore",
+            "--steps",
+            "600",
+            "--small-data",
+            "--expectations",
+            "known.json",
+            "--json",
+            "run.json",
+        ];
+        program()
+            .current_dir(&folder)
+            .args(options)
+            .args(extra_args)
+            .output()
+            .unwrap()
+    };
+    assert_eq!(run(&[]).status.code(), Some(2), "the file is missing");
+    for extra_args in [&["--seed", "5", "--update-expectations"][..], &["--sdk"]] {
+        let output = run(extra_args);
+        assert!(output.status.success(), "{output:?}");
+        assert!(String::from_utf8_lossy(&output.stdout).contains("simpler recovery programs"));
+        let report: Exploration =
+            serde_json::from_slice(&std::fs::read(folder.path().join("run.json")).unwrap())
+                .unwrap();
+        assert!(report.items.seed == 5 && report.items.steps >= 600 && report.recovery.steps >= 60);
+    }
+}
+
+#[tokio::test]
+async fn a_rejected_write_is_not_reported_again_as_a_missing_item() {
+    let rejects_lists: Defect = |_, operation, request| {
+        let has_list = operation == "PutItem" && request["Item"].get("l").is_some();
+        has_list.then(|| (400, json!({ "__type": "x#ValidationException" })))
+    };
+    let mut settings = settings(200);
+    settings.is_guided = true;
+    let run = explore(service(rejects_lists), settings).await.recovery;
+    let is_rejection = |cause: &String| cause.contains("PutItem rejects a valid request");
+    assert!(!run.findings.is_empty(), "{run}");
+    assert!(
+        run.findings.iter().all(|it| is_rejection(&it.cause)),
+        "{run}"
+    );
+}

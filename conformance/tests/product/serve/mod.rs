@@ -1,0 +1,7 @@
+//! `lookback serve`, the reference server.
+
+mod broken_buckets;
+mod buckets;
+mod import_advice;
+mod recorded_session;
+mod records;
