@@ -25,7 +25,7 @@ const BACKUP_DELAY: Duration = Duration::from_secs(6);
 pub fn command(traits: &str) -> String {
     let program = lookback_command::quote(&std::env::current_exe().unwrap().to_string_lossy());
     format!(
-        "TRAITS='{traits}' PORT={{port}} {program} --exact started::service::serve --ignored --nocapture"
+        "TRAITS='{traits}' PORT={{port}} {program} --exact all::started::service::serve --ignored --nocapture"
     )
 }
 
