@@ -42,6 +42,7 @@ impl Service {
             tenant,
             storage,
             &mut self.status_changes_us,
+            &self.choices,
             now_us,
         );
         while let Some(name) = pop_due(&mut tenant.deletions, now_us) {

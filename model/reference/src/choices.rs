@@ -162,6 +162,12 @@ impl Choices {
         self.mode_of(ChoiceKind::RestoreTime) == Mode::Typical
     }
 
+    /// Whether a SYSTEM backup expires after its table's recovery period, as was recorded, instead of after the
+    /// documented 35 days (SYSTEM-BACKUP-005, record 6.2.7, A-17).
+    pub(crate) fn system_backup_follows_period(&self) -> bool {
+        self.mode_of(ChoiceKind::SystemBackupExpiry) != Mode::Exact
+    }
+
     /// Whether ListImports reports the S3KeyPrefix of an import. It is documented, and no recorded summary has it
     /// (record 20.1).
     pub(crate) fn lists_import_prefixes(&self) -> bool {

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use lookback_protocol::time::DAY_US;
+
 use crate::backup::BackupKind;
 use crate::listing::Listing;
 use crate::promises::system_backup;
@@ -31,7 +33,7 @@ impl Service {
     /// - The data of every table, backup, recovery point, export, unfinished job and running restore is protected from
     ///   garbage collection, and no other data is pinned.
     /// - The versions of each live item are in commit order. Item counts, sizes and indexes match the items.
-    /// - Exactly the existing backups are listed. Only SYSTEM backups expire, after 35 days.
+    /// - Exactly the existing backups are listed. Only SYSTEM backups expire, after 1 to 35 days.
     /// - Pending deletions and TTL processing match the tables' states.
     ///
     /// # Errors
@@ -73,10 +75,15 @@ fn check_backups(tenant: &Tenant) -> Result<(), InvariantViolation> {
     let mut listing = Listing::default();
     for (key, backup) in &tenant.backups {
         listing.insert(backup.kind, key);
-        let expires_us = (backup.kind == BackupKind::System)
-            .then_some(backup.created_us + system_backup::LIFETIME_US);
+        let lifetimes_us = DAY_US..=system_backup::LIFETIME_DAYS_MAX * DAY_US;
+        let has_lawful_expiry = match (backup.kind, backup.expires_us) {
+            (BackupKind::System, Some(expires_us)) => {
+                lifetimes_us.contains(&(expires_us - backup.created_us))
+            }
+            (kind, expires_us) => kind != BackupKind::System && expires_us.is_none(),
+        };
         ensure!(
-            backup.expires_us == expires_us,
+            has_lawful_expiry,
             "{} has the wrong expiry time",
             backup.arn()
         );

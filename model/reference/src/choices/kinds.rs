@@ -51,6 +51,8 @@ pub enum ChoiceKind {
     JobRules,
     /// The order, the pages and the lag of the listings of AWS Backup.
     PointListing,
+    /// Whether a SYSTEM backup expires after its table's recovery period, instead of after 35 days.
+    SystemBackupExpiry,
 }
 
 impl ChoiceKind {

@@ -3,7 +3,8 @@
 //! - It contains exactly the writes committed before DeleteTable, and is listed within seconds
 //!   (SYSTEM-BACKUP-001, -009).
 //! - Disabling recovery in the first moments of the deletion prevents it (SYSTEM-BACKUP-010).
-//! - It cannot be deleted. It expires after 35 days regardless of the recovery period (SYSTEM-BACKUP-004..006).
+//! - It cannot be deleted. It disappears at the expiry that it reports (SYSTEM-BACKUP-004, -006).
+//! - With a shorter recovery period, [`Choices`] decides whether it lasts 35 days or that period (SYSTEM-BACKUP-005).
 //!
 //! Tested in `tests/service/staleness.rs` and `tests/service/pitr_property.rs`.
 
@@ -17,12 +18,13 @@ use super::survival::{add_backup, remove_backup};
 use crate::backup::{Backup, BackupKind, SourceTable};
 use crate::calendar::{iso_8601_shortest, truncate_to_milliseconds};
 use crate::catch_up::pop_due;
+use crate::choices::Choices;
 use crate::storage::{ItemTotals, Pin, Storage};
 use crate::table::{Deletion, Table};
 use crate::tenant::Tenant;
 
-/// How long a SYSTEM backup is kept.
-pub(crate) const LIFETIME_US: i64 = 35 * DAY_US;
+/// How long the documentation says that a SYSTEM backup is kept. This is also the longest recovery period.
+pub(crate) const LIFETIME_DAYS_MAX: i64 = 35;
 
 /// Appended to the table name. Names chosen by users cannot contain `$` (SYSTEM-BACKUP-002).
 const NAME_SUFFIX: &str = "$DeletedTableBackup";
@@ -33,6 +35,7 @@ pub(crate) fn take_due_system_backups(
     tenant: &mut Tenant,
     storage: &mut Storage,
     schedule: &mut BTreeSet<i64>,
+    choices: &Choices,
     now_us: i64,
 ) {
     while let Some(name) = pop_due(&mut tenant.pending_system_backups, now_us) {
@@ -44,10 +47,16 @@ pub(crate) fn take_due_system_backups(
         };
         deletion.system_backup_handled = true;
         let (deletion, store) = (*deletion, table.store);
-        if table.pitr.window().is_some() {
+        // The period counts as it is now, and not as it was at DeleteTable (record 6.2.7).
+        if let Some(window) = table.pitr.window() {
+            let lifetime_days = if choices.system_backup_follows_period() {
+                window.period_days
+            } else {
+                LIFETIME_DAYS_MAX
+            };
             let totals = [now_us, now_us + crate::backup::SIZE_REFRESH_US]
                 .map(|at_us| storage.store(store).statistics(at_us));
-            let backup = system_backup(table, deletion, totals);
+            let backup = system_backup(table, deletion, lifetime_days, totals);
             schedule.insert(backup.visible_us);
             schedule.extend(backup.expires_us);
             add_backup(tenant, storage, backup);
@@ -61,6 +70,7 @@ pub(crate) fn take_due_system_backups(
 fn system_backup(
     table: &Table,
     deletion: Deletion,
+    lifetime_days: i64,
     [totals, refreshed]: [ItemTotals; 2],
 ) -> Backup {
     let created_us = truncate_to_milliseconds(deletion.requested_us);
@@ -75,7 +85,7 @@ fn system_backup(
         visible_us: deletion.system_backup_us,
         // AVAILABLE from the start.
         available_us: i64::MIN,
-        expires_us: Some(created_us + LIFETIME_US),
+        expires_us: Some(created_us + lifetime_days * DAY_US),
         source,
         size_bytes: refreshed.bytes,
         store: table.store,
@@ -96,7 +106,7 @@ pub(crate) fn check_deletable(backup: &Backup, arn: &str) -> Result<(), ServiceE
     Ok(())
 }
 
-/// Removes the backups whose 35 days are over.
+/// Removes the backups that have expired.
 pub(crate) fn remove_expired(tenant: &mut Tenant, storage: &mut Storage, now_us: i64) {
     while let Some(key) = pop_due(&mut tenant.backup_expiries, now_us) {
         let removed = remove_backup(tenant, storage, &key);

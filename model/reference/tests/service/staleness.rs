@@ -3,10 +3,12 @@
 //! Adversarial mode draws each delay from its whole permitted range, by seed. Typical mode has the delays recorded from
 //! AWS, and exact mode short, fixed ones.
 
+use lookback_reference::{Choices, Settings};
 use serde_json::{Value, json};
 
 use crate::fixture::{
     DAY_US, SECOND_US, START_US, TestService, error_response, merged, table_input, text,
+    timestamp_to_us,
 };
 
 const SEEDS: u64 = 40;
@@ -112,6 +114,44 @@ fn a_system_backup_is_listed_within_seconds_and_its_expiry_does_not_lag() {
         late_count > 10 && listed_while_deleting > 5,
         "{late_count} and {listed_while_deleting} of {SEEDS}"
     );
+}
+
+/// SYSTEM-BACKUP-005, record 6.2.7: the period counts even if recovery is enabled just after DeleteTable.
+#[test]
+fn a_system_backup_lasts_for_the_recovery_period_except_in_exact_mode() {
+    for period_days in [1, 7, 35] {
+        let services = [
+            (Choices::exact(), 35, false),
+            (Choices::typical(), period_days, false),
+            (Choices::typical(), period_days, true),
+            (Choices::adversarial(1), period_days, false),
+        ];
+        for (choices, lifetime_days, is_enabled_late) in services {
+            let settings = Settings {
+                choices,
+                ..Settings::default()
+            };
+            let mut aws = TestService::new(settings, START_US);
+            aws.create_table_with_pitr("music");
+            if is_enabled_late {
+                aws.set_recovery("music", false, None);
+                aws.start_delete_table("music");
+                aws.set_recovery("music", true, Some(period_days));
+            } else {
+                aws.set_recovery("music", true, Some(period_days));
+                aws.start_delete_table("music");
+            }
+            aws.advance_ms(20_000);
+            let summary = aws.system_backups().remove(0);
+            let expires_us = timestamp_to_us(&summary["BackupExpiryDateTime"]);
+            let created_us = timestamp_to_us(&summary["BackupCreationDateTime"]);
+            assert_eq!(expires_us - created_us, lifetime_days * DAY_US);
+            aws.now_us = expires_us - 1;
+            assert_eq!(aws.system_backups().len(), 1);
+            aws.now_us = expires_us;
+            assert_eq!(aws.system_backups().len(), 0);
+        }
+    }
 }
 
 /// A SYSTEM backup holds the table as of the DeleteTable call, even if it is listed before the table is gone.

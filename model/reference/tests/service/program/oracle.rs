@@ -21,7 +21,7 @@ pub struct Window {
     pub enabled_us: i64,
     /// The window never starts before this time.
     start_us_min: i64,
-    period_us: i64,
+    pub period_us: i64,
 }
 
 impl Window {

@@ -59,6 +59,8 @@ pub struct ProgramRunner {
     backups: Vec<Backup>,
     /// The maximum distance between a backup's request and the time at which it reads an item.
     tolerance_us: i64,
+    /// Whether a SYSTEM backup lasts for its table's recovery period, instead of 35 days.
+    system_backup_follows_period: bool,
     pending_restores: Vec<PendingRestore>,
     /// The number of restore target names generated so far.
     target_count: usize,
@@ -76,6 +78,7 @@ impl ProgramRunner {
             Mode::Adversarial => TtlLag::AtMost(2 * DAY_US),
         };
         let mut run = Self {
+            system_backup_follows_period: settings.choices.mode != Mode::Exact,
             aws: TestService::new(settings, start_us),
             tally: Tally::default(),
             ttl_lag,

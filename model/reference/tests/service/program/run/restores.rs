@@ -103,27 +103,31 @@ impl ProgramRunner {
         });
     }
 
-    /// Lists the SYSTEM backups. Asserts that each table deleted with recovery enabled has one, for 35 days. Returns
-    /// the ARN of each backup and the index of its source table in `histories`.
+    /// Lists the SYSTEM backups. Asserts that each table deleted with recovery enabled has one until it expires.
+    /// Returns the ARN of each backup and the index of its source table in `histories`.
     pub(super) fn check_system_backups(&mut self) -> Vec<(String, usize)> {
         let now_us = self.aws.now_us;
         let body = self.aws.ok("ListBackups", json!({"BackupType": "SYSTEM"}));
-        let mut listed: BTreeMap<(String, i64), String> = BTreeMap::new();
+        let mut listed: BTreeMap<(String, i64), (String, i64)> = BTreeMap::new();
         for summary in body["BackupSummaries"].as_array().unwrap() {
             let name = summary["TableName"].as_str().unwrap().to_owned();
             let created_us = timestamp_to_us(&summary["BackupCreationDateTime"]);
             let expires_us = timestamp_to_us(&summary["BackupExpiryDateTime"]);
-            assert_eq!(expires_us, created_us + 35 * DAY_US);
             let arn = summary["BackupArn"].as_str().unwrap().to_owned();
-            assert_eq!(listed.insert((name, created_us), arn), None);
+            assert_eq!(listed.insert((name, created_us), (arn, expires_us)), None);
         }
         let mut found = Vec::new();
         for (name, number) in &self.deleted_tables {
             let history = &self.histories[*number];
             let deleted_us = history.deleted_us.unwrap();
             let created_us = deleted_us - deleted_us.rem_euclid(1_000);
-            let arn = listed.remove(&(name.clone(), created_us));
-            let expired = now_us >= created_us + 35 * DAY_US;
+            let lifetime_us = match history.window {
+                Some(window) if self.system_backup_follows_period => window.period_us,
+                _ => 35 * DAY_US,
+            };
+            let (arn, expires_us) = listed.remove(&(name.clone(), created_us)).unzip();
+            assert!(expires_us.is_none_or(|it| it == created_us + lifetime_us));
+            let expired = now_us >= created_us + lifetime_us;
             if history.window.is_none() || expired {
                 assert_eq!(arn, None, "{name}");
             } else if now_us >= deleted_us + SYSTEM_BACKUP_DELAY_US_MAX {
