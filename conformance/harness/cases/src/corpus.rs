@@ -36,6 +36,9 @@ pub struct Corpus {
     pub clauses: BTreeMap<String, Clause>,
     /// Observations of the real service, by id.
     pub records: BTreeMap<String, Record>,
+    /// Why the model with typical choices does not answer as a record says, by the record's id.
+    #[doc(hidden)]
+    pub not_followed: BTreeMap<String, String>,
     /// Contradictions between records, by id.
     pub conflicts: BTreeMap<String, Conflict>,
     /// The clause groups that are marked as fully covered: each observable clause has a case or a stated exemption.
@@ -78,9 +81,17 @@ struct ClauseFile {
 #[derive(Deserialize)]
 struct RecordFile {
     #[serde(default)]
-    records: Vec<Record>,
+    records: Vec<RecordEntry>,
     #[serde(default)]
     conflicts: Vec<Conflict>,
+}
+
+/// A record as its file has it. [`Record`] is released, and cannot get another field.
+#[derive(Deserialize)]
+struct RecordEntry {
+    #[serde(flatten)]
+    record: Record,
+    not_followed: Option<String>,
 }
 
 /// `clauses/index.json`: the groups of clauses that are marked as fully covered by cases.
@@ -125,7 +136,11 @@ impl Corpus {
             for conflict in file.conflicts {
                 corpus.conflicts.insert(conflict.id.clone(), conflict);
             }
-            for record in file.records {
+            for entry in file.records {
+                let record = entry.record;
+                if let Some(reason) = entry.not_followed {
+                    corpus.not_followed.insert(record.id.clone(), reason);
+                }
                 corpus.records.insert(record.id.clone(), record);
             }
         }
@@ -145,6 +160,7 @@ impl Corpus {
                 .collect(),
             clauses: self.clauses.clone(),
             records: self.records.clone(),
+            not_followed: self.not_followed.clone(),
             conflicts: self.conflicts.clone(),
             complete: self.complete.clone(),
             unloaded: Vec::new(),
