@@ -38,6 +38,29 @@ pub fn mutants() -> Vec<Mutant> {
                     backup["BackupExpiryDateTime"] = json!(created_s + 7.0 * DAY_S);
                 }
             }),
+        mutant("system-backups-last-twice-the-period", "SYSTEM-BACKUP-005")
+            .does("With a recovery period of two days, a SYSTEM backup is to expire after four.")
+            .edits_response(|model, call, body| {
+                if has_had_two_day_period(model, call) {
+                    body.for_each_object(&|backup: &mut Value| {
+                        if let Some(expiry_s) = backup.number("/BackupExpiryDateTime") {
+                            backup["BackupExpiryDateTime"] = json!(expiry_s - 31.0 * DAY_S);
+                        }
+                    });
+                }
+            }),
+        mutant(
+            "system-backups-end-before-their-expiry",
+            "SYSTEM-BACKUP-005",
+        )
+        .does("A SYSTEM backup reports 35 days, and is gone after a recovery period of two.")
+        .when(|model, call| {
+            let created_s = created_s(call.backup_arn());
+            has_had_two_day_period(model, call)
+                && names_system_backup(model, call)
+                && created_s.is_some_and(|it| model.now_s() > it + 2.0 * DAY_S)
+        })
+        .rejects("BackupNotFoundException"),
         mutant("system-backup-created-without-pitr", "SYSTEM-BACKUP-009")
             .does("Deleting any table leaves a SYSTEM backup.")
             .on("DeleteTable")
@@ -134,6 +157,14 @@ pub fn mutants() -> Vec<Mutant> {
 /// Whether a call names a SYSTEM backup.
 fn names_system_backup(_: &mut Model, call: &Call) -> bool {
     call.backup_arn().ends_with(SYSTEM_ARN_SUFFIX)
+}
+
+/// Whether this call or an earlier one has set a recovery period of two days.
+fn has_had_two_day_period(model: &mut Model, call: &Call) -> bool {
+    if call.body["PointInTimeRecoverySpecification"]["RecoveryPeriodInDays"] == 2 {
+        model.remember("two days", true);
+    }
+    model.recall("two days") == true
 }
 
 /// The creation time in a backup's ARN, in seconds since the Unix epoch.

@@ -9,6 +9,7 @@
 //! | `shadow` | keeps the model in step with the service, and leaves out what it cannot know |
 //! | `compare`, `values` | walk two responses side by side, and compare one field |
 //! | `reads`, `listings`, `files` | descriptions, the entries of a listing, and the manifests |
+//! | `lifetimes` | the two lawful expiries of a SYSTEM backup, of which the service picks one |
 //! | `writes` | what follows from the writes: the times of export records, and the count of a backup |
 //!
 //! A difference fails no case and ends none. It is one of the further findings of the trail, with an [`Assertion`] from which the
@@ -17,6 +18,7 @@
 mod classes;
 mod compare;
 mod files;
+mod lifetimes;
 mod listings;
 mod reads;
 mod shadow;

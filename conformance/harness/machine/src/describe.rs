@@ -63,6 +63,8 @@ impl Machine {
         if backups.len() > 2 * BACKUPS_MAX {
             backups.drain(BACKUPS_MAX..backups.len() - BACKUPS_MAX);
         }
+        // The comparison of fields knows which expiry the service has reported, and demands them until then.
+        backups.extend(self.state.doubtful_backups().iter().rev().take(BACKUPS_MAX));
         let mut reads = Vec::<(&str, Value)>::new();
         reads.extend((backups.iter()).map(|it| {
             (

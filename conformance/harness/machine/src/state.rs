@@ -126,6 +126,8 @@ pub(super) struct Backup {
     pub shape: Shape,
     pub created: Time,
     pub is_system: bool,
+    /// For a SYSTEM backup, the recovery period of its table. It may expire after that, or after 35 days (SYSTEM-BACKUP-005).
+    pub period_days: Option<i64>,
     pub deleted_s: Option<i64>,
 }
 
@@ -378,13 +380,14 @@ impl State {
             .is_some_and(|(it, at)| at.s_min + BAND_S <= it.since_s.max(oldest_s))
     }
 
-    /// Whether a backup exists; `None` around its end.
+    /// Whether a backup exists; `None` from shortly before its earliest lawful end until after its latest.
     pub fn has_backup(&self, number: Number) -> Option<bool> {
         let (backup, retention_s) = (self.backups.get(number)?, RETENTION_DAYS * DAY_S);
+        let lifetime_s_min = backup.period_days.unwrap_or(RETENTION_DAYS) * DAY_S;
         match backup.deleted_s {
             Some(at_s) => (self.now.s_min - at_s > CHANGE_S_MAX).then_some(false),
             None if !backup.is_system => Some(true),
-            None if self.now.s_max - backup.created.s_max + 2 * JOB_S_MAX < retention_s => {
+            None if self.now.s_max - backup.created.s_max + 2 * JOB_S_MAX < lifetime_s_min => {
                 Some(true)
             }
             None => (self.now.s_min - backup.created.s_min > retention_s + DAY_S).then_some(false),
@@ -395,6 +398,16 @@ impl State {
         (0..self.backups.len())
             .filter(|it| self.has_backup(*it) == Some(true))
             .collect()
+    }
+
+    /// The SYSTEM backups that exist or not, depending on the expiry that the service has chosen.
+    pub fn doubtful_backups(&self) -> Vec<Number> {
+        let is_doubtful = |(number, backup): &(Number, &Backup)| {
+            backup.period_days.is_some_and(|it| it < RETENTION_DAYS)
+                && self.has_backup(*number).is_none()
+        };
+        let backups = self.backups.iter().enumerate();
+        backups.filter(is_doubtful).map(|it| it.0).collect()
     }
 
     /// Lets `s_min` pass, and perhaps `slack_s` more. Instants leave their windows, and items expire.

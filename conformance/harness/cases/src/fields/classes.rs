@@ -31,6 +31,7 @@ pub(super) enum Class {
     Statistic,
     Time,
     Near,
+    Expiry,
     Write,
     Unspecified,
 }

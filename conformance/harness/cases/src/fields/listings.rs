@@ -108,7 +108,10 @@ impl Shadow {
                 .memory
                 .arn(arn)
                 .map(|it| ("listed".to_owned(), it.1.clone()));
-            self.system_backups.extend(new.map(|_| arn.to_owned()));
+            if let Some(summary) = new {
+                self.system_backups.insert(arn.to_owned());
+                self.memory.lifetimes.note_backup(arn, summary);
+            }
             let selector = match source {
                 Some(_) => json!({ id: "${listed}" }),
                 None => json!({ "BackupType": "SYSTEM" }),
@@ -127,7 +130,7 @@ impl Shadow {
             .filter(|_| is_whole && has_exact_filter)
         {
             let is_missing = |(own, _): (&str, _)| entries.iter().all(|it| !it.is(id, own));
-            if self.memory.ended.contains_key(arn) && self.memory.arn(arn).is_some_and(is_missing) {
+            if self.memory.is_due(arn, call.now_s) && self.memory.arn(arn).is_some_and(is_missing) {
                 wrong_entries.push((arn.to_owned(), false));
             }
         }

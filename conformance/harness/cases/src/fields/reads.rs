@@ -38,7 +38,12 @@ impl Shadow {
             .as_ref()
             .is_some_and(|it| self.memory.ended.contains_key(it));
         let is_unknown = self.stale_tables.contains(table) || named.is_some() != subject.is_some();
-        let may_reject = !has_ended || answer.is_throttle() || answer.not_implemented().is_some();
+        let is_system_backup = subject
+            .as_ref()
+            .is_some_and(|it| self.system_backups.contains(it));
+        let may_reject = !(has_ended || is_system_backup)
+            || answer.is_throttle()
+            || answer.not_implemented().is_some();
         match (operation, status) {
             _ if !answer.is_ok() && may_reject => Err(UnusableResponse),
             (_, Some(status)) if is_pending(status) => has_ended.then_some(()).ok_or(InProgress),
@@ -62,6 +67,9 @@ impl Shadow {
         }
         let mut model = self.ask(operation, input).await.ok_or(UnknownToModel)?;
         if !answer.is_ok() {
+            if !subject.is_some_and(|it| self.memory.is_due(&it, now_s)) {
+                return Err(UnusableResponse);
+            }
             let rejection = rejection(call, answer).ok_or(UnusableResponse)?;
             return Ok(vec![Ok(vec![rejection])]);
         }

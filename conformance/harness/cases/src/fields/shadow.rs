@@ -400,6 +400,7 @@ impl Shadow {
                 self.reconfigured_s.insert(table, sent_s);
             }
             "DeleteTable" => {
+                self.note_period(&table).await;
                 self.copies.remove(&table);
                 self.open_windows.remove(&table);
             }

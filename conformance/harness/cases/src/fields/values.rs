@@ -6,17 +6,16 @@ use serde_json::{Value, json};
 
 use super::classes::{Class, Row};
 use super::compare::{Part, Walk, Wrong, is_pending};
+use super::lifetimes::Lifetimes;
 use super::{FROM_MODEL, Source};
 use crate::json::elements;
 
 /// A service may round a time to seconds, and its clock is known to about two.
-const TOLERANCE_S: f64 = 3.0;
+pub(super) const TOLERANCE_S: f64 = 3.0;
 /// A minute more than the longest lag of the latest restorable time that counts as valid.
-const LAG_S: f64 = crate::case::LAG_WAIT_S;
-/// How long a SYSTEM backup is kept.
-const RETENTION_S: f64 = 35.0 * 86_400.0;
+pub(super) const LAG_S: f64 = crate::case::LAG_WAIT_S;
 /// The time that a test allows between reading the clock and getting its response.
-const TEST_LATENCY_S: f64 = 60.0;
+pub(super) const TEST_LATENCY_S: f64 = 60.0;
 
 /// A value that the service has shown, or that a request has given.
 #[derive(Clone)]
@@ -38,6 +37,7 @@ pub(super) struct Memory {
     pub changes: Vec<(f64, usize)>,
     /// The longest time that a call has taken.
     pub latency_s: f64,
+    pub lifetimes: Lifetimes,
 }
 
 impl Memory {
@@ -51,7 +51,13 @@ impl Memory {
         Some((known.value.as_str()?, &known.source))
     }
 
-    fn step_at(&self, time_s: f64) -> Option<usize> {
+    /// Whether the service has to show what the model shows under this ARN: it has ended, and cannot have expired.
+    pub fn is_due(&self, model: &str, now_s: f64) -> bool {
+        let is_due = self.lifetimes.is_due(model, now_s);
+        is_due.unwrap_or_else(|| self.ended.contains_key(model))
+    }
+
+    pub fn step_at(&self, time_s: f64) -> Option<usize> {
         let distances = self.changes.iter().map(|it| ((it.0 - time_s).abs(), it.1));
         let nearest = distances.min_by(|one, other| one.0.total_cmp(&other.0))?;
         (nearest.0 <= 1.0).then_some(nearest.1)
@@ -150,6 +156,7 @@ impl Walk<'_> {
                 let wrong = Wrong::new(key.to_string(), self.template(&with_id("${export_id}")?));
                 (key != *shown).then(|| wrong.with("export", source.clone()).with("export_id", id))
             }
+            Class::Expiry => self.compare_expiries(model, shown),
             Class::Near => self.compare_times(name, model, shown),
             Class::Arn | Class::Id | Class::Kept | Class::Time => {
                 self.compare_with_known(row.class, name, model, shown)
@@ -277,7 +284,6 @@ impl Walk<'_> {
         };
         let change = self.memory.step_at(model_s);
         let (early_s, late_s) = match name {
-            "BackupExpiryDateTime" => (0.0, LAG_S),
             "EarliestRestorableDateTime" => (change.map_or(LAG_S, |_| 0.0), 0.0),
             "LatestRestorableDateTime" | "ExportToTime" | "exportToTime" | "RestoreDateTime" => {
                 (LAG_S, 0.0)
@@ -289,11 +295,10 @@ impl Walk<'_> {
         if (from_s..=to_s).contains(&shown_s) {
             return None;
         }
-        let (step, offset_s) = match (change, self.memory.step_at(model_s - RETENTION_S)) {
+        let (step, offset_s) = match change {
             _ if shown_s > to_s && late_s == now_s - model_s => (self.call.step, -late_s),
-            (_, Some(step)) if name == "BackupExpiryDateTime" => (step, RETENTION_S),
-            (Some(step), _) => (step, 0.0),
-            _ => (self.call.step, model_s - now_s),
+            Some(step) => (step, 0.0),
+            None => (self.call.step, model_s - now_s),
         };
         let (operator, variable, offset_s) = match shown_s < from_s {
             true => ("$at_least", "earliest", offset_s - early_s - TOLERANCE_S),

@@ -9,6 +9,7 @@ pub(super) mod call;
 pub(super) mod catch_up;
 pub(super) mod continuation;
 pub(super) mod each;
+mod early_expiry;
 mod early_skip;
 mod expiry_control;
 pub(super) mod export;

@@ -35,6 +35,7 @@ impl Machine {
             shape: self.state.existing(name).shape.clone(),
             created,
             is_system: false,
+            period_days: None,
             deleted_s: None,
         });
         // Names need not be unique.

@@ -57,6 +57,7 @@ impl Machine {
             self.state.leaves_backup(table),
             self.state.previous_deletion_s(table),
         );
+        let period_days = table.recovery.as_ref().map(|it| it.period_days);
         // It is not known whether a SYSTEM backup has indexes (SYSTEM-BACKUP-011). If a service restores them, they have to be right.
         let shape = match self.has(Feature::SystemIndexes) && !self.is_probe {
             true => Shape {
@@ -108,6 +109,7 @@ impl Machine {
                 shape,
                 created,
                 is_system: true,
+                period_days,
                 deleted_s: None,
             });
         }

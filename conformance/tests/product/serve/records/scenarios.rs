@@ -244,6 +244,20 @@ impl Service {
         }
     }
 
+    async fn short_period(&mut self) {
+        self.create("one-day", 0).await;
+        let mut request = recovery("one-day", true);
+        request["PointInTimeRecoverySpecification"]["RecoveryPeriodInDays"] = 1.into();
+        self.call("UpdateContinuousBackups", request).await;
+        self.call("DeleteTable", table("one-day")).await;
+        self.wait(60.0).await;
+        let system = json!({ "TableName": "one-day", "BackupType": "SYSTEM" });
+        let listed = self.call("ListBackups", system).await;
+        let [created_s, expiry_s] = ["BackupCreationDateTime", "BackupExpiryDateTime"]
+            .map(|it| listed[0][it].as_f64().unwrap());
+        self.takes("6.2.7", expiry_s - created_s, 86_399.999..=86_400.001);
+    }
+
     async fn window(&mut self) {
         self.create("window", 0).await;
         let latest = json!({ "SourceTableName": "window", "TargetTableName": "at-once", "UseLatestRestorableTime": true });
@@ -559,6 +573,7 @@ pub async fn run_all() -> (Vec<&'static str>, Vec<String>) {
     service.new_table().await;
     service.backups().await;
     service.deletion().await;
+    service.short_period().await;
     service.window().await;
     service.rounding().await;
     service.wait(3_600.0).await;

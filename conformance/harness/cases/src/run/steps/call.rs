@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use super::continuation::requested_backups;
+use super::early_expiry::{note_early_expiries, stop_after_early_expiry};
 use super::expiry_control::judge_unmet_precondition;
 use super::generated::invalid_case;
 use super::shared_prefix::separate_export;
@@ -70,6 +71,7 @@ pub async fn run_call(session: &mut Session<'_>, step: &CallStep) -> Result<(), 
     let answer = answer?;
     if answer.is_ok() {
         session.timed.note(&request);
+        note_early_expiries(session, &answer);
     }
     if let Some(Value::String(arn)) = answer.at("/ExportDescription/ExportArn") {
         session.exports.note(arn, &request);
@@ -148,6 +150,7 @@ async fn call_once(
             return Ok(answer);
         }
         session.check_supported(request, &answer)?;
+        stop_after_early_expiry(session, request, &answer).await?;
         // The mismatch may only mean that the short-lived status ended before the request arrived, so check that. A
         // persistent HTTP 500 needs no check: it is a failure whatever the resource's status is.
         if let Some(transient) = unverified_status
@@ -214,6 +217,7 @@ async fn poll_until(
         }
         unseen = None;
         session.check_supported(request, &answer)?;
+        stop_after_early_expiry(session, request, &answer).await?;
         let broken = Vec::from_iter(always.iter().flat_map(|it| response::findings(it, &answer)));
         if !broken.is_empty() {
             return Err(session.fail(broken));
