@@ -95,6 +95,10 @@ async fn run_drill(
     if plan.options.has_no_later_writes && !plan.is_system_backup && plan.ending.is_none() {
         print_diagnostic("warning: --no-later-writes has no effect without a SYSTEM backup");
     }
+    let window = plan.recovery_window;
+    if let Some(warning) = window.and_then(|it| it.short_period_warning(&plan.table)) {
+        print_diagnostic(&format!("warning: {warning}"));
+    }
     print(&format!("{}\n", plan.text()));
     if let Some(budget) = args.budget.filter(|budget| plan.cost() > *budget) {
         return Err(CommandError(format!(

@@ -151,6 +151,16 @@ def system_backup() -> object:
 
 
 @script
+def system_backup_expiry() -> object:
+    shop()
+    one_day = {"PointInTimeRecoveryEnabled": True, "RecoveryPeriodInDays": 1}
+    db.call("UpdateContinuousBackups", **ORDERS, PointInTimeRecoverySpecification=one_day)
+    db.call("DeleteTable", **ORDERS)
+    advance_clock(3 * 86400)
+    return db.call("ListBackups", BackupType="SYSTEM")["BackupSummaries"]
+
+
+@script
 def restorable_lag() -> object:
     shop()
     return window()["LatestRestorableDateTime"] >= advance_clock(0) - 310

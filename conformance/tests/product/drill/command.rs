@@ -13,6 +13,32 @@ use crate::orders::OrdersFixture;
 use crate::program::lookback;
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_recovery_period_below_35_days_gets_a_warning() {
+    let started = reference::start(Settings::default(), Identities::default())
+        .await
+        .unwrap();
+    let url = started.running.url();
+    let orders = OrdersFixture::create_on(started.endpoint).await;
+    for (days, warning) in [
+        (1, Some("1 day too")),
+        (34, Some("34 days too")),
+        (35, None),
+    ] {
+        let setting = json!({ "PointInTimeRecoveryEnabled": true, "RecoveryPeriodInDays": days });
+        let request = json!({ "TableName": "orders", "PointInTimeRecoverySpecification": setting });
+        orders.call_ok("UpdateContinuousBackups", request).await;
+        orders.target.wait(Duration::from_hours(1)).await.unwrap();
+        let arguments = ["drill", "--endpoint", &url, "--table", "orders"];
+        let output = tokio::task::block_in_place(|| lookback(&arguments));
+        assert_eq!(output.status, Some(0), "{}{}", output.out, output.err);
+        match warning {
+            Some(text) => assert!(output.err.contains(text), "{}", output.err),
+            None => assert!(!output.err.contains("SYSTEM"), "{}", output.err),
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn each_drill_outcome_has_its_exit_status_and_message() {
     let started = reference::start(Settings::default(), Identities::default())
         .await

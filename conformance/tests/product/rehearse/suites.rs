@@ -64,6 +64,16 @@ fn every_fault_and_choice_fails_a_script_that_works_without_it() {
 }
 
 #[test]
+fn any_seed_fails_a_runbook_that_needs_a_system_backup_after_its_recovery_period() {
+    let script = format!("{RUNBOOK_FOLDER}/naive.py");
+    let command = [PYTHON.as_str(), "-BS", &script, "system_backup_expiry"];
+    let others = "lose_request,lose_answer,throttle,server_error,short_page";
+    let options = format!("--seeds 1 --without {others}");
+    let output = run_to_end(rehearse(&tempdir().unwrap(), &options).args(command));
+    assert_output(&output, 1, "expired after its table's recovery period");
+}
+
+#[test]
 fn a_failure_of_version_1_keeps_its_clock_and_its_one_server() {
     let folder = tempdir().unwrap();
     let script = format!("{RUNBOOK_FOLDER}/naive.py");

@@ -10,6 +10,9 @@ use crate::json::{JsonPointerExt, with_member};
 use crate::options::Origin;
 use crate::service::Service;
 
+/// The longest recovery period, which is the default.
+const PERIOD_DAYS_MAX: u64 = 35;
+
 /// Why a drill cannot be planned.
 pub enum Obstacle {
     /// What the drill needs does not exist, so a resumed one has to end.
@@ -39,6 +42,8 @@ impl From<Obstacle> for CommandError {
 pub(crate) struct RecoveryWindow {
     pub earliest_us: i64,
     pub latest_us: i64,
+    /// The table's RecoveryPeriodInDays, if the service reports it.
+    period_days: Option<u64>,
 }
 
 impl RecoveryWindow {
@@ -55,7 +60,21 @@ impl RecoveryWindow {
         Ok(ends.map(|(earliest_us, latest_us)| Self {
             earliest_us,
             latest_us,
+            period_days: recovery.at("/RecoveryPeriodInDays").as_u64(),
         }))
+    }
+
+    /// Warns that the backup which a deletion of the table leaves may not last for the documented 35 days (SYSTEM-BACKUP-005).
+    pub fn short_period_warning(&self, table: &str) -> Option<String> {
+        let days = self.period_days.filter(|it| *it < PERIOD_DAYS_MAX)?;
+        let period = match days {
+            1 => "1 day".to_owned(),
+            _ => format!("{days} days"),
+        };
+        Some(format!(
+            "{table} has a recovery period of {period}. If the table is deleted, its SYSTEM backup may expire after {period} too, \
+             and not after the documented 35 days; set RecoveryPeriodInDays to 35, or keep on-demand backups"
+        ))
     }
 }
 
@@ -126,7 +145,7 @@ pub fn choose_instant_us(
     window: Option<RecoveryWindow>,
     origin: &Origin,
 ) -> Result<i64, Obstacle> {
-    let RecoveryWindow { earliest_us, latest_us } = window.ok_or_else(|| Obstacle::Lasting(format!(
+    let RecoveryWindow { earliest_us, latest_us, .. } = window.ok_or_else(|| Obstacle::Lasting(format!(
         "point-in-time recovery is off for {table}; give --backup ARN, or turn it on: aws dynamodb update-continuous-backups \
          --table-name {table} --point-in-time-recovery-specification PointInTimeRecoveryEnabled=true"
     )))?;

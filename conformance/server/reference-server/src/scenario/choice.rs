@@ -24,6 +24,13 @@ pub(super) const TIME_ZONE: Choice = Choice {
     description: "the command's time zone was not UTC",
 };
 
+/// Every seed enables this choice, because DynamoDB was recorded to make it, and it hides no other.
+const SYSTEM_BACKUP_EXPIRY: Choice = Choice {
+    kind: Some(Kind::SystemBackupExpiry),
+    name: "system_backup_expiry",
+    description: "a SYSTEM backup expired after its table's recovery period, instead of 35 days",
+};
+
 /// Each choice's kind, name and description. Partial batch results are not listed: they are injected as faults, which
 /// identify the affected call.
 #[rustfmt::skip]
@@ -67,7 +74,9 @@ impl Choice {
             description,
         };
         let earlier = CHOICES.into_iter().map(choice).chain([TIME_ZONE]);
-        earlier.chain(AWS_BACKUP_CHOICES.map(choice))
+        earlier
+            .chain(AWS_BACKUP_CHOICES.map(choice))
+            .chain([SYSTEM_BACKUP_EXPIRY])
     }
 
     pub(super) fn is_of_aws_backup(&self) -> bool {
@@ -83,12 +92,10 @@ impl Choice {
     pub(super) fn random_subset(seed: u64) -> Vec<Self> {
         let mut rng = Rand64::new(seed.into());
         // `Visibility` is picked rarely, because an SDK waiter that does not find its table sleeps for 20 real seconds.
-        let probability = |choice: &Self| {
-            if choice.kind == Some(Kind::Visibility) {
-                0.05
-            } else {
-                0.75
-            }
+        let probability = |choice: &Self| match choice.kind {
+            Some(Kind::Visibility) => 0.05,
+            Some(Kind::SystemBackupExpiry) => 1.0,
+            _ => 0.75,
         };
         Self::all()
             .filter(|choice| rng.rand_float() < probability(choice))
@@ -134,7 +141,11 @@ mod tests {
         let page = include_str!("../../../../../corpus/choices.md");
         for choice in Choice::all() {
             let seeds = (1..=200).filter(|seed| Choice::random_subset(*seed).contains(&choice));
-            assert!((3..190).contains(&seeds.count()), "{choice}");
+            let expected = match choice {
+                SYSTEM_BACKUP_EXPIRY => 200..=200,
+                _ => 3..=189,
+            };
+            assert!(expected.contains(&seeds.count()), "{choice}");
             assert!(
                 page.contains(&format!("| `{}` | {} |", choice.name, choice.description)),
                 "{choice}"
