@@ -366,7 +366,7 @@ fn listed_items_blame_no_path(corpus: &Corpus, mutant: &Mutant) {
     let cases = Vec::from_iter(corpus.cases.iter().filter(|it| {
         Tier::of_case(it) == Tier::Data
             && !RecoveryPath::all_of(it).is_empty()
-            && (it.is_story() || !it.has_generated_data())
+            && (it.kind().is_fixed() || !it.has_generated_data())
     }));
     let mut results = judge(mutant, &cases);
     results.retain(|it| {
@@ -374,7 +374,7 @@ fn listed_items_blame_no_path(corpus: &Corpus, mutant: &Mutant) {
         let can_be_told =
             !(mutant.name == "ttl-never-deletes-items" && it.id.ends_with("/story-time-to-live"));
         !blamed_paths(it).is_empty()
-            || (case(corpus, &it.id).is_story() && is_judged(it) != can_be_told)
+            || (case(corpus, &it.id).kind().is_fixed() && is_judged(it) != can_be_told)
     });
     let lines = Vec::from_iter(results.iter().map(summary));
     assert!(lines.is_empty(), "{}", lines.join("\n"));

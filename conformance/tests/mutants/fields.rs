@@ -365,9 +365,11 @@ fn target_of(defect: &Mutant) -> Arc<dyn Target> {
     }
 }
 
-async fn judge(target: Arc<dyn Target>, case: Program) -> CaseResult {
+async fn judge(target: Arc<dyn Target>, mut case: Program) -> CaseResult {
+    // As in `explore`, the cases that the shrinker tries are not compared.
+    case.compares_fields = case.id == ID;
     let options = Options {
-        compares_fields_of: Some(ID),
+        compares_fields: true,
         ..Options::new()
     };
     Box::pin(judge_program(&*target, &case, 0, &options))

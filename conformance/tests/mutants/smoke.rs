@@ -130,7 +130,9 @@ pub fn assert_catches_if_data_is_wrong(
     if !ids.is_empty() && !matches!(mutant.layer, Layer::Http(_)) {
         let id = case_for(profile, mutant.name);
         // A story need not cite the mutant's clause, so it may not have run yet.
-        let mut stories = cases.iter().filter(|case| case.id == id && case.is_story());
+        let mut stories = cases
+            .iter()
+            .filter(|case| case.id == id && case.kind().is_fixed());
         let is_caught = ids.contains(&id) || stories.any(|story| catches(mutant, story));
         assert!(is_caught, "{id} no longer catches it: {REMEDY}");
     }
@@ -158,7 +160,7 @@ fn goals(mutants: &'static [Mutant], corpus: &'static Corpus) -> Vec<Goal> {
             name: mutant.name.to_owned(),
             may_catch: Box::new(move |case| {
                 is_about_data(case, mutant.clause)
-                    || (case.is_story() && !paths.is_disjoint(&RecoveryPath::all_of(case)))
+                    || (case.kind().is_fixed() && !paths.is_disjoint(&RecoveryPath::all_of(case)))
             }),
             catches: Box::new(|case| catches(mutant, case)),
             run: Box::new(|case| runner::run(&mutant.layer, &[case]).remove(0)),
@@ -214,7 +216,7 @@ fn compute(mutants: &'static [Mutant], corpus: &'static Corpus) -> SmokeProfile 
     let stages: (Vec<&Case>, Vec<&Case>) = eligible.partition(|case| runs_on_a_real_clock(case));
     for stage in <[_; 2]>::from(stages) {
         let (stories, others): (Vec<&Case>, Vec<&Case>) =
-            stage.into_iter().partition(|case| case.is_story());
+            stage.into_iter().partition(|case| case.kind().is_fixed());
         for story in stories {
             let mut names = Vec::new();
             for (index, goal) in goals.iter().enumerate() {
@@ -286,7 +288,7 @@ pub fn trials(
         for story in corpus
             .cases
             .iter()
-            .filter(|it| it.is_story() && is_eligible(it))
+            .filter(|it| it.kind().is_fixed() && is_eligible(it))
         {
             assert!(profile.includes(story), "{}: {REMEDY}", story.id);
         }

@@ -257,8 +257,9 @@ fn prove(mutants: &[Mutant], corpus: &Corpus) {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("written");
     drop(std::fs::remove_dir_all(&folder));
     std::fs::create_dir_all(folder.join("whole")).unwrap();
-    let is_plain =
-        |it: &&Case| ["", "all"].contains(&wanted) && !it.is_story() && it.unspecified.is_none();
+    let is_plain = |it: &&Case| {
+        ["", "all"].contains(&wanted) && !it.kind().is_fixed() && it.unspecified.is_none()
+    };
     for case in corpus.cases.iter().filter(is_plain).chain(&own_cases()) {
         let name = format!("whole/test_{}.py", case.id.replace(['/', '-'], "_"));
         std::fs::write(folder.join(name), test_of_whole_case(case).unwrap()).unwrap();

@@ -248,6 +248,11 @@ impl Judged {
 }
 
 impl CaseReport {
+    /// A report has no more of a case than its id.
+    pub(crate) fn kind(&self) -> lookback_cases::program::Kind {
+        lookback_cases::program::Kind::of_id(&self.id)
+    }
+
     /// Whether a failure rests on weak evidence. A user's own case needs none.
     fn is_weak(&self) -> bool {
         self.strength.is_weak() && !self.id.starts_with(crate::expectations::OWN)

@@ -6,7 +6,8 @@ pub(crate) mod schedule;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-use lookback_cases::case::{Case, load};
+use lookback_cases::case::error::CaseError;
+use lookback_cases::case::load;
 use lookback_cases::finding::RecoveryPath as Path;
 use lookback_cases::program::Program;
 use lookback_machine::{Feature, Goal, Origin, Script};
@@ -107,30 +108,33 @@ impl Drawn {
         }
     }
 
-    /// What the runner takes, if it has this position in its batch.
+    /// What the runner takes, if the program has this position in its batch.
     pub fn runnable(&self, position: usize) -> Program {
-        match self {
-            Self::Machine(it) => it.named(id_at(position)),
-            Self::Frozen(_) => match self.parsed(position) {
-                Ok(case) => case.program(),
-                Err(why) => unreachable!("a generated case is invalid: {why}"),
-            },
+        match self.converted(position) {
+            Ok(program) => program,
+            Err(why) => unreachable!("a generated case is invalid: {why}"),
         }
     }
 
-    /// Its case. A program that was cut may no longer have a valid one.
-    pub fn parsed(&self, position: usize) -> Result<Case, String> {
-        let text = self.case_file("A recovery program", "", "");
-        let id = id_at(position);
-        load::parse(&id, &id, &text).map_err(|it| it.to_string())
+    /// Like [`Self::runnable`], for a program that was cut and so may no longer be valid.
+    pub fn runnable_if_valid(&self) -> Option<Program> {
+        let program = self.converted(0).ok()?;
+        program.problems().is_empty().then_some(program)
     }
-}
 
-/// How the ids of programs begin, and not those of saved cases.
-pub(crate) const PROGRAM_IDS: &str = "recovery/0";
-
-fn id_at(position: usize) -> String {
-    format!("{PROGRAM_IDS}{position:05}")
+    fn converted(&self, position: usize) -> Result<Program, Box<CaseError>> {
+        let id = format!("recovery/0{position:05}");
+        let mut program = match self {
+            Self::Machine(script) => script.named(id),
+            // The frozen generator writes nothing but the text of a case.
+            Self::Frozen(frozen) => {
+                let text = frozen.script.case_file("A recovery program", "", "");
+                load::parse(&id, &id, &text)?.program()
+            }
+        };
+        program.compares_fields = true;
+        Ok(program)
+    }
 }
 
 /// Draws a program again, which takes less memory than to keep it.

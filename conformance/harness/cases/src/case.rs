@@ -42,7 +42,7 @@ pub use expectation::{Crc, Expectation, OneOrMany, Quantity};
 pub use files::{ExportStep, ObjectStep, ObjectsStep, PutStep};
 
 pub use step::{CallStep, EachStep, ItemsStep, LetStep, PagesStep, Raw, Step, TableStep, WaitStep};
-pub(crate) use stories::{DETOURS, is_story_id};
+pub(crate) use stories::DETOURS;
 #[doc(hidden)]
 pub use stories::{ITSELF, ion_line};
 pub use table::TableSpec;

@@ -9,24 +9,25 @@
 mod action;
 pub mod build;
 mod file;
+mod kind;
 mod templates;
 
 use std::collections::BTreeMap;
 
-use lookback_traffic::dataset::{Dataset, Kind};
+use lookback_traffic::dataset::{self, Dataset};
 use serde_json::{Value, json};
 
 use crate::case::fault::Fault;
-use crate::case::{
-    EXPIRY_WAIT_S_MIN, LAG_WAIT_S, NO_LAG_WAIT_S, Need, TableSpec, generated, is_story_id,
-};
+use crate::case::{EXPIRY_WAIT_S_MIN, LAG_WAIT_S, NO_LAG_WAIT_S, Need, TableSpec, generated};
 pub use action::{Action, Call, Each, Group, Overlap, Restart, Round};
+pub use kind::Kind;
 pub use templates::Templates;
 
 /// The fields that a [`Case`](crate::case::Case) has too mean the same.
 #[derive(Clone, Debug, Default)]
 pub struct Program {
     pub id: String,
+    pub kind: Kind,
     pub clauses: Vec<String>,
     pub needs: Vec<Need>,
     pub tables: BTreeMap<String, TableSpec>,
@@ -36,6 +37,9 @@ pub struct Program {
     pub unspecified: Option<String>,
     /// Whether its writes and listings only prepare recoveries, so that it may get past a defect of them by other requests.
     pub takes_detours: bool,
+    /// Whether every field of its recoveries is [compared](crate::fields) with the reference model's, if the run asks for that.
+    /// `explore` sets this in the programs that it draws. No file has it: a saved case checks its field in a step of its own.
+    pub compares_fields: bool,
 }
 
 /// The steps in order, with the body of each loop in its place.
@@ -80,8 +84,9 @@ impl Program {
         self.clauses.first().map(String::as_str)
     }
 
-    pub fn is_story(&self) -> bool {
-        is_story_id(&self.id)
+    /// Whether it is a random program of the state machine, or a case that was saved from one.
+    pub fn is_random(&self) -> bool {
+        self.takes_detours && !self.kind.is_fixed()
     }
 
     /// Also those in loops.
@@ -132,7 +137,8 @@ impl Program {
     }
 
     pub fn has_bulk_data(&self) -> bool {
-        let is_bulk = |it: &Dataset| matches!(it.kind(), Kind::Many | Kind::Large);
+        let is_bulk =
+            |it: &Dataset| matches!(it.kind(), dataset::Kind::Many | dataset::Kind::Large);
         self.datasets().iter().any(is_bulk)
     }
 

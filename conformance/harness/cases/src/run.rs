@@ -101,9 +101,9 @@ pub struct Options {
     /// From this time on, cases stop at their next step with what they have found, as after an interruption.
     #[doc(hidden)]
     pub stops_at: Option<tokio::time::Instant>,
-    /// In the cases whose ids begin with this, every field of a recovery is [compared](crate::fields) with the reference model's.
+    /// Whether every field of a recovery is [compared](crate::fields) with the reference model's, in the programs that allow it.
     #[doc(hidden)]
-    pub compares_fields_of: Option<&'static str>,
+    pub compares_fields: bool,
     /// Whether the trail of a program that comes to its end has its variables.
     #[doc(hidden)]
     pub keeps_variables: bool,
@@ -254,7 +254,7 @@ impl Options {
             policy: None,
             spares_blame: false,
             stops_at: None,
-            compares_fields_of: None,
+            compares_fields: false,
             keeps_variables: false,
             trusts_clock: false,
             blames_crash: false,

@@ -7,7 +7,6 @@ use std::collections::BTreeMap;
 
 use lookback_cases::bind::Bindings;
 use lookback_cases::bind::text::{Piece, pieces};
-use lookback_cases::case::paths::is_data_case_id;
 use lookback_cases::case::{Case, LetStep, TableSpec};
 use lookback_cases::program::{Each, Program, build};
 use serde::Deserialize as _;
@@ -53,7 +52,7 @@ pub fn spelled_out(case: &Case) -> Option<Case> {
 pub fn sequence(case: &Case, last: Option<usize>) -> Option<Sequence> {
     let program = case.program();
     let is_generated =
-        is_data_case_id(&case.id) || program.has_generated_data() || case.found().is_some();
+        case.kind().is_data_case() || program.has_generated_data() || case.found().is_some();
     of_program(&program, last, !is_generated && !case.clauses.is_empty())
 }
 

@@ -54,7 +54,9 @@ impl SmokeProfile {
         let case = |id: &String| corpus.cases.iter().find(|it| it.id == *id);
         for (replaced, ids) in corpus.replacements() {
             if case(&replaced).is_some_and(|it| it.waits_s() > REAL_WAIT_S_MAX)
-                && ids.iter().all(|id| case(id).is_some_and(Case::is_story))
+                && ids
+                    .iter()
+                    .all(|id| case(id).is_some_and(|it| it.kind().is_fixed()))
             {
                 self.cases.remove(&replaced);
             }

@@ -110,7 +110,11 @@ impl CheckArgs {
             // The runner says why it leaves out a case that waits too long.
             _ if self.profile() == Name::Promises => true,
             // There a restore alone takes minutes, and without such waits three paths would not be judged.
-            _ if self.aws.aws && self.is_smoke() && case.is_story() && !case.has_bulk_data() => {
+            _ if self.aws.aws
+                && self.is_smoke()
+                && case.kind().is_fixed()
+                && !case.has_bulk_data() =>
+            {
                 waits_s <= self.wait_s_max()
             }
             Profile::Full => true,

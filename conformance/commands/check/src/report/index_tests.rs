@@ -6,7 +6,6 @@ use super::levels::Level;
 use super::paths::{Row, column_of, columns, shares};
 use super::{Judged, RunInfo, TargetReport};
 use crate::case::dimension::Dimension;
-use crate::case::paths::is_data_case_id;
 use crate::case::{Case, load};
 use crate::corpus::index::{Index, Summary};
 use crate::corpus::{Corpus, CorpusError, Source};
@@ -19,7 +18,7 @@ const CASE: &str = "backup-delete/answers-with-the-description-and-deleted";
 
 fn summary(case: &Case) -> Summary {
     let level = Level::of(case).filter(|it| it.verdict(case, None).is_some());
-    let own = column_of(case).filter(|_| is_data_case_id(&case.id));
+    let own = column_of(case).filter(|_| case.kind().is_data_case());
     let columns = columns().filter(|it| own == Some(*it) || shares(case, *it));
     Summary {
         id: case.id.clone(),

@@ -11,7 +11,6 @@ use serde::Serialize;
 
 use super::levels::Level;
 use super::{CaseReport, Report};
-use crate::case::paths::is_data_case_id;
 use crate::expectations::Standing;
 use crate::run::Verdict;
 
@@ -89,7 +88,7 @@ impl Outcome {
         let mut data_cases = report
             .cases
             .iter()
-            .filter(|case| is_data_case_id(&case.id))
+            .filter(|case| case.kind().is_data_case())
             .peekable();
         let all_data_cases_unsupported = data_cases.peek().is_some()
             && data_cases

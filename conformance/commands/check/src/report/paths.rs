@@ -22,7 +22,6 @@ use super::table::title;
 use super::{Judged, Report};
 use crate::case::Case;
 use crate::case::dimension::Dimension;
-use crate::case::paths::is_data_case_id;
 use crate::corpus::Corpus;
 use crate::expectations::Expectations;
 use crate::expectations::known::Entry;
@@ -101,7 +100,7 @@ pub(super) fn column_of(case: &Case) -> Option<Option<RecoveryPath>> {
     if !compares_items(case) {
         return None;
     }
-    if is_data_case_id(&case.id) {
+    if case.kind().is_data_case() {
         return columns()
             .find(|it| case.capability() == it.map_or("data-chain", RecoveryPath::group));
     }
@@ -321,7 +320,7 @@ impl Row {
                     matches!(shows, Shows::Unjudged | Shows::NotCompared)
                         || (*shows == Shows::NotRun && has_failed())
                 });
-                open.sort_by_key(|(case, shows)| (*shows, !is_data_case_id(&case.id)));
+                open.sort_by_key(|(case, shows)| (*shows, !case.kind().is_data_case()));
                 blocked.extend(open.iter().map(|(case, _)| (cell.name, case.id.clone())));
             }
             cells.push(cell);
@@ -435,10 +434,10 @@ fn path_cell(
 ) -> Cell {
     let shown = Vec::from_iter(cases.iter().map(|(_, it)| *it));
     let has_data_case =
-        has_unloaded_data_case || cases.iter().any(|(case, _)| is_data_case_id(&case.id));
+        has_unloaded_data_case || cases.iter().any(|(case, _)| case.kind().is_data_case());
     let deciding_case_shows = |wanted| {
         let mut cases = cases.iter();
-        cases.any(|(case, it)| *it == wanted && is_data_case_id(&case.id) == has_data_case)
+        cases.any(|(case, it)| *it == wanted && case.kind().is_data_case() == has_data_case)
     };
     let answer = if shown.contains(&Shows::WrongData) || shown.contains(&Shows::NoData) {
         Answer::WrongData

@@ -73,7 +73,7 @@ impl Sample {
         let cut = self.recovery_program().and_then(|whole| {
             let program = whole.ending_at(step);
             Some(Self::Case {
-                case: Box::new(program.parsed(0).ok()?.program()),
+                case: Box::new(program.runnable_if_valid()?),
                 program: Some(program),
             })
         });

@@ -152,7 +152,7 @@ impl Explorer {
             omitted: manner.omitted,
             blames_crash: true,
             // Expectations need the findings that their seed has always had.
-            compares_fields_of: self.settings.is_guided.then_some(crate::draw::PROGRAM_IDS),
+            compares_fields: self.settings.is_guided,
             shared: Arc::clone(&self.settings.shared),
             // Never rerun a failed case to confirm it: shrinking repeats it anyway. This policy accepts every result, and
             // allows no confirmations (`proofs`).

@@ -8,7 +8,6 @@
 //! restore. A call that only prepares a case is blamed under its own clause.
 
 use crate::case::Case;
-use crate::case::paths::is_data_case_id;
 use crate::corpus::{Corpus, Strength};
 use crate::finding::{
     Blamed, Finding, Findings, Got, Insight, Kind, RecoveryPath, StepKind, Tier, Wanted,
@@ -127,7 +126,7 @@ impl CaseEvidence {
                 .as_deref()
                 .or_else(|| clause_of_preparing_write(case, first));
         }
-        if let Some(clause) = clause_of_files(first).filter(|_| is_data_case_id(&case.id)) {
+        if let Some(clause) = clause_of_files(first).filter(|_| case.kind().is_data_case()) {
             return Some(clause);
         }
         let unjudged = || {
@@ -135,7 +134,7 @@ impl CaseEvidence {
                 .filter(|_| first.blamed == Blamed::Unjudged)
         };
         let Some(path) = first.recovery_path().or_else(unjudged) else {
-            let is_live = is_data_case_id(&case.id) && first.blamed != Blamed::Unjudged;
+            let is_live = case.kind().is_data_case() && first.blamed != Blamed::Unjudged;
             return is_live.then_some(LIVE_READS_CLAUSE);
         };
         // A clause of that path that the case cites is more exact than the path's general guarantee.
@@ -182,7 +181,7 @@ pub fn clause_of_files(finding: &Finding) -> Option<&'static str> {
 /// The clause of a write that got the wrong response, if it only prepares what its case is about.
 fn clause_of_preparing_write(case: &Case, finding: &Finding) -> Option<&'static str> {
     let is_generated = finding.step.kind == StepKind::GeneratedWrites;
-    if !(is_generated || (is_data_case_id(&case.id) && finding.is_wrong_rejection())) {
+    if !(is_generated || (case.kind().is_data_case() && finding.is_wrong_rejection())) {
         return None;
     }
     match finding.operation() {

@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::Case;
-use super::paths::is_data_case_id;
 use super::schema::add_field;
 use crate::corpus::Corpus;
 use crate::finding::RecoveryPath;
@@ -80,7 +79,7 @@ impl Dimension {
     /// What a case varies on one of its paths: what it says, or else what its generated data is about.
     pub fn of(case: &Case, path: RecoveryPath) -> Option<Self> {
         let is_told = case.later_field::<Option<Self>>(DIMENSION).is_some();
-        let program = (!is_told && is_data_case_id(&case.id)).then(|| case.program());
+        let program = (!is_told && case.kind().is_data_case()).then(|| case.program());
         let Some(program) = program.filter(Program::has_generated_data) else {
             return case.dimension();
         };
@@ -108,21 +107,21 @@ impl Case {
     /// What the case says that it varies. A story about one option of a path, such as a filter, says nothing.
     #[doc(hidden)]
     pub fn dimension(&self) -> Option<Dimension> {
-        (self.later_field(DIMENSION)).filter(|_| is_data_case_id(&self.id))
+        (self.later_field(DIMENSION)).filter(|_| self.kind().is_data_case())
     }
 
     /// The ids of the cases that show nothing more, once this one and all others that name them have found every item right.
     #[doc(hidden)]
     pub fn replaces(&self) -> impl Iterator<Item = &str> {
         let ids = self.later_field::<Vec<&str>>(REPLACES);
-        let ids = ids.filter(|_| is_data_case_id(&self.id));
+        let ids = ids.filter(|_| self.kind().is_data_case());
         ids.into_iter().flatten()
     }
 
     /// Whether one table of this case serves several paths, for each of which it counts.
     #[doc(hidden)]
     pub fn has_shared_table(&self) -> bool {
-        is_data_case_id(&self.id) && self.id.contains("/shared-table")
+        self.kind().is_data_case() && self.id.contains("/shared-table")
     }
 }
 

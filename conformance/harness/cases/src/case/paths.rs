@@ -14,11 +14,6 @@ use crate::finding::{EXPORT_FIELDS, ITEM_FIELDS, StepId, Tier, json_mentions_any
 use crate::json::Json;
 use crate::program::{Action, Program, flattened};
 
-/// Whether a case belongs to a `data-*` group of cases, which send edge-case data through a recovery path.
-pub fn is_data_case_id(id: &str) -> bool {
-    id.starts_with("data-")
-}
-
 /// Whether a request refers to a variable whose value was taken from a listing of SYSTEM backups.
 fn uses_listed_system_backup(program: &Program, input: &Value) -> bool {
     program.calls().any(|list| {

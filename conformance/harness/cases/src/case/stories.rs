@@ -81,18 +81,6 @@ pub(super) fn check_fields(case: &Map<String, Value>) -> Result<(), Problem> {
     Ok(())
 }
 
-impl super::Case {
-    /// Whether it is one of the catalogue's stories.
-    #[doc(hidden)]
-    pub fn is_story(&self) -> bool {
-        is_story_id(&self.id)
-    }
-}
-
-pub fn is_story_id(id: &str) -> bool {
-    id.starts_with("data-") && id.contains("/story")
-}
-
 pub fn ion_line(item: &Value) -> String {
     let AnswerItem(item) = AnswerItem::deserialize(item).unwrap_or_default();
     let mut line = Vec::new();

@@ -134,10 +134,7 @@ fn new_model(table_arn: &str, now_s: f64) -> Option<Box<dyn Target>> {
 
 impl Shadow {
     pub fn of(env: Env<'_>, prefix: &str) -> Option<Box<Self>> {
-        let is_wanted = env
-            .options
-            .compares_fields_of
-            .is_some_and(|it| env.program.id.starts_with(it));
+        let is_wanted = env.options.compares_fields && env.program.compares_fields;
         is_wanted.then(|| {
             Box::new(Self {
                 prefix: prefix.to_owned(),

@@ -125,7 +125,7 @@ pub fn of_rejection(program: &Program, step: &Action, finding: &Finding) -> Opti
     let Action::Call(call) = step else {
         return None;
     };
-    let is_recovery = program.is_story() && RecoveryPath::started_by(program, step).is_some();
+    let is_recovery = program.kind.is_fixed() && RecoveryPath::started_by(program, step).is_some();
     let subject = call
         .note
         .as_ref()
@@ -135,7 +135,7 @@ pub fn of_rejection(program: &Program, step: &Action, finding: &Finding) -> Opti
 
 /// A story says what it has joined, where an export is right and the records that it is compared with are not.
 pub fn of_joined(program: &Program, step: &ExportStep) -> Option<Insight> {
-    let subject = step.note.as_ref().filter(|_| program.is_story())?;
+    let subject = step.note.as_ref().filter(|_| program.kind.is_fixed())?;
     Some(Insight::cause(format!(
         "the expected records come from {subject}"
     )))

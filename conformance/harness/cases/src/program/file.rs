@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Deserializer};
 use serde_json::{Value, json};
 
-use super::{Action, Call, Each, Group, Overlap, Program, Restart, Round};
+use super::{Action, Call, Each, Group, Kind, Overlap, Program, Restart, Round};
 use crate::case::fault::{FAULT, Fault, RESTART, RestartInput};
 use crate::case::generated::{WRITE, check_write};
 use crate::case::{Case, DETOURS, Step};
@@ -13,16 +13,24 @@ use crate::json::Json;
 
 impl Case {
     #[doc(hidden)]
+    pub fn kind(&self) -> Kind {
+        Kind::of_id(&self.id)
+    }
+
+    #[doc(hidden)]
     pub fn program(&self) -> Program {
+        let kind = self.kind();
         let mut program = Program {
             id: self.id.clone(),
+            kind,
             clauses: self.clauses.clone(),
             needs: self.needs.clone(),
             tables: self.tables.clone(),
             buckets: self.buckets.clone(),
             steps: actions(&self.steps, self.source.list("steps")),
             unspecified: self.unspecified.clone(),
-            takes_detours: self.is_story() || self.source.at(DETOURS) == true,
+            takes_detours: kind.is_fixed() || self.source.at(DETOURS) == true,
+            compares_fields: false,
         };
         program.overlap_as_in(&self.source);
         program

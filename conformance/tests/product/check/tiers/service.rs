@@ -4,7 +4,6 @@ use std::sync::{Arc, LazyLock};
 
 use async_trait::async_trait;
 use lookback_conformance::case::Case;
-use lookback_conformance::case::paths::is_data_case_id;
 use lookback_conformance::corpus::Corpus;
 use lookback_conformance::expectations::standing::Rules;
 use lookback_conformance::expectations::{Expectations, Policy};
@@ -24,7 +23,7 @@ pub const GENERATED_DATA_CASE: &str = "data-backup/restores-numbers";
 pub static CORPUS: LazyLock<Corpus> = LazyLock::new(|| {
     lookback_conformance::corpus::shared()
         .unwrap()
-        .part(|case| !is_data_case_id(&case.id) || case.id == GENERATED_DATA_CASE)
+        .part(|case| !case.kind().is_data_case() || case.id == GENERATED_DATA_CASE)
 });
 
 /// Takes an operation's name and changes the JSON body of its response. A body that gets a `__type` member becomes an error.

@@ -114,7 +114,7 @@ impl<'a> Example<'a> {
         let of_path = self
             .finding
             .recovery_path()
-            .filter(|_| self.case.has_shared_table() || self.case.is_story());
+            .filter(|_| self.case.has_shared_table() || self.case.kind().is_fixed());
         let of_path = of_path.map(|it| it.guarantee_clause());
         (self.finding.clause.as_deref().or(of_path)).unwrap_or(self.case.clause())
     }
@@ -133,7 +133,7 @@ impl<'a> Example<'a> {
 
     /// Less is plainer.
     fn intricacy(&self) -> (bool, usize, &str, Option<usize>) {
-        let is_generated = self.case.has_generated_data() || self.case.is_story();
+        let is_generated = self.case.has_generated_data() || self.case.kind().is_fixed();
         (
             is_generated,
             flattened(&self.case.steps).len(),

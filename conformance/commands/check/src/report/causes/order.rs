@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::most_important;
 use crate::case::dimension::Dimension;
-use crate::case::paths::is_data_case_id;
 use crate::finding::{Finding, Insight, Kind, RecoveryPath};
 use crate::report::JudgedCase;
 use crate::words;
@@ -18,7 +17,7 @@ pub(in crate::report) fn size(case: &JudgedCase) -> impl Ord + '_ {
     (
         case.is_weak(),
         Lead::of(case, &findings),
-        is_data_case_id(&case.id),
+        case.kind().is_data_case(),
         cause_count,
         most_important(&findings).and_then(|it| it.step.index),
         &case.id,

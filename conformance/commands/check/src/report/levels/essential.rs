@@ -12,7 +12,6 @@ use lookback_cases::json::{Json, anywhere};
 use serde_json::Value;
 
 use super::Level;
-use crate::case::paths::is_data_case_id;
 use crate::case::{Case, Need};
 use crate::finding::Finding;
 use crate::report::JudgedCase;
@@ -54,7 +53,7 @@ impl Level {
             Some(run) => (run.verdict, run.reason.clone()),
         };
         let is_weak = run.is_some_and(|run| run.verdict == Verdict::Fail && run.strength.is_weak());
-        let is_data_case = is_data_case_id(&case.id);
+        let is_data_case = case.kind().is_data_case();
         let state_not_reached = reason
             .as_ref()
             .is_some_and(|it| ReasonKind::parse(it).is_state_not_reached());
@@ -77,7 +76,7 @@ impl Level {
     /// `restores`, so are slow cases, and those with a prerequisite such as a simulated clock, a second region or a second account.
     /// `exports` needs no second region either.
     fn is_optional(&self, case: &Case) -> bool {
-        let wait_s_max = match is_data_case_id(&case.id) {
+        let wait_s_max = match case.kind().is_data_case() {
             true => REQUIRED_DATA_CASE_WAIT_S_MAX,
             false => REQUIRED_WAIT_S_MAX,
         };

@@ -8,7 +8,6 @@ use lookback_gate::evidence::{Coverage, EXPECTATIONS, Evidence};
 use super::shows::{Ending, Shows, of_path};
 use super::{column_of, shares};
 use crate::case::Case;
-use crate::case::paths::is_data_case_id;
 use crate::corpus::Corpus;
 use crate::expectations::Standing;
 use crate::finding::{Findings, RecoveryPath, Verdict};
@@ -54,7 +53,7 @@ fn of_case(corpus: &Corpus, case: &Case, run: &JudgedCase, path: RecoveryPath) -
         ),
         // Unlike the cases that exist to judge a path, others may need a state that a correct service never has.
         (verdict, why)
-            if !is_data_case_id(&case.id)
+            if !case.kind().is_data_case()
                 && (verdict == Verdict::Unspecified
                     || ReasonKind::parse(why).is_state_not_reached()) =>
         {

@@ -8,7 +8,6 @@ use lookback_command::counted;
 use lookback_gate::story::{Severity, Story, plain};
 
 use super::case::label;
-use crate::case::paths::is_data_case_id;
 use crate::finding::{Finding, Kind, Tier};
 use crate::report::{JudgedCase, causes};
 
@@ -33,13 +32,13 @@ fn breaks_clause(case: &JudgedCase, finding: &Finding) -> bool {
         _ if finding.blamed.is_live_table() || !case.changes.is_empty() => false,
         _ if let Some(own) = &finding.clause => *own == case.clause,
         _ if finding.shows_wrong_items() => {
-            finding.recovery_path().is_some() || !is_data_case_id(&case.id)
+            finding.recovery_path().is_some() || !case.kind().is_data_case()
         }
         // A case that `explore` has saved may cite the clause of its operation as a whole.
         _ if case.id.starts_with(OWN) => false,
         _ if finding.is_wrong_rejection() => mentions(finding.operation()),
         Some(field) => mentions(field) || mentions(finding.operation()),
-        None => finding.step.is_listed() && !is_data_case_id(&case.id),
+        None => finding.step.is_listed() && !case.kind().is_data_case(),
     };
     is_about_it && !statement.is_empty()
 }

@@ -73,9 +73,8 @@ impl Controls {
         let compares_items = program.steps.iter().any(compares_data);
         let has_bystanders =
             compares_items && BYSTANDER_EVENTS.iter().any(|it| program.has_call(it));
-        let takes_a_path = has_bystanders
-            || (program.takes_detours && !program.is_story())
-            || !RecoveryPath::all_in(program).is_empty();
+        let takes_a_path =
+            has_bystanders || program.is_random() || !RecoveryPath::all_in(program).is_empty();
         let has_transcript = env.journal.does(Added::TRANSCRIPT, takes_a_path);
         let can_read = env.journal.does(Added::CONTROLS, takes_a_path);
         let reads_first = can_read

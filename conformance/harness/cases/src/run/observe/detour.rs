@@ -11,7 +11,6 @@ use super::scratch_model::{Keyed, on_the_model};
 use super::session::Session;
 use super::twins::try_write;
 use crate::case::CallStep;
-use crate::case::paths::is_data_case_id;
 use crate::finding::{Finding, StepKind, Wanted};
 use crate::journal::Stop;
 use crate::json::{Json, body_of};
@@ -73,7 +72,7 @@ pub async fn past_write(session: &mut Session<'_>, step: &Action, stop: Stop) ->
     let has_effect = !call.expects_error();
     match stop {
         Stop::Unsupported(why)
-            if (is_data_case_id(&session.env.program.id) || session.env.program.takes_detours)
+            if (session.env.program.kind.is_data_case() || session.env.program.takes_detours)
                 && !call.observe =>
         {
             if has_effect && write_plainly(session, call).await?.is_none() {
@@ -226,7 +225,7 @@ pub async fn past_rejected_lookup(
     answer: Answer,
 ) -> Result<Answer, Stop> {
     let is_rejected = answer.error() == Some("ValidationException");
-    if !(is_rejected && request.operation == "GetItem" && session.env.program.is_story()) {
+    if !(is_rejected && request.operation == "GetItem" && session.env.program.kind.is_fixed()) {
         return Ok(answer);
     }
     let input = body_of(request);

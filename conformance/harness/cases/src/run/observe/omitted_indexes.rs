@@ -6,7 +6,6 @@
 use lookback_traffic::dataset::{Expected, Index, Scalar, Schema, Write};
 use serde_json::{Value, json};
 
-use crate::case::paths::is_data_case_id;
 use crate::json::Json;
 use crate::judge::agreement::key_names;
 use crate::program::{Action, Program, flattened};
@@ -140,7 +139,7 @@ fn can_run_without(program: &Program, kind: &IndexKind) -> bool {
             // The index may be the reason why a request is invalid.
             || [kind.field, "AttributeDefinitions", "ValidationException"].iter().any(|it| checked.contains(it))
     };
-    (is_data_case_id(&program.id) || program.has_generated_data())
+    (program.kind.is_data_case() || program.has_generated_data())
         && steps.iter().any(compares_table)
         && !steps.iter().any(depends_on_index)
 }

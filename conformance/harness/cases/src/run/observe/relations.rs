@@ -33,7 +33,7 @@ impl<'a> CitedRelations<'a> {
             .filter(counts)
             .collect();
         // A random program cites a clause for each of its steps, and is about none of their responses.
-        let is_program = has_shadow || (program.takes_detours && !program.is_story());
+        let is_program = has_shadow || program.is_random();
         if !clauses.is_empty()
             && (program.unspecified.is_some() || is_program || program.has_generated_data())
         {

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 
 use futures::future::BoxFuture;
 use lookback_client::ledger::created_table_pointer;
+use lookback_protocol::wire::Operation;
 
 use super::faults::job_arn;
 use super::overtime::work_in_progress;
@@ -16,7 +17,6 @@ use super::session::Session;
 use crate::case::Case;
 use crate::corpus::{Corpus, Source};
 use crate::json::{Json, body_of};
-use crate::program::Action;
 use crate::run::{Answer, Options, judge_case};
 use crate::sync::lock;
 use crate::target::Request;
@@ -62,6 +62,24 @@ fn subject(request: &Request) -> Option<String> {
     let input =
         (is_listing || request.operation.starts_with("Describe")).then(|| body_of(request))?;
     Some(SUBJECTS.iter().find_map(|it| input.text(it))?.to_owned())
+}
+
+/// A short case of the catalogue that starts a job of this operation, and waits for its items.
+fn plainest_case(operation: &str) -> Option<Case> {
+    let id = match Operation::from_name(operation)? {
+        Operation::CreateBackup | Operation::RestoreTableFromBackup => "restore/empty-table",
+        Operation::RestoreTableToPointInTime => {
+            "pitr-restore/latest-holds-what-is-older-than-the-enable"
+        }
+        Operation::ExportTableToPointInTime => "export-format/version-of-a-full-export",
+        Operation::ImportTable => "import/nothing-to-import",
+        Operation::CreateTable => "table/items-of-a-creating-table-are-not-found",
+        Operation::UpdateTable => "table/new-index-leaves-out-other-types",
+        Operation::DeleteTable => "survival/restored-table-outlives-its-backup",
+        _ => return None,
+    };
+    let corpus = Corpus::load_selected(&Source::BuiltIn, &|it| it == id).ok()?;
+    corpus.cases.into_iter().find(|it| it.id == id)
 }
 
 impl Session<'_> {
@@ -131,21 +149,7 @@ impl Session<'_> {
     /// Gives the service a comparable job. Only its duration counts.
     fn run_plainest_case<'s>(&'s self, operation: &'s str, limit: Duration) -> BoxFuture<'s, ()> {
         Box::pin(async move {
-            let Ok(corpus) = Corpus::load(&Source::BuiltIn) else {
-                return;
-            };
-            let awaits_job = |case: &&Case| {
-                let program = case.program();
-                let starts = |it: &Action| {
-                    it.call()
-                        .is_some_and(|it| it.call == operation && !it.expects_error())
-                };
-                let has = |holds: &dyn Fn(&Action) -> bool| program.steps.iter().any(holds);
-                let compares = |it: &Action| matches!(it, Action::Items(_) | Action::Export(_));
-                has(&starts) && has(&compares) && !program.has_generated_data()
-            };
-            let cases = corpus.cases.iter().filter(awaits_job);
-            let Some(case) = cases.min_by_key(|it| it.source.to_string().len()) else {
+            let Some(case) = plainest_case(operation) else {
                 return;
             };
             let options = Options {
@@ -154,8 +158,23 @@ impl Session<'_> {
                 keeper: None,
                 ..self.env.options.clone()
             };
-            drop(judge_case(self.env.service, case, 0, &options).await);
+            drop(judge_case(self.env.service, &case, 0, &options).await);
             lock(&options.shared.current_steps).remove(&case.id);
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_operation_that_starts_a_job_has_a_case_that_calls_it() {
+        let operations = Operation::ALL.iter().map(|it| it.name());
+        let starting = operations.filter(|it| starts_job(it));
+        for operation in starting.chain(["CreateTable", "DeleteTable"]) {
+            let case = plainest_case(operation).expect(operation);
+            assert!(case.program().has_call(operation), "{operation}");
+        }
     }
 }

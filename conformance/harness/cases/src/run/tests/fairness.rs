@@ -92,7 +92,7 @@ fn case_by_id(id: &str) -> &'static Case {
 fn selected_cases(keywords: &[&str]) -> Vec<&'static Case> {
     let runs_all_cases = std::env::var("LOOKBACK_FAIRNESS").is_ok_and(|value| value == "all");
     let is_sensitive = |case: &Case| {
-        !case.id.starts_with("data-") && keywords.iter().any(|word| case.id.contains(word))
+        !case.kind().is_data_case() && keywords.iter().any(|word| case.id.contains(word))
     };
     let cases: Vec<_> = CORPUS
         .cases

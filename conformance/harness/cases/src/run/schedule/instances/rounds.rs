@@ -38,7 +38,7 @@ impl Round {
         let is_further = case.dimension().is_some_and(Dimension::is_further);
         let program = case.program();
         match (program.has_generated_data(), program.has_bulk_data()) {
-            _ if case.is_story() && !is_further => Self::Story,
+            _ if case.kind().is_fixed() && !is_further => Self::Story,
             (_, true) => Self::BulkData,
             (true, false) => Self::GeneratedData,
             (false, false) => Self::ListedItems,

@@ -1,0 +1,36 @@
+//! The kinds of program, which some rules of the runner and of the reports tell apart.
+
+/// What a program is for. It follows from the id of its case, so a case has the same kind whenever it is loaded.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Kind {
+    /// Any program outside the catalogue's `data-*` groups: a case that tests one clause, a user's case, or a drawn program.
+    #[default]
+    Scenario,
+    /// Takes data through a recovery path.
+    Data,
+    /// A data case with fixed, literal items. Its file names them in the field `story`.
+    Fixed,
+}
+
+impl Kind {
+    /// The only place that reads a kind from an id. It serves loaded cases, and released reports, which have nothing but ids.
+    pub fn of_id(id: &str) -> Self {
+        if !id.starts_with("data-") {
+            return Self::Scenario;
+        }
+        if id.contains("/story") {
+            Self::Fixed
+        } else {
+            Self::Data
+        }
+    }
+
+    /// Whether the program is one of the catalogue's data cases, with generated or with fixed items.
+    pub fn is_data_case(self) -> bool {
+        matches!(self, Self::Data | Self::Fixed)
+    }
+
+    pub fn is_fixed(self) -> bool {
+        self == Self::Fixed
+    }
+}
