@@ -29,6 +29,8 @@ const YIELD_MS_MAX: u32 = 15;
 const READING_INTERVAL_US: i64 = 100_000;
 /// The pause before retrying a clock that does not respond.
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
+/// How far a movable target clock that only moves on request may lag behind the recorder's.
+pub(crate) const FROZEN_CLOCK_LAG_US_MAX: i64 = 200_000;
 
 /// Advances the target's movable clock during one run.
 pub struct Pacer<'a> {
@@ -79,6 +81,16 @@ impl Pacer<'_> {
         std::future::pending().await
     }
 
+    /// Keeps the recorder's clock from running away from a frozen one while this task is held up. A write would otherwise be
+    /// recorded seconds after the time that the target gives it, and a correct restore would seem to hold a later write.
+    pub(crate) fn limit_lag(&self) {
+        if self.stands_still {
+            self.caller
+                .time
+                .halt_at(self.followed_us + FROZEN_CLOCK_LAG_US_MAX);
+        }
+    }
+
     /// Gives the woken tasks time to run.
     async fn yield_to_tasks(&self) {
         for _ in 0..YIELD_MS_MAX {
@@ -117,6 +129,7 @@ impl Pacer<'_> {
         }
         let duration = Duration::from_micros(u64::try_from(target_step_us).unwrap_or(0));
         caller.target.wait(duration).await.map_err(drop)?;
+        self.limit_lag();
         if step_us > 0 {
             // Records the step, and advances the recorder's clock by it.
             caller.recorder.moved(step_us);
@@ -128,6 +141,7 @@ impl Pacer<'_> {
     async fn resynchronise(&mut self) {
         let _clock_guard = self.caller.time.lock_exclusively().await;
         self.followed_us = self.caller.time.real_us();
+        self.limit_lag();
         self.read_clock().await;
     }
 

@@ -23,14 +23,12 @@ use super::faults::draw::choose_restart_times_us;
 use super::faults::proxy::Proxy;
 use super::faults::restart::Restart;
 use super::lacks::{MOVABLE_CLOCK, MissingCapabilities};
-use super::pacer::{Pacer, stands_still};
+use super::pacer::{FROZEN_CLOCK_LAG_US_MAX, Pacer, stands_still};
 use super::recorder::Recorder;
 use super::time::Time;
 use lookback_client::Target;
 use lookback_launch::started::Instance;
 
-/// How far a movable target clock that only moves on request may lag behind the recorder's.
-const FROZEN_CLOCK_LAG_US_MAX: i64 = 200_000;
 /// How long to wait for unfinished admin operations on a movable clock. It is longer than any restore is allowed to take.
 const DRAIN_US: i64 = 4 * HOUR_US;
 
@@ -202,6 +200,7 @@ pub async fn soak_with(
         draws: Rand64::new(u128::from(plan.seed)),
         followed_us: time.real_us(),
     };
+    pacer.limit_lag();
     let result = tokio::select! {
         result = run.execute() => result,
         never = pacer.run() => match never {},

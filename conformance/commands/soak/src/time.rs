@@ -18,6 +18,8 @@ pub struct Time {
     started: Instant,
     /// The total by which the run has advanced the target's clock.
     moved_us: AtomicI64,
+    /// The most real time that the clock shows.
+    real_us_max: AtomicI64,
     /// Shared by calls in flight, and held exclusively while the clock is advanced.
     advance_lock: RwLock<()>,
     /// Notified on every move and on stop.
@@ -74,6 +76,7 @@ impl Time {
         Self {
             started: Instant::now(),
             moved_us: AtomicI64::new(0),
+            real_us_max: AtomicI64::new(i64::MAX),
             advance_lock: RwLock::new(()),
             changes: watch::Sender::new(()),
             stopped: AtomicBool::new(false),
@@ -85,8 +88,13 @@ impl Time {
 
     /// Microseconds since the run began, including advances of the target's movable clock.
     pub fn now_us(&self) -> i64 {
-        self.real_us()
-            .saturating_add(self.moved_us.load(Ordering::SeqCst))
+        let real_us = self.real_us().min(self.real_us_max.load(Ordering::SeqCst));
+        real_us.saturating_add(self.moved_us.load(Ordering::SeqCst))
+    }
+
+    /// Makes the clock stand still from this [real time](Self::real_us) on, until a later one is set.
+    pub(crate) fn halt_at(&self, real_us: i64) {
+        self.real_us_max.store(real_us, Ordering::SeqCst);
     }
 
     /// Real microseconds since the run began, excluding advances of the target's movable clock.
