@@ -9,7 +9,6 @@
 )]
 
 use std::path::Path;
-use std::sync::Arc;
 
 use libtest_mimic::{Arguments, Failed, Trial};
 use lookback_allocator as _;
@@ -23,28 +22,21 @@ pub fn on_the_model(is_chosen: fn(&Case) -> bool) {
     let arguments = Arguments::from_args();
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../corpus");
     let corpus = Corpus::load(&Source::Folder(folder)).unwrap_or_else(|error| panic!("{error:?}"));
-    // Workers drive timers and spawned tasks, which `Handle::block_on` does not.
-    let runtime = Arc::new(
-        tokio::runtime::Builder::new_multi_thread()
-            .enable_all()
-            .build()
-            .unwrap(),
-    );
     let trials = corpus
         .cases
         .into_iter()
         .enumerate()
         .filter(|(_, case)| is_chosen(case))
         .map(|(case_index, case)| {
-            let handle = runtime.handle().clone();
             Trial::test(case.id.clone(), move || {
-                handle.block_on(assert_case_passes(case_index, &case))
+                assert_case_passes(case_index, &case)
             })
         })
         .collect();
     libtest_mimic::run(&arguments, trials).exit();
 }
 
+#[tokio::main(flavor = "current_thread", start_paused = true)]
 async fn assert_case_passes(case_index: usize, case: &Case) -> Result<(), Failed> {
     let options = Options {
         prefix: "lb-test".to_owned(),

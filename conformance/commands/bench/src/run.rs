@@ -402,7 +402,7 @@ mod tests {
         };
         tokio::spawn(async move { while listener.accept().await.is_ok() {} });
         let mut participants = [Participant::new(service, "test")];
-        let deadline = Instant::now() + Duration::from_secs(60);
+        let deadline = Instant::now() + Duration::from_secs(600);
         fill(&mut participants, deadline, &mut |_| {}).await;
         let cells = measure_interleaved(&mut participants, Kind::Rewind, SIZES[0], deadline).await;
         let failure = cells[0].failure.as_deref().unwrap();

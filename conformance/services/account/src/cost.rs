@@ -388,7 +388,7 @@ mod tests {
     use lookback_cases::run::{Options, Verdict, run_case};
     use lookback_cases::target::model::Model;
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn loops_item_sizes_and_provisioned_hours_are_counted() {
         let text = r#"{"title": "t", "clauses": ["ITEM-001"],
             "tables": {"t": {"with": {"BillingMode": "PROVISIONED", "ProvisionedThroughput": {"ReadCapacityUnits": 100, "WriteCapacityUnits": 1000}}}},

@@ -241,6 +241,7 @@ mod tests {
     use tokio::net::TcpListener;
 
     use super::*;
+    use crate::limits::HANG_LIMIT;
 
     #[tokio::test]
     async fn an_endless_body_is_rejected_for_its_size() {
@@ -256,7 +257,9 @@ mod tests {
             let piece = vec![b' '; 1 << 20];
             while connection.write_all(&piece).await.is_ok() {}
         });
-        let error = HttpClient::default().send(&url, None).await.unwrap_err();
+        let http = HttpClient::default();
+        http.pool.lock().unwrap().transport = Arc::new(Transport::new(HANG_LIMIT));
+        let error = http.send(&url, None).await.unwrap_err();
         assert!(error.to_string().contains("limit of 64 MiB"), "{error}");
     }
 
@@ -278,14 +281,19 @@ mod tests {
             }
         });
         let http = HttpClient::default();
-        // Each leaves an idle connection.
-        let (one, other) = tokio::join!(http.send(&url, None), http.send(&url, None));
-        assert!(one.is_ok() && other.is_ok());
-        let mut answered = Vec::new();
-        for _ in 0..5 {
-            answered.push(http.send(&url, None).await.is_ok());
+        // Two requests leave two idle connections. A request meets one unless it comes so late that the client has closed them.
+        let meeting = async {
+            loop {
+                let (one, other) = tokio::join!(http.send(&url, None), http.send(&url, None));
+                if one.is_err() || other.is_err() || http.send(&url, None).await.is_err() {
+                    break;
+                }
+            }
+        };
+        tokio::time::timeout(HANG_LIMIT, meeting).await.unwrap();
+        for _ in 0..4 {
+            http.send(&url, None).await.unwrap();
         }
-        assert_eq!(answered, [false, true, true, true, true]);
         server.abort();
     }
 }

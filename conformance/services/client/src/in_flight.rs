@@ -63,7 +63,7 @@ pub(crate) async fn response_of<T>(
 mod tests {
     use super::*;
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn the_wait_ends_at_its_limit_or_with_the_last_request() {
         let in_flight = InFlight::default();
         let guard = in_flight.enter();

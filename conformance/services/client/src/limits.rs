@@ -10,3 +10,6 @@ pub const BODY_BYTES_MAX: usize = 64 << 20;
 pub(crate) const UPLOAD_BYTES_PER_S_MIN: u64 = 50_000;
 pub(crate) const LISTING_PAGES_MAX: usize = 10_000;
 pub(crate) const LISTING_ENTRIES_MAX: usize = 2_000_000;
+/// Ends a test's wait that would last for ever.
+#[cfg(test)]
+pub(crate) const HANG_LIMIT: std::time::Duration = std::time::Duration::from_secs(600);

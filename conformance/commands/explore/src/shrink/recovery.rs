@@ -1,10 +1,11 @@
 //! Shrinks a finding on the explored service.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use lookback_cases::program::Program;
 use lookback_cases::run::CaseResult;
 use lookback_reproduce::Limits;
+use tokio::time::Instant;
 
 use crate::judge::recovery::Finding;
 use crate::run::Explorer;

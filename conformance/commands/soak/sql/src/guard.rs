@@ -100,7 +100,7 @@ mod tests {
         // Simulates the death of this process.
         drop(guard.0.stdin.take());
         let begun = Instant::now();
-        while run.exists() && begun.elapsed() < Duration::from_secs(20) {
+        while run.exists() && begun.elapsed() < Duration::from_secs(600) {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
         assert!(!run.exists());

@@ -48,7 +48,7 @@ async fn replay(recording: &str, text: &str) -> Replay {
         .unwrap()
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_wait_for_the_recovery_window_replays_after_another_wait() {
     let waits = r#"{"call": "UpdateContinuousBackups",
         "in": {"TableName": "${t}", "PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": true}}},
@@ -58,7 +58,7 @@ async fn a_wait_for_the_recovery_window_replays_after_another_wait() {
     assert_eq!(result.runs[0].verdict, Verdict::Pass, "{}", result.text);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_replay_judges_the_answers_and_not_the_recorded_verdict() {
     let recording = record().await;
     assert_eq!(
@@ -88,7 +88,7 @@ async fn a_replay_judges_the_answers_and_not_the_recorded_verdict() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_case_that_diverges_from_the_recording_is_indeterminate() {
     let recording = record().await;
     // A changed request, a changed wait, a removed wait, and a truncated recording.

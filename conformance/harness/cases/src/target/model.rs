@@ -1,7 +1,7 @@
 //! The reference model as an in-process target. It uses no sockets and a simulated clock, and responds alike in every run.
 
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures::future::{BoxFuture, ready};
 use lookback_client::fault::Shutdown;
@@ -9,6 +9,7 @@ use lookback_reference::{
     Buckets as BucketMode, Caller as ModelCaller, Choices, Service, Settings,
 };
 use tokio::runtime::Handle;
+use tokio::time::Instant;
 
 use super::buckets::{Buckets, LocalBuckets};
 use super::{Description, Identities, RawAnswer, Request, Target, Unreachable};

@@ -51,7 +51,11 @@ impl Clock {
         Self::with_system_time(kind, start_us, machine_us)
     }
 
-    fn with_system_time(kind: ClockKind, start_us: Option<i64>, machine_us: fn() -> i64) -> Self {
+    pub(super) fn with_system_time(
+        kind: ClockKind,
+        start_us: Option<i64>,
+        machine_us: fn() -> i64,
+    ) -> Self {
         let machine_now_us = machine_us();
         let latest_us = start_us.unwrap_or(machine_now_us).clamp(0, END_US);
         Self {

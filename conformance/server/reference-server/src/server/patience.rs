@@ -276,6 +276,20 @@ mod tests {
     }
 
     #[test]
+    fn a_rehearsal_takes_a_few_calls_for_a_log_line_and_ten_for_a_loop() {
+        let poll = Call {
+            request: Some(1),
+            is_read: true,
+            is_long_pending: true,
+        };
+        let (patience, now) = (Patience::new(true), Instant::now());
+        let mut state = patience.state();
+        let first_jump = (1..=20).find(|_| state.jump_us_max(poll, now) == JUMP_US_MAX);
+        assert_eq!(first_jump, Some(10));
+        assert!(state.has_skipped_a_wait && !state.is_cut_short);
+    }
+
+    #[test]
     fn a_slow_client_is_spared_the_rest_of_a_wait_after_a_fixed_number_of_polls() {
         for poll_s in [1, 5] {
             let (mut state, start) = (State::default(), Instant::now());

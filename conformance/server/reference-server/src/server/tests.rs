@@ -22,11 +22,15 @@ mod routes;
 mod s3;
 mod s3_settings;
 
+use std::time::Duration;
+
 use super::{Config, Running, Server};
 use crate::server::clock::ClockKind;
 
 /// The start time of the test clock: 2025-11-20 12:00:00.25 UTC.
 const START_US: i64 = 1_763_640_000_250_000;
+/// Ends a wait that would last for ever. No machine is so slow that it matters otherwise.
+const HANG_LIMIT: Duration = Duration::from_secs(600);
 
 /// Starts a server with the test double as its backend.
 async fn start(clock: ClockKind) -> Running {

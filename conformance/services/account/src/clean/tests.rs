@@ -76,7 +76,7 @@ fn new_run_prefix_and_filter() -> (String, ResourceFilter) {
     (prefix, filter)
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn cleanup_waits_for_a_restore_and_then_deletes_its_backup() {
     let (model, (prefix, filter)) = (model(), new_run_prefix_and_filter());
     let source = format!("{prefix}-0-music");
@@ -113,7 +113,7 @@ async fn cleanup_waits_for_a_restore_and_then_deletes_its_backup() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn cleanup_disables_deletion_protection_before_deleting() {
     let (model, (prefix, filter)) = (model(), new_run_prefix_and_filter());
     let mut body = create_table_request(&format!("{prefix}-0-music"));
@@ -130,7 +130,7 @@ async fn cleanup_disables_deletion_protection_before_deleting() {
     assert!(table_names(&model).await.is_empty());
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn resources_that_do_not_belong_to_the_run_are_kept() {
     let (model, (prefix, filter)) = (model(), new_run_prefix_and_filter());
     for name in ["music", "lb-production", "lb-mlz5s0ao-1-music"] {
@@ -148,7 +148,7 @@ async fn resources_that_do_not_belong_to_the_run_are_kept() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_second_region_is_cleaned_too() {
     let (model, (prefix, filter)) = (model(), new_run_prefix_and_filter());
     let name = format!("{prefix}-0-elsewhere");
@@ -173,7 +173,7 @@ async fn the_second_region_is_cleaned_too() {
     assert_eq!(listed.at("/TableNames"), Some(&json!([])));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn system_backups_are_counted_and_stay() {
     let (model, (prefix, filter)) = (model(), new_run_prefix_and_filter());
     let name = format!("{prefix}-0-music");
@@ -198,7 +198,7 @@ async fn system_backups_are_counted_and_stay() {
     assert_eq!(backup_count(&model).await, 1);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn cleanup_reads_every_page_of_the_listings() {
     let (model, (prefix, filter)) = (model(), new_run_prefix_and_filter());
     for number in 0..230 {
@@ -225,7 +225,7 @@ async fn cleanup_reads_every_page_of_the_listings() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn recent_resources_are_counted_and_kept() {
     let (model, (prefix, _)) = (model(), new_run_prefix_and_filter());
     create_active_table(&model, create_table_request(&format!("{prefix}-0-music"))).await;
@@ -240,7 +240,7 @@ async fn recent_resources_are_counted_and_kept() {
     assert_eq!(table_names(&model).await.len(), 1);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn resources_remaining_at_the_timeout_are_reported() {
     let (model, (prefix, filter)) = (model(), new_run_prefix_and_filter());
     let source = format!("{prefix}-0-music");
@@ -263,7 +263,7 @@ async fn resources_remaining_at_the_timeout_are_reported() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn only_the_buckets_of_the_run_are_emptied_and_deleted() {
     let (model, (prefix, filter)) = (model(), new_run_prefix_and_filter());
     let buckets = model.buckets().unwrap();

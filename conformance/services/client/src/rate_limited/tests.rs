@@ -1,11 +1,13 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures::future::BoxFuture;
 use serde_json::json;
+use tokio::time::Instant;
 
 use super::{RateLimitedTarget, authorization_problem, is_rate_exceeded};
+use crate::scripted::{Scripted, error};
 use crate::target::{Description, Identities, RawAnswer, Request, Target, Unreachable};
 
 /// Throttles the first calls, then responds after a while.
@@ -70,7 +72,7 @@ impl Target for SlowTarget {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_throttled_call_is_tried_again_after_a_pause() {
     let slow = slow_target(2, 0);
     let target = RateLimitedTarget::new(slow.clone());
@@ -98,7 +100,7 @@ async fn a_call_completes_after_its_caller_is_cancelled() {
     assert_eq!(slow.finished_calls.load(Ordering::SeqCst), 1);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn calls_are_delayed_to_stay_within_the_rate_limit() {
     let slow = slow_target(0, 0);
     let target = RateLimitedTarget::new(slow.clone());
@@ -108,6 +110,23 @@ async fn calls_are_delayed_to_stay_within_the_rate_limit() {
     assert!(calls.iter().all(Result::is_ok));
     // Two at once, then one each 200 ms.
     assert!(started.elapsed() >= Duration::from_millis(790));
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_call_is_sent_once_the_credentials_have_expired() {
+    let service = Arc::new(Scripted::new(|_, _| {
+        error(400, "ExpiredTokenException", "")
+    }));
+    let target = RateLimitedTarget::new(service.clone());
+    for operation in ["ListTables", "PutItem", "DeleteTable"] {
+        assert!(
+            target
+                .call(&Request::of(operation, &json!({})))
+                .await
+                .is_err()
+        );
+    }
+    assert_eq!(service.operations(), ["ListTables"]);
 }
 
 fn error_response(error: &str, message: &str) -> RawAnswer {

@@ -133,6 +133,7 @@ mod tests {
     use tokio::net::TcpListener;
 
     use super::*;
+    use crate::limits::HANG_LIMIT;
 
     /// Sends a GET to a server that writes these bytes and then stalls.
     async fn get(response_bytes: &'static [u8], stall_max: Duration) -> Result<Vec<u8>, HttpError> {
@@ -162,9 +163,7 @@ mod tests {
             vec![0; BODY_BYTES_MAX + 1],
         ]
         .concat();
-        let error = get(response_bytes.leak(), Duration::from_secs(60))
-            .await
-            .unwrap_err();
+        let error = get(response_bytes.leak(), HANG_LIMIT).await.unwrap_err();
         assert_eq!(error.kind(), HttpErrorKind::Decode, "{error:?}");
     }
 
@@ -181,6 +180,6 @@ mod tests {
             );
         }
         let whole = b"HTTP/1.1 200 OK\r\ncontent-length: 4\r\n\r\nabcd";
-        assert_eq!(get(whole, Duration::from_secs(60)).await.unwrap(), b"abcd");
+        assert_eq!(get(whole, HANG_LIMIT).await.unwrap(), b"abcd");
     }
 }

@@ -1,9 +1,10 @@
 //! What a case runs in and cannot change: its target with the clock, and the options of the run.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use lookback_client::wait::Wait;
 use lookback_launch::started::Instance;
+use tokio::time::Instant;
 
 use super::service_clock::clock_ahead_s;
 use crate::journal::{Fact, Stop};

@@ -32,7 +32,7 @@ fn overwrite(key: &str, text: &str) -> Value {
     json!({ "put": key, "bucket": "${files}", "text": text })
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_unreadable_export_does_not_prove_that_an_item_is_absent() {
     for (damage, got) in [
         (overwrite("${data_key}", "not gzip"), "cannot be parsed"),
@@ -47,7 +47,7 @@ async fn an_unreadable_export_does_not_prove_that_an_item_is_absent() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_readable_or_explicitly_empty_export_proves_it() {
     let empty_manifest = overwrite("${folder}manifest-files.json", "\n");
     for damage in [&[][..], &[empty_manifest]] {

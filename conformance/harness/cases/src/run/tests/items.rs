@@ -129,7 +129,7 @@ fn a_changed_export_record_names_its_image_and_still_matches_known_failures() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_empty_cursor_ends_a_read() {
     let pages = r#"[{"pages": "Scan", "collect": "/Items", "cursor": "/LastEvaluatedKey", "as_input": "ExclusiveStartKey"}]"#;
     for steps in [r#"[{"items": "t", "are": []}]"#, pages] {

@@ -11,7 +11,7 @@ use crate::run::steps::suspend::{TableState, table_state};
 use crate::run::{RerunPolicy, run_many};
 use crate::target::Caller;
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_server_error_fails_only_if_it_repeats() {
     let case = case("", LIST_TABLES_STEPS);
     let scripted: Arc<dyn Target> =
@@ -24,7 +24,7 @@ async fn a_server_error_fails_only_if_it_repeats() {
     assert_eq!(runs[0].verdict, Verdict::Fail);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_further_attempt_never_hides_wrong_items() {
     let steps = r#"[
         {"call": "Scan", "expect": {"body": {"Count": 1}}},
@@ -64,7 +64,7 @@ impl lookback_client::wrapper::Wrapper for Rendezvous {
 
 lookback_client::target_from_wrapper!(Rendezvous);
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn long_waits_overlap_even_with_a_concurrency_of_one() {
     let mut scripted = ScriptedTarget::new([ok()]);
     scripted.description.movable_clock = false;
@@ -111,7 +111,7 @@ async fn run_after_unexpected_error(next_answer: ScriptedAnswer) -> CaseRun {
     runs.unwrap().remove(0)
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_unexpected_verdict_causes_a_rerun() {
     let run = run_after_unexpected_error(ok()).await;
     assert_eq!(run.verdict, Verdict::Pass);
@@ -120,7 +120,7 @@ async fn an_unexpected_verdict_causes_a_rerun() {
     assert_eq!(run.verdict, Verdict::Fail);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_throttle_or_a_server_error_does_not_mean_that_a_table_is_absent() {
     let exists = TableState::Exists {
         arn: Some("a".to_owned()),
@@ -142,7 +142,7 @@ async fn a_throttle_or_a_server_error_does_not_mean_that_a_table_is_absent() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_case_that_has_waited_overtakes_unstarted_ones() {
     let slots = Slots::new(1);
     let resumed = slots.acquire_new().await;
@@ -163,7 +163,7 @@ async fn a_case_that_has_waited_overtakes_unstarted_ones() {
     assert!(poll!(&mut resuming).is_ready());
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_lent_slot_admits_a_case_that_has_finished_waiting_but_no_new_case() {
     let slots = Slots::new(1);
     let resumed = slots.acquire_new().await;
@@ -179,7 +179,7 @@ async fn a_lent_slot_admits_a_case_that_has_finished_waiting_but_no_new_case() {
     assert!(poll!(&mut next).is_ready());
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_concurrency_quota_of_aws_never_fails_a_case() {
     let quota_error = || {
         Ok((
@@ -199,7 +199,7 @@ async fn a_concurrency_quota_of_aws_never_fails_a_case() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn cases_that_may_be_idle_longest_start_first() {
     let mut scripted = ScriptedTarget::new([ok()]);
     scripted.description.movable_clock = false;
@@ -223,7 +223,7 @@ async fn cases_that_may_be_idle_longest_start_first() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn no_case_moves_a_shared_clock_while_another_waits_in_real_time() {
     let mut scripted = ScriptedTarget::new([ok()]);
     scripted.description.url = Some("http://127.0.0.1:1".to_owned());

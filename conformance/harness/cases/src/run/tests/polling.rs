@@ -2,7 +2,7 @@
 
 use super::*;
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_call_is_polled_until_its_expectation_holds() {
     let steps = r#"[{"call": "ListTables", "until": {"body": {"n": 3}}, "within_s": 100, "bind": {"n": "/n"}}]"#;
     let scripted = ScriptedTarget::new([
@@ -16,7 +16,7 @@ async fn a_call_is_polled_until_its_expectation_holds() {
     assert_eq!(*scripted.waited_s.lock().unwrap(), 0.25 + 0.375);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_poll_fails_if_an_intermediate_answer_violates_its_invariant() {
     let steps =
         r#"[{"call": "ListTables", "until": {"body": {"n": 3}}, "always": {"body": {"n": 1}}}]"#;
@@ -28,7 +28,7 @@ async fn a_poll_fails_if_an_intermediate_answer_violates_its_invariant() {
     assert_eq!(run_steps(&scripted, steps).await.verdict, Verdict::Fail);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_poll_ends_when_its_time_is_up() {
     let steps =
         r#"[{"call": "ListTables", "until": {"body": {"n": 3}}, "within_s": 10, "every_s": 1}]"#;
@@ -37,7 +37,7 @@ async fn a_poll_ends_when_its_time_is_up() {
     assert_eq!(scripted.operations().len(), 11);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_poll_shortened_by_the_run_limit_is_indeterminate() {
     let mut scripted = ScriptedTarget::new([ok()]);
     scripted.description.movable_clock = false;
@@ -58,7 +58,7 @@ async fn a_poll_shortened_by_the_run_limit_is_indeterminate() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_precondition_poll_that_times_out_is_unsupported_even_under_a_shorter_run_limit() {
     let mut scripted = ScriptedTarget::new([ok()]);
     scripted.description.movable_clock = false;
@@ -73,7 +73,7 @@ async fn a_precondition_poll_that_times_out_is_unsupported_even_under_a_shorter_
     assert_eq!(run.verdict, Verdict::Unsupported);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_long_wait_needs_a_movable_clock() {
     let steps = r#"[{"wait_s": 61}, {"each": {"n": [1, 2]}, "do": [{"wait_s": 20}]}, {"call": "ListTables"}]"#;
     let mut scripted = ScriptedTarget::new([ok()]);
@@ -87,7 +87,7 @@ async fn a_long_wait_needs_a_movable_clock() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_table_is_polled_until_it_is_gone() {
     let steps = r#"[{"table": "${case}-t", "becomes": "GONE"}]"#;
     let scripted = ScriptedTarget::new([
@@ -97,7 +97,7 @@ async fn a_table_is_polled_until_it_is_gone() {
     assert_eq!(run_steps(&scripted, steps).await.verdict, Verdict::Pass);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_slow_table_is_waited_for_and_only_one_that_never_gets_ready_fails() {
     let status = |status: &str| Ok((200, json!({ "Table": { "TableStatus": status } })));
     let steps = r#"[{"table": "t", "becomes": "ACTIVE", "within_s": 300}]"#;

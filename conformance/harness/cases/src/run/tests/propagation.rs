@@ -5,7 +5,7 @@ use super::*;
 const ENABLE_AND_RESTORE: &str =
     r#"[{"call": "UpdateContinuousBackups"}, {"call": "RestoreTableToPointInTime"}]"#;
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_restore_may_be_refused_at_first_when_recovery_was_just_enabled() {
     let refused = || error(400, "InvalidRestoreTimeException");
     let scripted = ScriptedTarget::new([ok(), refused(), refused(), ok()]);
@@ -13,7 +13,7 @@ async fn a_restore_may_be_refused_at_first_when_recovery_was_just_enabled() {
     assert_eq!(run.verdict, Verdict::Pass);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_observed_call_is_repeated_while_backups_are_being_enabled() {
     let steps =
         r#"[{"call": "UpdateContinuousBackups", "observe": true}, {"call": "DescribeTable"}]"#;
@@ -23,7 +23,7 @@ async fn an_observed_call_is_repeated_while_backups_are_being_enabled() {
     assert_eq!(scripted.operations().len(), 4);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_restore_that_is_always_refused_fails() {
     let scripted =
         ScriptedTarget::new([ok(), error(400, "PointInTimeRecoveryUnavailableException")]);
@@ -33,7 +33,7 @@ async fn a_restore_that_is_always_refused_fails() {
     assert!((89.0..=91.0).contains(&waited_s), "{waited_s} s");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_tag_change_is_retried_while_the_previous_one_is_in_progress() {
     let steps = r#"[{"call": "TagResource"}, {"call": "UntagResource"}]"#;
     let busy = || error(400, "LimitExceededException");
@@ -43,7 +43,7 @@ async fn a_tag_change_is_retried_while_the_previous_one_is_in_progress() {
     assert_eq!(run_steps(&scripted, steps).await.verdict, Verdict::Fail);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_error_without_a_preceding_change_is_not_retried() {
     let steps = r#"[{"call": "RestoreTableToPointInTime"}]"#;
     let scripted = ScriptedTarget::new([error(400, "InvalidRestoreTimeException"), ok()]);
@@ -51,7 +51,7 @@ async fn an_error_without_a_preceding_change_is_not_retried() {
     assert_eq!(scripted.operations().len(), 1);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_listing_may_lack_a_new_backup_for_a_moment() {
     let listing = |names: Value| Ok((200, json!({ "BackupSummaries": names })));
     for list in [

@@ -2,7 +2,7 @@
 
 use super::*;
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_observe_only_step_records_its_answer_and_binds_missing_values_to_null() {
     let steps = r#"[{"call": "ListTables", "observe": true, "bind": {"x": "/x"}},
                     {"call": "ListTables", "in": {"ExclusiveStartTableName": "${x}"}, "observe": true}]"#;
@@ -19,7 +19,7 @@ async fn an_observe_only_step_records_its_answer_and_binds_missing_values_to_nul
     assert_eq!(body, json!({ "ExclusiveStartTableName": null }));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_answer_without_the_value_to_bind_fails_the_case() {
     let steps = r#"[{"call": "ListTables", "bind": {"x": "/a/x"}}]"#;
     let run = run_steps(&ScriptedTarget::new([ok()]), steps).await;
@@ -29,7 +29,7 @@ async fn an_answer_without_the_value_to_bind_fails_the_case() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_raw_request_overrides_body_headers_method_and_path() {
     let steps = r#"[{"call": "ListTables", "as": "other_account",
         "raw": {"body": "no json ${case}", "headers": {"Content-Type": null, "x-amz-target": "T"}, "method": "GET", "path": "/p"}}]"#;
@@ -48,7 +48,7 @@ async fn a_raw_request_overrides_body_headers_method_and_path() {
     assert_eq!(request.caller, crate::target::Caller::OtherAccount);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_pages_step_follows_the_cursor_and_checks_the_concatenated_pages() {
     let steps = r#"[{"pages": "ListBackups", "in": {"Limit": 1}, "collect": "/S", "cursor": "/C", "as_input": "E",
                      "expect": {"body": {"$length": 2}}, "bind": {"second": "/1/a"}}]"#;
@@ -61,7 +61,7 @@ async fn a_pages_step_follows_the_cursor_and_checks_the_concatenated_pages() {
     assert_eq!(body, json!({ "Limit": 1, "E": "c" }));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_each_step_iterates_its_lists_in_lockstep() {
     let steps = r#"[{"each": {"n": [1, 2], "e": ["A", "B"]}, "do": [
                      {"call": "ListTables", "in": {"Limit": "${n}"}, "expect": {"error": "${e}"}}]}]"#;
@@ -74,7 +74,7 @@ async fn an_each_step_iterates_its_lists_in_lockstep() {
     assert_eq!(failure.step, r#"steps/0/do[e="B", n=2]/0 ListTables"#);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn let_variables_may_refer_to_each_other_and_to_the_clock() {
     let steps = r#"[{"let": {"a": {"$add": ["${b}", 1]}, "b": {"$add": ["${now}", 0]}}},
                     {"call": "ListTables", "in": {"a": "${a}"}}]"#;
@@ -84,7 +84,7 @@ async fn let_variables_may_refer_to_each_other_and_to_the_clock() {
     assert_eq!(body, json!({ "a": 1_700_000_001.123 }));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn items_are_read_to_the_last_page() {
     let steps = r#"[{"items": "${case}-t", "are": [{"pk": {"S": "a"}}, {"pk": {"S": "b"}}]}]"#;
     let scripted = ScriptedTarget::new([
@@ -99,7 +99,7 @@ async fn items_are_read_to_the_last_page() {
     assert_eq!(body["ConsistentRead"], json!(true));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_listing_that_differs_still_gives_its_cursor() {
     let page = json!({ "BackupSummaries": [{}], "LastEvaluatedBackupArn": "a" });
     let scripted = ScriptedTarget::new([Ok((200, page))]);

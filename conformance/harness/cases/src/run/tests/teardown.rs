@@ -2,7 +2,7 @@
 
 use super::*;
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn created_resources_are_deleted_and_leftovers_are_reported() {
     let steps = r#"[{"call": "CreateTable", "in": {"TableName": "${case}-t"}},
                     {"call": "CreateBackup", "in": {"TableName": "${case}-t"}},
@@ -23,7 +23,7 @@ async fn created_resources_are_deleted_and_leftovers_are_reported() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_started_service_has_no_leftovers_and_is_not_waited_for() {
     let steps = r#"[{"call": "CreateTable", "in": {"TableName": "${case}-t"}}]"#;
     let mut scripted = ScriptedTarget::new([ok(), error(400, "ResourceInUseException")]);
@@ -37,7 +37,7 @@ async fn a_started_service_has_no_leftovers_and_is_not_waited_for() {
     assert_eq!(*scripted.waited_s.lock().unwrap(), 0.0);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn clean_up_continues_after_a_reconnection() {
     let steps = r#"[{"call": "CreateTable", "in": {"TableName": "${case}-t"}}]"#;
     let broken = || Err(Unreachable::Broken("closed".to_owned()));
@@ -51,7 +51,7 @@ async fn clean_up_continues_after_a_reconnection() {
     assert_eq!(run.leftovers, ["table lb-r-7-t: cannot connect: refused"]);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn clean_up_waits_only_once_for_an_unreachable_target() {
     let steps = r#"[{"call": "CreateTable", "in": {"TableName": "${case}-a"}},
         {"call": "CreateTable", "in": {"TableName": "${case}-b"}}]"#;
@@ -63,7 +63,7 @@ async fn clean_up_waits_only_once_for_an_unreachable_target() {
     assert_eq!(scripted.requests.lock().unwrap().len(), 2 + 6);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_table_without_the_prefix_is_deleted_only_if_an_answer_said_that_the_case_created_it() {
     let lost = || Err(Unreachable::Broken("closed".to_owned()));
     let in_use = || error(400, "TableInUseException");

@@ -2,13 +2,13 @@
 
 use super::*;
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn success_is_a_pass() {
     let run = list_tables([ok()]).await;
     assert_eq!(run.verdict, Verdict::Pass);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_rejection_fails_and_shows_the_answer() {
     let run = list_tables([error(400, "ValidationException")]).await;
     assert_eq!(run.verdict, Verdict::Fail);
@@ -17,7 +17,7 @@ async fn a_rejection_fails_and_shows_the_answer() {
     assert!(failure.answer.unwrap().contains("ValidationException"));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_unknown_operation_is_unsupported() {
     for answer in [
         error(400, "UnknownOperationException"),
@@ -29,27 +29,27 @@ async fn an_unknown_operation_is_unsupported() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_unknown_operation_passes_where_it_is_expected() {
     let steps = r#"[{"call": "ListTables", "expect": {"error": "UnknownOperationException"}}]"#;
     let scripted = ScriptedTarget::new([error(400, "UnknownOperationException")]);
     assert_eq!(run_steps(&scripted, steps).await.verdict, Verdict::Pass);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn unknown_operation_error_fails_if_the_case_overrides_the_target_header() {
     let steps = r#"[{"call": "ListTables", "raw": {"target": "Nonsense"}, "expect": {"error": "OtherException"}}]"#;
     let scripted = ScriptedTarget::new([error(400, "UnknownOperationException")]);
     assert_eq!(run_steps(&scripted, steps).await.verdict, Verdict::Fail);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_persistent_http_500_fails_the_case() {
     let run = list_tables([error(500, "InternalServerError")]).await;
     assert_eq!(run.verdict, Verdict::Fail);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_throttled_request_is_retried_and_never_fails_the_case() {
     let scripted = ScriptedTarget::new([error(400, "ThrottlingException"), ok()]);
     let run = run_steps(&scripted, LIST_TABLES_STEPS).await;
@@ -59,7 +59,7 @@ async fn a_throttled_request_is_retried_and_never_fails_the_case() {
     assert_eq!(run.verdict, Verdict::Indeterminate);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_lost_connection_neither_ends_nor_fails_a_case() {
     let lost = || Err(Unreachable::Broken("reset".to_owned()));
     let write = r#"[{"call": "PutItem", "in": {"TableName": "${case}-t"}}]"#;
@@ -86,7 +86,7 @@ async fn a_lost_connection_neither_ends_nor_fails_a_case() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_time_out_is_indeterminate() {
     let run = list_tables([Err(Unreachable::Timeout(30))]).await;
     assert_eq!(run.verdict, Verdict::Indeterminate);
@@ -96,7 +96,7 @@ async fn a_time_out_is_indeterminate() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_unreachable_target_is_given_up_after_six_tries() {
     let scripted = ScriptedTarget::new([Err(Unreachable::Refused("refused".to_owned()))]);
     assert!(
@@ -107,7 +107,7 @@ async fn an_unreachable_target_is_given_up_after_six_tries() {
     assert_eq!(scripted.operations().len(), 6);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_case_with_an_unmet_prerequisite_is_unsupported() {
     let mut scripted = ScriptedTarget::new([ok()]);
     scripted.description.lacks = [Need::TwoAccounts].into();
@@ -121,7 +121,7 @@ async fn a_case_with_an_unmet_prerequisite_is_unsupported() {
     assert!(scripted.operations().is_empty());
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_case_whose_right_answer_is_unknown_records_the_answer_and_never_fails() {
     let scripted = ScriptedTarget::new([error(400, "ValidationException")]);
     let run = try_run(
@@ -134,7 +134,7 @@ async fn a_case_whose_right_answer_is_unknown_records_the_answer_and_never_fails
     assert!(run.reason.unwrap().contains("ValidationException"));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_failure_to_create_the_tables_of_a_case_is_labelled_as_preparation() {
     let run = try_run(
         &ScriptedTarget::new([error(400, "ValidationException")]),
@@ -149,7 +149,7 @@ async fn a_failure_to_create_the_tables_of_a_case_is_labelled_as_preparation() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_interrupted_run_stops_at_the_next_step() {
     let scripted = ScriptedTarget::new([ok()]);
     let options = Options::new();

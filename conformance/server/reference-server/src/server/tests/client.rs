@@ -1,10 +1,11 @@
 //! A raw HTTP client, which can also send malformed requests.
 
 use std::net::SocketAddr;
-use std::time::Duration;
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
+
+use super::HANG_LIMIT;
 
 /// An unprocessed HTTP response.
 #[derive(Debug)]
@@ -96,14 +97,14 @@ impl Client {
             raw.body = self.unparsed.drain(..length).collect();
             Some(raw)
         };
-        tokio::time::timeout(Duration::from_secs(120), read)
+        tokio::time::timeout(HANG_LIMIT, read)
             .await
             .expect("the server answers")
     }
 
-    /// Whether the server has closed its side, within a minute.
+    /// Whether the server closes its side.
     pub async fn is_closed(&mut self) -> bool {
-        tokio::time::timeout(Duration::from_secs(60), async {
+        tokio::time::timeout(HANG_LIMIT, async {
             while self.read_more().await.is_some() {}
         })
         .await

@@ -13,9 +13,6 @@ use crate::server::backend::Backend;
 /// How long the work that `Begin` starts stays pending, in microseconds.
 pub const PENDING_US: i64 = 50_000;
 
-/// The longest time for which `Slow` blocks.
-const GATE_TIMEOUT: Duration = Duration::from_secs(60);
-
 /// Blocks `Slow` operations until it is opened. Holds the number of started operations and whether the gate is open.
 #[derive(Clone, Default)]
 pub struct Gate(Arc<(AtomicU32, AtomicBool)>);
@@ -43,7 +40,7 @@ impl Gate {
         self.0.0.fetch_add(1, Ordering::SeqCst);
         let started_at = Instant::now();
         while !self.0.1.load(Ordering::SeqCst) {
-            if started_at.elapsed() > GATE_TIMEOUT {
+            if started_at.elapsed() > super::HANG_LIMIT {
                 return false;
             }
             std::thread::sleep(Duration::from_millis(1));

@@ -112,7 +112,7 @@ impl Fixture {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_restore_delays_only_requests_that_name_its_table() {
     for table_name_json in [
         "copy",
@@ -133,7 +133,7 @@ async fn a_restore_delays_only_requests_that_name_its_table() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_first_read_of_a_new_index_lets_other_requests_run() {
     let server = Fixture::new().await;
     let table = table_definition("large");
@@ -155,7 +155,7 @@ async fn the_first_read_of_a_new_index_lets_other_requests_run() {
     assert_eq!(scan.await["Count"], ITEM_COUNT);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_import_delays_only_requests_that_can_observe_it() {
     let server = Fixture::new().await;
     let permit = server.store.get("files", "source", None).await.unwrap();
@@ -182,7 +182,7 @@ async fn an_import_delays_only_requests_that_can_observe_it() {
     assert_eq!(scan["Count"], ITEM_COUNT);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_export_delays_only_requests_that_can_observe_it() {
     let server = Fixture::new().await;
     let export = json!({"TableArn": LARGE_TABLE_ARN, "ClientToken": "export", "S3Bucket": "files"});

@@ -3,10 +3,12 @@
 //! The backend is a test double with made-up operations: `Echo` succeeds, `Refuse` returns HTTP 400, `Empty` returns no body,
 //! `Panic` panics, and `Slow` blocks until the test opens a gate.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
+
+use tokio::time::timeout;
 
 use super::client::{Client, operation, round_trip};
-use super::{double::Double, start, start_gated};
+use super::{HANG_LIMIT, double::Double, start, start_gated};
 use crate::server::clock::ClockKind;
 use crate::server::{Config, Error, Server};
 
@@ -75,13 +77,16 @@ async fn shutdown_finishes_requests_and_closes_idle_connections() {
     assert_eq!(idle.receive().await.unwrap().status, 200);
     busy.send(&operation("Slow", b"{}")).await;
     gate.wait_until_started(1).await;
+    // The server's grace period must not run out. Paused time stands still while a blocking task runs.
+    tokio::time::pause();
+    let (_release, released) = std::sync::mpsc::channel::<()>();
+    tokio::task::spawn_blocking(move || released.recv_timeout(HANG_LIMIT));
     let open_gate = async {
-        tokio::time::sleep(Duration::from_millis(50)).await;
+        assert!(idle.is_closed().await);
         gate.open();
     };
     let (raw, (), ()) = tokio::join!(busy.receive(), server.shutdown(), open_gate);
     assert_eq!(raw.unwrap().status, 200);
-    assert!(idle.is_closed().await);
     assert!(tokio::net::TcpStream::connect(addr).await.is_err());
 }
 
@@ -92,9 +97,8 @@ async fn shutdown_does_not_wait_for_a_stalled_client() {
     client
         .send(b"POST / HTTP/1.1\r\nContent-Length: 10\r\n\r\nhalf")
         .await;
-    let started_at = Instant::now();
-    server.shutdown().await;
-    assert!(started_at.elapsed() < Duration::from_secs(60));
+    tokio::time::pause();
+    timeout(HANG_LIMIT, server.shutdown()).await.unwrap();
 }
 
 #[tokio::test]
@@ -102,13 +106,14 @@ async fn a_dropped_server_stops() {
     let server = start(ClockKind::Manual).await;
     let addr = server.addr();
     drop(server);
-    for _ in 0..3_000 {
-        if tokio::net::TcpStream::connect(addr).await.is_err() {
-            return;
+    let stopping = async {
+        while tokio::net::TcpStream::connect(addr).await.is_ok() {
+            tokio::time::sleep(Duration::from_millis(20)).await;
         }
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
-    panic!("still listening");
+    };
+    timeout(HANG_LIMIT, stopping)
+        .await
+        .expect("still listening");
 }
 
 #[tokio::test]

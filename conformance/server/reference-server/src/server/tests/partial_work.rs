@@ -207,7 +207,9 @@ async fn a_denied_transfer_is_accepted_and_then_fails_without_a_trace() {
 #[tokio::test]
 async fn with_long_waits_a_restore_has_to_be_slept_through() {
     // A typical restore takes 200 s.
-    for (has_long_waits, sleep_s, expected_polls) in [(false, 20, 1), (true, 20, 10), (true, 0, 3)]
+    // A client that does not sleep is spared the wait by its third poll, or sooner if it seems to sleep in real time.
+    for (has_long_waits, sleep_s, expected_polls) in
+        [(false, 20, 1..=1), (true, 20, 10..=10), (true, 0, 2..=3)]
     {
         let settings = Settings {
             choices: Choices::typical(),
@@ -226,7 +228,7 @@ async fn with_long_waits_a_restore_has_to_be_slept_through() {
             shop.control("clock", json!({"advance_s": sleep_s})).await;
             polls += 1;
         }
-        assert_eq!(polls, expected_polls);
+        assert!(expected_polls.contains(&polls), "{polls}");
     }
 }
 

@@ -3,36 +3,69 @@
 //!
 //! The automatic clock stands still between requests, and jumps to the next change when a client polls.
 
+use std::sync::Arc;
+
+use axum::body::to_bytes;
+use axum::http::Request;
 use lookback_reference::{Answer, Caller, Choices, Settings};
 use serde_json::{Value, json};
+use tokio::time::Instant;
 
-use super::client::{RawResponse, authorization, operation, request, round_trip};
+use super::START_US;
+use super::client::{RawResponse, authorization};
 use crate::server::backend::Backend;
-use crate::server::clock::ClockKind;
-use crate::server::{Config, Running, Server};
+use crate::server::clock::{Clock, ClockKind};
+use crate::server::http::{State, respond};
+use crate::server::new_service;
+use crate::storage::Store;
 
-async fn start(clock: ClockKind, choices: Choices) -> Running {
+/// The system time of a test: the paused time of its runtime, which passes only while the server waits.
+fn paused_us() -> i64 {
+    thread_local!(static STARTED: Instant = Instant::now());
+    START_US + STARTED.with(Instant::elapsed).as_micros() as i64
+}
+
+/// A server without sockets, because paused time would pass while a request crosses them.
+fn start_with(clock: ClockKind, backend: Box<dyn Backend>) -> State {
+    let clock = Clock::with_system_time(clock, None, paused_us);
+    State::new(clock, backend, Arc::new(Store::memory()))
+}
+
+fn start(clock: ClockKind, choices: Choices) -> State {
     let settings = Settings {
         choices,
         ..Settings::default()
     };
-    let config = Config {
-        clock,
-        settings,
-        ..Config::default()
-    };
-    Server::start(config).await.unwrap()
+    start_with(clock, Box::new(new_service(settings)))
 }
 
-async fn call(server: &Running, name: &str, body: Value) -> RawResponse {
-    round_trip(server.addr(), &operation(name, body.to_string().as_bytes())).await
+async fn post(server: &State, path: &str, headers: &[(&str, &str)], body: Value) -> RawResponse {
+    let mut request = Request::post(path).header("authorization", authorization("k", "us-east-1"));
+    for (name, value) in headers {
+        request = request.header(*name, *value);
+    }
+    let request = request.body(body.to_string().into()).unwrap();
+    let response = respond(server, request).await.unwrap();
+    RawResponse {
+        status: response.status().as_u16(),
+        head: String::new(),
+        body: to_bytes(response.into_body(), usize::MAX)
+            .await
+            .unwrap()
+            .into(),
+    }
 }
 
-async fn call_on_table(server: &Running, name: &str) -> RawResponse {
+async fn call(server: &State, name: &str, body: Value) -> RawResponse {
+    let target = format!("DynamoDB_20120810.{name}");
+    post(server, "/", &[("X-Amz-Target", &target)], body).await
+}
+
+async fn call_on_table(server: &State, name: &str) -> RawResponse {
     call(server, name, json!({"TableName": "music"})).await
 }
 
-async fn create_table(server: &Running) {
+async fn create_table(server: &State) {
     let body = json!({
         "TableName": "music",
         "BillingMode": "PAY_PER_REQUEST",
@@ -43,29 +76,31 @@ async fn create_table(server: &Running) {
     assert_eq!(created["TableDescription"]["TableStatus"], "CREATING");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_at_once_header_makes_describe_return_without_waiting() {
     for clock in [ClockKind::Real, ClockKind::Auto] {
-        // With the delays observed on AWS, creating a table takes seconds.
-        let server = start(clock, Choices::typical()).await;
+        // Without the header, a poll would wait for this short transition.
+        let server = start(clock, Choices::exact());
         create_table(&server).await;
         let headers = [
             ("X-Amz-Target", "DynamoDB_20120810.DescribeTable"),
-            ("Authorization", &authorization("k", "us-east-1")),
             ("X-Lookback-At-Once", "true"),
         ];
-        let describe = request("POST /", &headers, br#"{"TableName": "music"}"#);
         for _ in 0..2 {
-            let table = round_trip(server.addr(), &describe).await.json();
-            assert_eq!(table["Table"]["TableStatus"], "CREATING", "{clock:?}");
+            let table = post(&server, "/", &headers, json!({"TableName": "music"})).await;
+            assert_eq!(
+                table.json()["Table"]["TableStatus"],
+                "CREATING",
+                "{clock:?}"
+            );
         }
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_first_poll_waits_for_a_short_transition() {
     for clock in [ClockKind::Real, ClockKind::Auto] {
-        let server = start(clock, Choices::exact()).await;
+        let server = start(clock, Choices::exact());
         create_table(&server).await;
         let table = call_on_table(&server, "DescribeTable").await.json();
         assert_eq!(table["Table"]["TableStatus"], "ACTIVE", "{clock:?}");
@@ -105,24 +140,18 @@ impl Backend for Unhurried {
 }
 
 /// A wait would end with a second question to the model.
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_poll_does_not_wait_for_a_long_transition() {
-    let config = Config {
-        clock: ClockKind::Real,
-        ..Config::default()
-    };
-    let server = Server::start_with(config, Box::new(Unhurried(0)))
-        .await
-        .unwrap();
+    let server = start_with(ClockKind::Real, Box::new(Unhurried(0)));
     assert_eq!(
         call_on_table(&server, "DescribeTable").await.json()["number"],
         1
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn on_an_automatic_clock_a_rejected_call_succeeds_when_tried_again() {
-    let server = start(ClockKind::Auto, Choices::typical()).await;
+    let server = start(ClockKind::Auto, Choices::typical());
     create_table(&server).await;
     let rejected = call_on_table(&server, "DeleteTable").await;
     assert_eq!(rejected.error(), "ResourceInUseException");
@@ -136,14 +165,16 @@ async fn on_an_automatic_clock_a_rejected_call_succeeds_when_tried_again() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_unprocessed_fault_leaves_batch_items_unprocessed() {
-    let server = start(ClockKind::Auto, Choices::exact()).await;
+    let server = start(ClockKind::Auto, Choices::exact());
     create_table(&server).await;
     call_on_table(&server, "DescribeTable").await;
-    let faults = br#"[{"nth": 1, "kind": "unprocessed", "operation": "BatchWriteItem"}]"#;
-    let add_fault = request("POST /_lookback/faults", &[], faults);
-    assert_eq!(round_trip(server.addr(), &add_fault).await.status, 200);
+    let faults = json!([{"nth": 1, "kind": "unprocessed", "operation": "BatchWriteItem"}]);
+    assert_eq!(
+        post(&server, "/_lookback/faults", &[], faults).await.status,
+        200
+    );
     let put = |pk: &str| json!({"PutRequest": {"Item": {"pk": {"S": pk}}}});
     let mut items = json!({"music": [put("1"), put("2"), put("3")]});
     for unprocessed_count in [1, 0] {
@@ -159,9 +190,9 @@ async fn an_unprocessed_fault_leaves_batch_items_unprocessed() {
     assert_eq!(scanned.json()["Count"], 3);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_automatic_clock_does_not_jump_to_an_expiry() {
-    let server = start(ClockKind::Auto, Choices::exact()).await;
+    let server = start(ClockKind::Auto, Choices::exact());
     create_table(&server).await;
     call_on_table(&server, "DescribeTable").await;
     let enable_recovery = json!({"TableName": "music", "PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": true}});

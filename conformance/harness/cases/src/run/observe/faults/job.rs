@@ -1,10 +1,11 @@
 //! A restart while a job is in progress. The job may complete, fail or vanish, but has to end. Unless it completes, it is started again.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use lookback_client::fault::Shutdown;
 use lookback_client::ledger::{Resource, created_table_pointer};
 use serde_json::{Value, json};
+use tokio::time::Instant;
 
 use super::restart::{active_tables, check_tables, stop_and_start};
 use super::{has_error_among, is_not_found};

@@ -2,7 +2,7 @@
 
 use super::*;
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_always_rejected_capability_fails_with_a_hint_until_it_is_declared_missing() {
     let network = faulty_network(|request| match request.operation.as_str() {
         "UpdateContinuousBackups" => {
@@ -64,7 +64,7 @@ async fn an_always_rejected_capability_fails_with_a_hint_until_it_is_declared_mi
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_error_about_one_resource_does_not_suggest_that_a_capability_is_missing() {
     let network = faulty_network(|request| match request.operation.as_str() {
         "CreateBackup" => Delivery::RespondWith(error(400, "TableNotFoundException")),
@@ -93,7 +93,7 @@ fn a_misspelt_field_is_not_a_capability() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn data_cases_omit_the_kind_of_index_that_the_target_does_not_offer() {
     // `kind` is the kind of secondary index that the target does not offer.
     for (kind, id, index_loses_items, verdict) in [
