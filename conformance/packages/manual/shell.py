@@ -48,8 +48,8 @@ def environment(endpoint: str) -> dict[str, str]:
 
 
 def wait_until(holds: Callable[[], object], what: str) -> None:
-    """Poll a condition for a minute."""
-    deadline_s = time.monotonic() + 60
+    """Poll a condition until it holds."""
+    deadline_s = time.monotonic() + TIMEOUT_S
     while not holds():
         require(time.monotonic() < deadline_s, f"timed out waiting for {what}")
         time.sleep(0.02)

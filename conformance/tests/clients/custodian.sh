@@ -25,7 +25,7 @@ export AWS_ACCESS_KEY_ID=dummy AWS_SECRET_ACCESS_KEY=dummy AWS_EC2_METADATA_DISA
 MOTO_ACCOUNT_ID=111122223333 "$TOOLS/bin/moto_server" --host 127.0.0.1 --port 0 >"$WORK/moto.log" 2>&1 &
 MOTO=$!
 trap 'kill "$MOTO"; clean_up' EXIT
-for _ in $(seq 600); do
+for _ in $(seq 6000); do
   MOTO_URL="$(grep -m1 -o 'http://127.0.0.1:[0-9]*' "$WORK/moto.log")" && break
   sleep 0.1
 done

@@ -11,7 +11,8 @@ ROOT="$(cd "$(dirname "$0")/../../.." && pwd)"
 
 install_clients
 find_lookback
-start_server
+# On a real clock, a restore could end before the request that has to meet it.
+start_server --clock auto
 ENDPOINT="$ENDPOINT" AWS_CONFIG_FILE=/dev/null AWS_SHARED_CREDENTIALS_FILE=/dev/null \
   "$CLIENTS/bin/python" "$ROOT/conformance/tests/clients/walkthrough.py"
 stop_server

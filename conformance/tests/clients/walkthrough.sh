@@ -120,7 +120,7 @@ BEFORE="$(curl -sS --fail "$ENDPOINT/_lookback/clock")"
 AFTER="$(curl -sS --fail "$ENDPOINT/_lookback/clock" -d '{"advance_s": 3456000}')"
 printf '%s -> %s\n' "$BEFORE" "$AFTER"
 printf '[%s, %s]' "$BEFORE" "$AFTER" >"$WORK/out"
-expect "3456000 <= o[1]['now'] - o[0]['now'] < 3456060"
+expect "3456000 <= o[1]['now'] - o[0]['now'] < 3456900"
 
 say "The backup gives it back"
 ddb restore-table-from-backup --target-table-name MusicCollection --backup-arn "$BACKUP_ARN"

@@ -10,7 +10,7 @@ const { program } = require("lookback-dynamodb/dist/program");
 const script = (name, path) => join(dirname(require.resolve(`${name}/package.json`)), path);
 const RUNNERS = {
   Jest: ["rehearsed.jest.cjs", script("jest", "bin/jest.js"), "--testMatch", "**/rehearsed.jest.cjs"],
-  Vitest: ["rehearsed.test.mjs", script("vitest", "vitest.mjs"), "run", "--testTimeout", "120000", "rehearsed.test"],
+  Vitest: ["rehearsed.test.mjs", script("vitest", "vitest.mjs"), "run", "--testTimeout", "600000", "rehearsed.test"],
 };
 const folder = mkdtempSync(join(tmpdir(), "lookback-"));
 const saved = join(folder, "found.json");

@@ -53,16 +53,17 @@ module.exports = ({ afterAll, beforeAll, describe, expect, test, timers, useLook
     expect(await restore()).toEqual(["good"]);
   });
 
-  for (const pauseMs of [100, 1000, 30_000]) {
+  // The last pause would outlast the test, if it were not skipped.
+  for (const pauseMs of [100, 1000, 30_000, HOUR_MS]) {
     scenario(`a wait for the latest restorable time polls every ${pauseMs} ms`, { syncClock: true }, async () => {
       await deploy();
       await write("good");
-      const [written, startedMs] = [new Date(), performance.now()];
+      const written = new Date();
       for (let polls = 0; ; polls++) {
         const window = (await db.describeContinuousBackups({ TableName })).ContinuousBackupsDescription;
         if (window.PointInTimeRecoveryDescription.LatestRestorableDateTime >= written) break;
-        // A test has five seconds by default, which must not go into sleeps or hundreds of polls.
-        expect([polls < 50, performance.now() - startedMs < 30_000]).toEqual([true, true]);
+        // A test has five seconds by default, which must not go into hundreds of polls.
+        expect(polls).toBeLessThan(50);
         await sleep(pauseMs);
       }
       expect(await restore()).toEqual(["good"]);

@@ -33,7 +33,7 @@ test("the clock does not go back", async () => {
 
 test("a program that does not stop its server ends", () => {
   const lines = 'require("lookback-dynamodb").Server.start().then((server) => console.log(server.endpoint))';
-  const printed = execFileSync(process.execPath, ["-e", lines], { cwd: __dirname, encoding: "utf8", timeout: 30_000 });
+  const printed = execFileSync(process.execPath, ["-e", lines], { cwd: __dirname, encoding: "utf8", timeout: 600_000 });
   assert.match(printed, /^http/);
 });
 

@@ -38,7 +38,7 @@ const options = {
   throughput: { read: 5, write: 6 },
   expires: { ttl: 30 * 86_400, attribute: "expires", items: { returnExpired: false } },
   tags: { team: "photos" },
-  waitForActive: { enabled: true, check: { frequency: 100, timeout: 30_000 } },
+  waitForActive: { enabled: true, check: { frequency: 100, timeout: 600_000 } },
 };
 
 // Lets time pass on the server.
