@@ -455,13 +455,9 @@ fn explore_blames_the_restore_of_a_table_that_is_used_on(_: &Corpus) {
     ) = (true, true);
     let loses_an_item = Defect::Items(|items, _| drop(items.pop()));
     let target = Arc::new(move || Arc::new(damaged_model("backup", None, loses_an_item)) as _);
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build();
+
     let mut summary = Summary::default();
-    runtime
-        .unwrap()
-        .block_on(Explorer::new(target, settings).explore(&mut summary));
+    crate::runner::runtime().block_on(Explorer::new(target, settings).explore(&mut summary));
     let causes = Vec::from_iter(summary.findings.iter().map(|it| &it.cause));
     assert_eq!(causes, ["backup: missing items"]);
 }

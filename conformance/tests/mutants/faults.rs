@@ -192,10 +192,7 @@ fn rows() -> Vec<Row> {
 }
 
 fn run<T>(work: impl Future<Output = T>) -> T {
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build();
-    runtime.unwrap().block_on(work)
+    crate::runner::runtime().block_on(work)
 }
 
 async fn judge(defect: Defect, choices: Choices, case: Program) -> CaseResult {
@@ -506,7 +503,10 @@ pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
         }),
         // It needs a Python with pytest, boto3 and ruff, and curl.
         trial("written-tests-with-faults", || {
-            run(written_tests_are_proven(corpus))
+            // These use sockets, so time cannot be paused.
+            let mut runtime = tokio::runtime::Builder::new_current_thread();
+            let runtime = runtime.enable_all().build().unwrap();
+            runtime.block_on(written_tests_are_proven(corpus))
         })
         .with_ignored_flag(true),
     ];

@@ -3,7 +3,8 @@
 use std::fs;
 use std::net::TcpListener;
 
-use crate::server::{RESTORE_AS_SOURCE, Server, pitr_profile, wait_until};
+use crate::hang::wait_until;
+use crate::server::{RESTORE_AS_SOURCE, Server, pitr_profile};
 
 const PASSWORD: &str = "open/sesame?x y";
 

@@ -6,6 +6,8 @@ mod access;
 mod deletes;
 #[path = "../product/guarded.rs"]
 mod guarded;
+#[path = "../product/hang.rs"]
+mod hang;
 mod isolation;
 mod outcomes;
 mod server;

@@ -7,7 +7,8 @@ use std::process::Command;
 use lookback_sql::Profile;
 
 use crate::guarded::Guarded;
-use crate::server::{RESTORE_AS_SOURCE, Server, pitr_profile, wait_until};
+use crate::hang::wait_until;
+use crate::server::{RESTORE_AS_SOURCE, Server, pitr_profile};
 
 #[test]
 #[ignore = "needs PostgreSQL: apt-get install postgresql"]
@@ -56,7 +57,7 @@ fn the_first_interrupt_gives_an_unknown_verdict_and_the_second_exits() {
     let server = Server::start();
     // The restore registers a clean-up command and hangs. The `drop` command, which removes the restored copy, blocks
     // while the file `hold` exists. Each step creates a marker file.
-    let restore = r#"echo 'touch cleaned' >> "$LB_CLEANUP"; touch restoring; sleep 500"#;
+    let restore = r#"echo 'touch cleaned' >> "$LB_CLEANUP"; touch restoring; sleep 3600"#;
     let profile = pitr_profile(1, restore)
         + "drop = 'touch dropping; while [ -f hold ]; do sleep 0.05; done'";
     let wait_for_file = |name| wait_until(|| server.path(name).exists());

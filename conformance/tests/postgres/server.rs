@@ -5,7 +5,6 @@ use std::os::unix::fs::{MetadataExt, chown};
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::{Command, Output, Stdio};
-use std::time::Duration;
 
 use lookback_sql::programs::path_with;
 use tempfile::TempDir;
@@ -21,17 +20,6 @@ pub fn pitr_profile(restore_count: u32, restore: &str) -> String {
     format!(
         "about = 'test'\ncontract = 'postgresql'\n[[artefact]]\nkind = 'point-in-time-restore'\ntimes = {restore_count}\nrestore = '''\n{restore}\n'''\n"
     )
-}
-
-/// Polls until `condition` holds. Panics after about two minutes.
-pub fn wait_until(mut condition: impl FnMut() -> bool) {
-    for _ in 0..6_000 {
-        if condition() {
-            return;
-        }
-        std::thread::sleep(Duration::from_millis(20));
-    }
-    panic!("timed out waiting for a condition");
 }
 
 impl Server {

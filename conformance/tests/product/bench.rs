@@ -270,7 +270,7 @@ async fn a_gate_fails_on_more_errors_and_leaves_out_what_the_baseline_cannot_do(
     ] {
         let (baseline, candidate) = (service(failing[0]).await, service(failing[1]).await);
         let words = format!(
-            "{option} {} --endpoint {} --max-slowdown 1e9% --only Restore",
+            "{option} {} --endpoint {} --max-slowdown 1e9% --minutes 10 --only Restore",
             baseline.1, candidate.1
         );
         let run = move || bench(&Vec::from_iter(words.split(' ')));

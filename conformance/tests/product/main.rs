@@ -15,12 +15,14 @@ mod command_reference;
 mod drill;
 mod explore;
 mod guarded;
+mod hang;
 #[path = "../hooks/mod.rs"]
 mod hooks;
 mod orders;
 mod program;
 #[cfg(unix)]
 mod rehearse;
+mod running_clock;
 mod serve;
 #[cfg(unix)]
 mod simulate;

@@ -44,12 +44,9 @@ pub fn trial(
             Arc::new(move || Arc::new(damaged_model(mechanism, source_origin, defect))),
             settings,
         );
-        let runtime = tokio::runtime::Builder::new_current_thread()
-            .enable_all()
-            .build()
-            .unwrap();
+
         let mut summary = Summary::default();
-        runtime.block_on(explorer.explore(&mut summary));
+        crate::runner::runtime().block_on(explorer.explore(&mut summary));
         let finding = summary
             .findings
             .first()

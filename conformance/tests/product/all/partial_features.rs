@@ -59,7 +59,7 @@ async fn an_operation_that_is_refused_for_some_tables_fails() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn items_that_expire_only_in_some_tables_fail_a_story() {
     use lookback_conformance::run::{Options, Verdict, run_case};
     use lookback_conformance::target::model::Model;
@@ -96,7 +96,7 @@ async fn a_service_without_recovery_passes_against_itself() {
     };
     let (baseline, change) = (without_recovery().await, without_recovery().await);
     let soak = format!(
-        "soak --seed 1 --seconds 2 --clients 2 --endpoint {}",
+        "soak --seed 1 --seconds 30 --clients 2 --endpoint {}",
         change.url()
     );
     let ran = run(format!("{soak} --baseline-endpoint {}", baseline.url())).await;

@@ -6,15 +6,19 @@ use std::sync::{Arc, OnceLock};
 use async_trait::async_trait;
 use lookback_conformance::case::Case;
 use lookback_conformance::cli::args::CheckArgs;
+use lookback_conformance::expectations::{Policy, standing::Rules};
 use lookback_conformance::explore::recovery::{self, Explorer, Summary};
-use lookback_conformance::run::{CaseRun, Options, Verdict, run_case};
+use lookback_conformance::run::{CaseRun, Options, Verdict, judge_case, run_case};
 use lookback_conformance::server::clock::ClockKind;
 use lookback_conformance::server::{Config, Server};
 use lookback_conformance::target::model::Model;
 use lookback_conformance::target::{RawAnswer, Request, Target, Unreachable};
+use lookback_conformance::tier::Tier;
 use lookback_reference::{Choices, Settings};
+use lookback_runner::report::{Judged, Outcome, terminal};
 use serde_json::{Value, json};
 
+use crate::check::tiers::service::run_info;
 use crate::hooks::modified_target::{Hooks, ModifiedTarget};
 use crate::program::{CommandOutput, lookback};
 
@@ -72,7 +76,7 @@ impl Hooks for Pending {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn slow_work_passes_and_endless_work_never_does() {
     let corpus = lookback_conformance::corpus::shared().unwrap();
     for (id, pointer, status) in [
@@ -126,6 +130,55 @@ async fn slow_work_passes_and_endless_work_never_does() {
     }
 }
 
+/// A restored table with a sort key stays CREATING.
+struct StuckRestores;
+
+#[async_trait]
+impl Hooks for StuckRestores {
+    async fn call(&self, inner: &dyn Target, request: &Request) -> Result<RawAnswer, Unreachable> {
+        let mut answer = inner.call(request).await?;
+        let mut body: Value = serde_json::from_slice(&answer.body).unwrap();
+        let table = &body["Table"];
+        if table["TableName"].to_string().contains("-restored") && table["KeySchema"][1].is_object()
+        {
+            body["Table"]["TableStatus"] = json!("CREATING");
+            answer.body = body.to_string().into_bytes();
+        }
+        Ok(answer)
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_restore_that_never_ends_fails_where_a_plainer_one_does_end() {
+    let corpus = lookback_conformance::corpus::shared().unwrap();
+    let mut cases = corpus.cases.iter();
+    let case = cases.find(|it| it.id == "restore/indexes-hold-the-items");
+    let model = Arc::new(Model::new(Settings::default()));
+    let mut target = ModifiedTarget::with_hooks(model, Arc::new(StuckRestores));
+    // A service with an address may work in real time.
+    target.description.url = Some(crate::closed_port::url());
+    target.description.http = true;
+    for (wait_s_max, verdict) in [(29.0, Verdict::Indeterminate), (31.0, Verdict::Fail)] {
+        let options = Options {
+            wait_s_max,
+            ..Options::new()
+        };
+        let run = judge_case(&target, case.unwrap(), 0, &options)
+            .await
+            .unwrap();
+        assert_eq!(run.verdict, verdict, "{run:?}");
+        let policy = Policy::new(corpus, &Rules::default(), Tier::Wording);
+        let report = Judged::of_results(corpus, &[run], &policy, run_info());
+        let outcome = Outcome::of(&report);
+        let text = terminal::of_run(&report, Default::default(), &outcome, false, false, corpus);
+        assert_eq!(
+            text.contains("a table stays CREATING"),
+            verdict == Verdict::Fail,
+            "{text}"
+        );
+    }
+}
+
 async fn assert_none_fails(is_chosen: impl Fn(&Case) -> bool) {
     let (corpus, mut problems) = (lookback_conformance::corpus::shared().unwrap(), Vec::new());
     let cases = Vec::from_iter(corpus.cases.iter().filter(|it| is_chosen(it)));
@@ -144,7 +197,7 @@ async fn assert_none_fails(is_chosen: impl Fn(&Case) -> bool) {
     assert!(problems.is_empty(), "{problems:#?}");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn check_outwaits_the_slowest_indexes() {
     assert_none_fails(|it| {
         it.source
@@ -155,7 +208,7 @@ async fn check_outwaits_the_slowest_indexes() {
     .await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 #[ignore = "takes minutes; .ci/run full runs it"]
 async fn check_outwaits_the_slowest_service() {
     assert_none_fails(|_| true).await;
@@ -181,7 +234,7 @@ async fn explore_on_real_clock(
     summary
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 #[ignore = "takes minutes; .ci/run full runs it"]
 async fn recovery_programs_find_nothing_in_the_slowest_service() {
     let of_the_machine = (0..20).map(|seed| (seed, 90, true));
@@ -193,7 +246,7 @@ async fn recovery_programs_find_nothing_in_the_slowest_service() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn on_a_real_clock_recovery_programs_judge_what_fits_into_their_waits() {
     let without_lag = Choices {
         restorable_lag_us: 0,

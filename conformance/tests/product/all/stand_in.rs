@@ -96,7 +96,7 @@ async fn sweep_cleans_up_after_a_killed_run() {
         running.wait_for_exit().await;
         assert!(!service.leftovers().await.is_empty(), "after {requests}");
         service.speed_up();
-        let output = sweep(&service, "60").wait_for_exit().await;
+        let output = sweep(&service, "600").wait_for_exit().await;
         output.assert_exit(0, &[]);
         service.assert_no_leftovers(&output).await;
     }
@@ -115,7 +115,7 @@ async fn sweep_waits_for_restores_in_progress() {
     let output = short_sweep.wait_for_exit().await;
     output.assert_exit(1, &["left: table lb-"]);
     service.speed_up();
-    let output = sweep(&service, "60").wait_for_exit().await;
+    let output = sweep(&service, "600").wait_for_exit().await;
     output.assert_exit(0, &["deleting backup arn:"]);
     service.assert_no_leftovers(&output).await;
 }

@@ -13,4 +13,4 @@ pub mod resume;
 mod shown_responses;
 #[cfg(target_os = "linux")]
 mod smoke;
-mod tiers;
+pub mod tiers;

@@ -249,19 +249,19 @@ async fn assert_noticed(is_recorded: fn(&Case) -> bool, step: u32) {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_sample_of_wrong_members_is_noticed() {
     assert_noticed(|case| case.id.ends_with("/responses-agree"), 16).await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 #[ignore = "takes minutes"]
 async fn every_wrong_member_is_noticed() {
     assert_noticed(|_| true, 1).await;
 }
 
 /// A wrong echo must not hide whether the rest of the service works.
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_wrong_member_fails_only_the_cases_that_cite_its_clause() {
     let corpus = lookback_conformance::corpus::shared().unwrap();
     let mutation = Mutation {

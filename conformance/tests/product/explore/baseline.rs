@@ -256,7 +256,7 @@ fn titles(comparison: &Comparison, standing: Standing) -> Vec<&str> {
     entries.map(|it| it.title.as_str()).collect()
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn known_defects_and_repairs_pass() {
     const ALL: &[Defect] = &[
         IgnoresTime,
@@ -272,7 +272,7 @@ async fn known_defects_and_repairs_pass() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_known_defect_hides_no_new_loss_on_its_path() {
     let (comparison, saved) = compare(
         &[IgnoresTime],
@@ -287,7 +287,7 @@ async fn a_known_defect_hides_no_new_loss_on_its_path() {
     assert!(matches!(saved[..], [..=12]), "{saved:?}");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_known_defect_hides_no_new_one_in_its_response() {
     let change = &[ScanAddsAttribute, ScanAddsAnother];
     let (comparison, saved) = compare(&[ScanAddsAttribute], change, Focus::Items).await;
@@ -301,19 +301,19 @@ async fn a_known_defect_hides_no_new_one_in_its_response() {
 }
 
 /// The baseline's chance must acquit the change, which the rule of the turns gets wrong less than once in a thousand times.
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_defect_that_both_builds_show_by_chance_passes() {
     let (comparison, _) = compare(&[LosesByChance], &[LosesByChance], Focus::Recovery).await;
     assert_eq!(comparison.exit_status(), 0, "{}", comparison.text(None));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_intermittent_defect_of_the_change_is_worse() {
     let (comparison, _) = compare(&[], &[LosesAtTimes], Focus::Recovery).await;
     assert_eq!(comparison.exit_status(), 1, "{}", comparison.text(None));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_accepted_case_covers_its_own_regression_and_no_other() {
     let case = ["item/batch-writes-two-tables"];
     let (comparison, _) = compare_accepting(&[], &[RejectsBatchWrites], Focus::Items, &case).await;
@@ -327,7 +327,7 @@ async fn an_accepted_case_covers_its_own_regression_and_no_other() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_withdrawn_operation_is_worse() {
     let (comparison, _) = compare(&[], &[CannotRestoreBackups], Focus::Recovery).await;
     let worse = titles(&comparison, Standing::Worse);

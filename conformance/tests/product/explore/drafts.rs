@@ -33,7 +33,7 @@ fn broken_in(operations: &'static [&str]) -> TargetFactory {
     })
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_cause_is_a_case_before_anything_is_shrunk() {
     let folder = tempfile::tempdir().unwrap();
     let drafts = Drafts::new(folder.path().to_owned(), None, "test".to_owned());
@@ -80,7 +80,7 @@ fn explorer_of(operations: &'static [&str], folder: &Path) -> (Explorer, Drafts)
     (Explorer::new(broken_in(operations), settings), drafts)
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_saved_case_is_shrunk_later_only_for_its_own_defect_and_if_nobody_has_edited_it() {
     const DEFECT: &[&str] = &["RestoreTableFromBackup"];
     let (folder, mut found) = (tempfile::tempdir().unwrap(), Summary::default());

@@ -36,14 +36,17 @@ async fn the_first_signal_ends_the_run_and_writes_the_report() {
         .stdout(Stdio::piped())
         .stderr(Stdio::piped());
     let mut process = Guarded::spawn(&mut command);
-    // The signal handler is installed before the first table is created.
+    // The signal handler is installed before the first table is created, and a program has run once its table is gone.
+    let mut first_table = None;
     let list_tables = Request::of("ListTables", &json!({}));
     loop {
         let answer = started.endpoint.call(&list_tables).await.unwrap();
         let tables: Value = serde_json::from_slice(&answer.body).unwrap();
         // The tables that probe the clock come before the first program.
-        let mut names = tables["TableNames"].as_array().unwrap().iter();
-        if names.any(|name| !name.as_str().unwrap().contains("-clock-")) {
+        let names = tables["TableNames"].as_array().unwrap();
+        let of_program = names.iter().find(|it| !it.to_string().contains("-clock-"));
+        first_table = first_table.or(of_program.cloned());
+        if first_table.as_ref().is_some_and(|it| !names.contains(it)) {
             break;
         }
         let exit_status = process.child().try_wait().unwrap();

@@ -79,7 +79,7 @@ async fn explore(target: TargetFactory, settings: Settings) -> Exploration {
     Exploration::new(Report::new(info, CampaignResult::default()), summary)
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn every_legal_model_behaviour_passes_even_when_throttled() {
     for choices in [
         Choices::exact(),
@@ -104,7 +104,7 @@ async fn every_legal_model_behaviour_passes_even_when_throttled() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_saved_finding_fails_until_the_service_is_fixed() {
     let run = explore(service(IGNORES_RESTORE_TIME), settings(500)).await;
     let finding = run
@@ -136,7 +136,7 @@ async fn a_saved_finding_fails_until_the_service_is_fixed() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_saved_finding_keeps_its_tier() {
     let lists_no_backups: Defect = |_, operation, _| {
         (operation == "ListBackups").then(|| (200, json!({ "BackupSummaries": [] })))
@@ -165,7 +165,7 @@ async fn a_saved_finding_keeps_its_tier() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_first_programs_of_a_guided_run_judge_every_path() {
     let mut settings = settings(0);
     settings.is_guided = true;
@@ -188,7 +188,7 @@ async fn the_first_programs_of_a_guided_run_judge_every_path() {
     assert_eq!(rows, expected);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_restore_of_the_present_is_found_on_a_real_clock_although_the_window_lags() {
     let mut settings = settings(0);
     settings.is_guided = true;
@@ -200,7 +200,7 @@ async fn a_restore_of_the_present_is_found_on_a_real_clock_although_the_window_l
     assert_eq!(causes, ["point in time: extra items", wrong_time], "{run}");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_service_may_reject_a_time_after_its_latest_restorable_one() {
     let rejects_recent_times: Defect = |now_us, _, request| {
         let is_recent = request.get("RestoreDateTime")?.as_f64()? > now_us as f64 / 1e6 - 300.0;
@@ -212,7 +212,7 @@ async fn a_service_may_reject_a_time_after_its_latest_restorable_one() {
     assert_eq!(run.exit_status(), 0, "{}", run.recovery);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_wrong_live_table_is_in_the_table_and_keeps_no_path_from_being_judged() {
     let adds_attribute: Defect = |_, operation, request| {
         (operation == "PutItem").then(|| request["Item"]["added"] = json!({ "BOOL": true }));
@@ -240,7 +240,7 @@ fn minutes_end_a_run_whose_report_begins_with_the_paths() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn recorded_expectations_excuse_known_failures_but_not_new_ones() {
     let baseline = explore(service(IGNORES_RESTORE_TIME), settings(400)).await;
     assert_eq!(baseline.exit_status(), 1);
@@ -265,7 +265,7 @@ async fn recorded_expectations_excuse_known_failures_but_not_new_ones() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn with_expectations_a_program_is_judged_after_its_first_loss() {
     let count = |run: &Exploration| run.recovery.findings.iter().map(|it| it.count).sum::<u64>();
     let mut settings = settings(200);
@@ -279,7 +279,7 @@ async fn with_expectations_a_program_is_judged_after_its_first_loss() {
     assert!(gate(&whole).judges_whole_programs && !gate(&plain).judges_whole_programs);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_program_with_a_finding_and_an_unsupported_call_is_reported_for_both() {
     let drops_indexes_and_lacks_compression: Defect = |_, operation, request| {
         if operation.starts_with("Restore") {
@@ -302,7 +302,7 @@ async fn a_program_with_a_finding_and_an_unsupported_call_is_reported_for_both()
     panic!("no program is reported with both its finding and its unsupported import");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_missing_compression_can_be_declared_and_no_defect_gets_that_advice() {
     let run = async |defect, lacks: &[String]| {
         let mut probes = settings(0);
@@ -350,7 +350,7 @@ const CANNOT_RESTORE: Defect = |_, operation, _| {
         .then(|| (400, json!({ "__type": "x#UnknownOperationException" })))
 };
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_withdrawn_feature_fails_and_one_that_was_never_offered_passes() {
     for (baseline_defect, status) in [(NO_DEFECT, 1), (CANNOT_RESTORE, 0)] {
         let baseline = explore(service(baseline_defect), settings(1)).await;
@@ -365,7 +365,7 @@ async fn a_withdrawn_feature_fails_and_one_that_was_never_offered_passes() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_unimplemented_operation_does_not_count_as_an_expected_rejection() {
     let text = include_str!("../../../../corpus/cases/restore/refusal-leaves-no-table.json");
     let case = load::parse("restore/rejected", "rejected.json", text).unwrap();
@@ -380,7 +380,7 @@ async fn an_unimplemented_operation_does_not_count_as_an_expected_rejection() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn missing_operations_are_skipped_but_a_run_that_verifies_nothing_does_not_pass() {
     fn unknown_operation_if(is_unknown: bool) -> Option<(u16, Value)> {
         is_unknown.then(|| (400, json!({ "__type": "x#UnknownOperationException" })))
@@ -407,7 +407,7 @@ async fn missing_operations_are_skipped_but_a_run_that_verifies_nothing_does_not
     assert_eq!(run.exit_status(), 3);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn shards_add_up_to_the_whole_run() {
     let mut steps = Vec::new();
     for shard in ["0/1", "0/2", "1/2"] {
@@ -421,7 +421,7 @@ async fn shards_add_up_to_the_whole_run() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_sdk_finds_a_member_of_the_wrong_type() {
     let check = SdkCheck::default();
     let returns_date_as_text: Defect = |_, operation, _| {
@@ -469,7 +469,7 @@ impl Hooks for SdkOnly {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_sdk_sends_and_retries_every_request_of_a_recovery_program() {
     let check = SdkCheck::default();
     let factory: TargetFactory = Arc::new(|| {
@@ -523,7 +523,7 @@ fn default_exploration_passes_on_the_reference_server_with_and_without_the_sdk()
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_rejected_write_is_not_reported_again_as_a_missing_item() {
     let rejects_lists: Defect = |_, operation, request| {
         let has_list = operation == "PutItem" && request["Item"].get("l").is_some();

@@ -330,7 +330,7 @@ fn a_hanging_command_is_stopped_with_its_children() {
     )
     .unwrap();
     // In a replay the child inherits the pipe, which the test reads to its end.
-    let hang = "trap '' TERM; (sleep 100; echo survived) & timeout 200 sh -c 'sleep 100; echo survived' & wait";
+    let hang = "trap '' TERM; (sleep 600; echo survived) & timeout 900 sh -c 'sleep 600; echo survived' & wait";
     let output =
         run_to_end(rehearse(&folder, "--timeout 1 --replay plain.json").args(["sh", "-c", hang]));
     assert_output(&output, 1, "did not end within 1 s");

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use lookback_checker::Contract;
 use lookback_conformance::server::Running;
+use lookback_conformance::server::backend::Backend;
 use lookback_conformance::server::clock::ClockKind;
 use lookback_conformance::soak::Report;
 use lookback_reference::{Buckets, Choices, Service, Settings};
@@ -11,10 +12,10 @@ use serde_json::Value;
 
 use super::defective::{Defect, backend};
 use super::expectations::STEPS;
-use super::{plan, record, serve, service};
+use super::{in_process, plan, record, serve, service};
 use crate::program::{CommandOutput, program, run_to_end};
 
-async fn having(defect: Defect) -> Running {
+fn without_lag(defect: Defect) -> Box<dyn Backend> {
     let mut choices = Choices::exact();
     choices.restorable_lag_us = 0;
     let settings = Settings {
@@ -22,7 +23,11 @@ async fn having(defect: Defect) -> Running {
         ..Settings::default()
     };
     let model = Service::new(settings).with_buckets(Buckets::Absent);
-    serve(ClockKind::Real, Box::new(backend(model, defect))).await
+    Box::new(backend(model, defect))
+}
+
+async fn having(defect: Defect) -> Running {
+    serve(ClockKind::Real, without_lag(defect)).await
 }
 
 async fn soak(words: String) -> CommandOutput {
@@ -83,11 +88,11 @@ async fn a_repair_passes_although_it_shows_a_defect_that_the_baseline_never_reac
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_window_that_never_opens_is_a_violation_and_costs_no_wait() {
     let mut plan = plan(3);
     (plan.clients, plan.seconds, plan.wait_s_max) = (1, 15.0, 1.0);
-    let recorded = record(&plan, &having(Defect::WindowNeverOpens).await).await;
+    let recorded = record(&plan, in_process(without_lag(Defect::WindowNeverOpens))).await;
     assert_eq!(recorded.notes.oddities, Default::default());
     let report = Report::judge(recorded, &Contract::dynamodb(), STEPS);
     assert!(report.stats.artefacts.contains_key("point-in-time-restore"));

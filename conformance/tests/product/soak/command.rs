@@ -2,7 +2,6 @@
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
 
 use lookback_checker::history::read;
 use lookback_conformance::run::Answer;
@@ -13,6 +12,7 @@ use lookback_traffic::Profile;
 use serde_json::{Value, json};
 
 use crate::guarded::Guarded;
+use crate::hang::wait_until;
 use crate::soak::defective::Defect;
 use crate::soak::{endpoint, serve, service, with_defect};
 
@@ -38,16 +38,11 @@ fn start_long_soak(args: &[&str], history: &Path) -> Guarded {
         .arg(history);
     command.stdout(Stdio::null()).stderr(Stdio::null());
     let mut process = Guarded::spawn(&mut command);
-    let started = Instant::now();
-    while std::fs::metadata(history).map_or(0, |file| file.len()) < 50_000 {
+    wait_until(|| {
         let exit_status = process.child().try_wait().unwrap();
         assert_eq!(exit_status, None, "the soak exited early");
-        assert!(
-            started.elapsed() < Duration::from_secs(300),
-            "timed out waiting for the history file to grow"
-        );
-        std::thread::sleep(Duration::from_millis(20));
-    }
+        std::fs::metadata(history).is_ok_and(|file| file.len() >= 50_000)
+    });
     process
 }
 
@@ -171,8 +166,13 @@ fn a_soak_on_a_movable_clock_lasts_ten_minutes_unless_seconds_are_given() {
         let history = std::fs::read_to_string(history).unwrap();
         let last: Value = history.lines().last().unwrap().parse().unwrap();
         let end_s = last["end"]["at_us"].as_u64().unwrap() / 1_000_000;
-        // Set-up and final checks take further time, and more on a busy machine.
-        assert!((seconds..seconds + 400).contains(&end_s), "{end_s} s");
+        assert!(end_s >= seconds, "{end_s} s");
+        // The work after the load may take any time, but the load has only one backup a minute.
+        let backups = history.matches(r#""op":"CreateBackup""#).count() as u64;
+        assert!(
+            (1..=seconds / 60 + 2).contains(&backups),
+            "{backups} backups"
+        );
     };
     std::thread::scope(|scope| {
         scope.spawn(|| assert_lasts(&[], 600));

@@ -21,33 +21,31 @@ fn short_plan(deeds: AdminOperationKind) -> Plan {
     plan
 }
 
-async fn record_on(
+fn backend(answer: impl FnMut(Call<'_>) -> Answer + Send + 'static) -> Box<dyn Backend> {
+    Box::new(ModifiedBackend::new(
+        Service::new(Settings::default()),
+        answer,
+    ))
+}
+
+/// Runs a soak whose recovery calls get faults, unless it `keeps_released_faults`.
+async fn record_with_faults(
     plan: &Plan,
-    (has_proxy, keeps_released_faults): (bool, bool),
-    answer: impl FnMut(Call<'_>) -> Answer + Send + 'static,
+    keeps_released_faults: bool,
+    backend: Box<dyn Backend>,
 ) -> Recorded {
-    let backend = ModifiedBackend::new(Service::new(Settings::default()), answer);
-    let running = serve(ClockKind::Real, Box::new(backend)).await;
-    let (target, mut options) = (endpoint(&running.url(), None).await, SoakOptions::default());
+    let target: Arc<dyn Target> = Arc::new(in_process(backend));
+    let mut options = SoakOptions::default();
     options.keeps_released_faults = keeps_released_faults;
-    // The load bypasses it, and so has no faults.
-    let proxy = Proxy::start(&running.url(), 8).await.unwrap();
-    let (proxy, progress) = (
-        has_proxy.then(|| (target.clone(), &proxy)),
-        Progress::default(),
-    );
-    let recorded = soak_with(
-        plan,
-        &options,
-        target,
-        proxy,
-        &progress,
-        std::future::pending(),
-    );
+    // The load bypasses the proxy, and so has no faults.
+    let proxy = Proxy::start(&crate::closed_port::url(), 8).await.unwrap();
+    let proxy = Some((target.clone(), &proxy));
+    let (progress, never_stop) = (Progress::default(), std::future::pending());
+    let recorded = soak_with(plan, &options, target, proxy, &progress, never_stop);
     recorded.await.unwrap()
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_restore_that_is_accepted_twice_fails_unless_the_run_has_expectations() {
     for keeps_released_faults in [false, true] {
         let mut accepted = BTreeMap::new();
@@ -61,7 +59,8 @@ async fn a_restore_that_is_accepted_twice_fails_unless_the_run_has_expectations(
             None => call.forward(),
         };
         let plan = short_plan(AdminOperationKind::BackupTwice);
-        let recorded = record_on(&plan, (true, keeps_released_faults), accepts_again).await;
+        let recorded =
+            record_with_faults(&plan, keeps_released_faults, backend(accepts_again)).await;
         let contract = Contract::builtin("dynamodb-exclusive").unwrap();
         let verdict = judge(&recorded.history, &contract, &Options::default());
         let clauses = BTreeSet::from_iter(verdict.violations.into_iter().flat_map(|it| it.clauses));
@@ -81,13 +80,16 @@ fn is_away(call: &Call<'_>, file: &Path) -> bool {
 fn restarting(folder: &tempfile::TempDir, deeds: AdminOperationKind) -> (Plan, PathBuf) {
     let file = folder.path().join("restarted");
     let restart = Some(format!("touch '{0}' '{0}.away'", file.display()));
-    (
-        Plan {
-            restart,
-            ..short_plan(deeds)
-        },
-        file,
-    )
+    let mut plan = Plan {
+        restart,
+        ..short_plan(deeds)
+    };
+    // The command is a process, so the load cannot run in paused time. It has minutes for the few calls before the first restart.
+    plan.seconds = 150.0;
+    plan.profile.pace.pause_us = (200_000, 1_000_000);
+    plan.profile.pace.burst_per_mille = 0;
+    plan.profile.deed_pause_us = (2_000_000, 4_000_000);
+    (plan, file)
 }
 
 #[tokio::test]
@@ -107,7 +109,8 @@ async fn an_index_may_lag_after_a_restart_but_not_stay_empty() {
                 false => call.forward(),
             }
         };
-        let recorded = record_on(&plan, (false, false), loses_entries).await;
+        let running = serve(ClockKind::Real, backend(loses_entries)).await;
+        let recorded = record_over_http(&plan, &running).await;
         let kinds = Vec::from_iter(faults_of(&recorded).into_iter().map(|it| it.0));
         assert!(
             kinds.starts_with(&["restart-begun", "restarted"]),
@@ -141,7 +144,8 @@ async fn a_restore_that_a_restart_has_interrupted_may_be_absent() {
             false => call.forward(),
         }
     };
-    let recorded = record_on(&plan, (false, false), forgets_restores).await;
+    let running = serve(ClockKind::Real, backend(forgets_restores)).await;
+    let recorded = record_over_http(&plan, &running).await;
     assert!(
         recorded
             .notes

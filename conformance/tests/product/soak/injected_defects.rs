@@ -2,14 +2,13 @@
 //! its defect, so that one short run triggers it many times.
 
 use lookback_checker::verdict::Rule;
-use lookback_conformance::server::clock::ClockKind;
 use lookback_traffic::AdminOperationKind::{Backup, RecoveryOn, RestoreToSecond};
 use lookback_traffic::{Family, Mix, Popularity, TableShape};
 
 use crate::soak::defective::Defect;
-use crate::soak::{findings, plan, record, serve, verdict, with_defect};
+use crate::soak::{findings, in_process, plan, record, verdict, with_defect};
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn injected_defects_are_found() {
     for (defect, operation, seconds, rule) in [
         // During the first minute, a backup may legally show the empty table.
@@ -25,7 +24,7 @@ async fn injected_defects_are_found() {
         // The reported creation time must lie between the request and its response.
         (Defect::WrongBackupTime, Backup, 15.0, Rule::AnchorInCall),
     ] {
-        let running = serve(ClockKind::Real, Box::new(with_defect(defect))).await;
+        let target = in_process(Box::new(with_defect(defect)));
         let mut plan = plan(6);
         (plan.clients, plan.seconds) = (2, seconds);
         let profile = &mut plan.profile;
@@ -42,13 +41,12 @@ async fn injected_defects_are_found() {
             // Few writes keep the longer runs cheap.
             profile.pace.pause_us = (500_000, 2_000_000);
         }
-        let verdict = verdict(&record(&plan, &running).await);
+        let verdict = verdict(&record(&plan, target).await);
         let mut rules = verdict.violations.iter().map(|violation| violation.rule);
         assert!(
             rules.any(|it| it == rule),
             "{defect:?}: {}",
             findings(&verdict)
         );
-        running.shutdown().await;
     }
 }

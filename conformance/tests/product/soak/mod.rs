@@ -1,7 +1,8 @@
 //! Soak runs against the reference server, with and without injected defects. The server's clock is advanced artificially,
-//! so minutes take seconds.
+//! so minutes take seconds. What needs a certain load runs in this process, in paused time: a slow machine sends fewer calls.
 
 mod baseline;
+mod clocks;
 mod command;
 mod defective;
 mod expectations;
@@ -23,12 +24,14 @@ use lookback_conformance::soak::faults::proxy::Proxy;
 use lookback_conformance::soak::run::Progress;
 use lookback_conformance::soak::{Plan, Recorded, soak};
 use lookback_conformance::target::endpoint::Endpoint;
+use lookback_conformance::target::model::Model;
 use lookback_conformance::target::{Identities, Target};
 use lookback_reference::{Buckets, Choices, Service, Settings};
 use lookback_traffic::Profile;
 
 use crate::hooks::modified_backend::ModifiedBackend;
 use crate::hooks::modified_target::ModifiedTarget;
+use crate::running_clock;
 
 /// A 30-second run of four clients, with an admin operation every one to five seconds.
 fn plan(seed: u64) -> Plan {
@@ -98,13 +101,22 @@ async fn endpoint(url: &str, clock_url: Option<&str>) -> Arc<dyn Target> {
     )
 }
 
+/// `backend` as a service in this process, for a test in paused time.
+fn in_process(backend: Box<dyn Backend>) -> ModifiedTarget {
+    running_clock::movable(Model::with(backend))
+}
+
 /// Runs the soak and returns its history and notes.
-async fn record(plan: &Plan, running: &Running) -> Recorded {
+async fn record(plan: &Plan, target: ModifiedTarget) -> Recorded {
+    let (progress, never_stop) = (Progress::default(), std::future::pending());
+    let recorded = soak(plan, Arc::new(target), None, &progress, never_stop);
+    recorded.await.unwrap()
+}
+
+/// Like [`record`], for a server.
+async fn record_over_http(plan: &Plan, running: &Running) -> Recorded {
     let target = endpoint(&running.url(), None).await;
-    let never_stop = std::future::pending();
-    soak(plan, target, None, &Progress::default(), never_stop)
-        .await
-        .unwrap()
+    record(plan, ModifiedTarget::new(target)).await
 }
 
 /// Checks the recorded history against DynamoDB's documented guarantees.
@@ -139,14 +151,14 @@ fn any_request_has(recorded: &Recorded, member: &str) -> bool {
 }
 
 async fn assert_reference_passes(choices: Choices) {
-    let running = serve(ClockKind::Real, service(choices)).await;
+    let target = in_process(service(choices));
     // A backup may omit the writes of the last minute. Run longer, so that it must contain some.
     let mut plan = Plan {
         seconds: 75.0,
         ..plan(3)
     };
     plan.profile.pace.pause_us = (1_000, 1_000_000);
-    let recorded = record(&plan, &running).await;
+    let recorded = record(&plan, target).await;
     let stats = Stats::of(&recorded.history);
     for kind in ["on-demand-backup", "point-in-time-restore"] {
         assert!(
@@ -165,20 +177,19 @@ async fn assert_reference_passes(choices: Choices) {
     }
     let verdict = verdict(&recorded);
     assert_passes(&verdict);
-    running.shutdown().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn the_reference_passes_with_instant_snapshots() {
     assert_reference_passes(Choices::exact()).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn the_reference_passes_with_realistic_timing() {
     assert_reference_passes(Choices::typical()).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn the_reference_passes_with_the_worst_legal_behaviour() {
     assert_reference_passes(Choices::adversarial(7)).await;
 }
@@ -190,7 +201,7 @@ async fn a_frozen_clock_is_advanced() {
         seconds: 20.0,
         ..plan(4)
     };
-    let recorded = record(&plan, &running).await;
+    let recorded = record_over_http(&plan, &running).await;
     let verdict = verdict(&recorded);
     assert_passes(&verdict);
     let stats = Stats::of(&recorded.history);
@@ -198,13 +209,13 @@ async fn a_frozen_clock_is_advanced() {
     assert!(stats.moved_us > 0);
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_deleted_table_is_restored_from_its_system_backup() {
     use lookback_traffic::AdminOperationKind::{DeleteTable, RecoveryOn};
-    let running = serve(ClockKind::Real, service(Choices::exact())).await;
+    let target = in_process(service(Choices::exact()));
     let mut plan = plan(5);
     plan.profile.deeds = vec![(RecoveryOn, 3), (DeleteTable, 2)];
-    let recorded = record(&plan, &running).await;
+    let recorded = record(&plan, target).await;
     let stats = Stats::of(&recorded.history);
     assert!(
         stats.artefacts.contains_key("system-backup"),
@@ -216,16 +227,16 @@ async fn a_deleted_table_is_restored_from_its_system_backup() {
 }
 
 /// Covers clause EXPORT-FORMAT-017.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn an_export_file_that_contradicts_its_manifest_is_a_violation() {
     let service = Service::new(Settings::default()).with_buckets(Buckets::Served);
-    let running = serve(ClockKind::Real, Box::new(service)).await;
+
     let mut plan = Plan {
         clients: 1,
         ..plan(3)
     };
     plan.profile.deeds = vec![(lookback_traffic::AdminOperationKind::RestoreToSecond, 1)];
-    let mut target = ModifiedTarget::new(endpoint(&running.url(), None).await);
+    let mut target = in_process(Box::new(service));
     target.edit_download = |key, object| {
         if key.ends_with(".gz")
             && let Some(byte) = object.bytes.get_mut(9)
@@ -234,11 +245,7 @@ async fn an_export_file_that_contradicts_its_manifest_is_a_violation() {
             *byte ^= 1;
         }
     };
-    let target = Arc::new(target);
-    let never_stop = std::future::pending();
-    let recorded = soak(&plan, target, None, &Progress::default(), never_stop)
-        .await
-        .unwrap();
+    let recorded = record(&plan, target).await;
     let findings: Vec<&String> = recorded.notes.contradictions.keys().collect();
     let expected = "the files of an export contradict each other: a data file's checksum or item count differs from the manifest";
     assert_eq!(findings, [expected]);
@@ -249,19 +256,18 @@ async fn an_export_file_that_contradicts_its_manifest_is_a_violation() {
             .all(|why| !why.contains("export")),
         "{incomplete_reasons:?}"
     );
-    running.shutdown().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn an_unimplemented_operation_is_noted_and_skipped() {
     let backend = with_defect(defective::Defect::NoBackups);
-    let running = serve(ClockKind::Real, Box::new(backend)).await;
+    let target = in_process(Box::new(backend));
     let mut plan = Plan {
         seconds: 20.0,
         ..plan(6)
     };
     plan.profile.deeds = vec![(lookback_traffic::AdminOperationKind::Backup, 1)];
-    let recorded = record(&plan, &running).await;
+    let recorded = record(&plan, target).await;
     assert_eq!(recorded.notes.lacks, ["CreateBackup".to_owned()].into());
     assert_eq!(
         Stats::of(&recorded.history).operations["CreateBackup"].answered,
@@ -349,7 +355,7 @@ async fn a_failed_restart_is_recorded_and_makes_the_run_inconclusive() {
         restart: Some("exit 3".to_owned()),
         ..plan(9)
     };
-    let recorded = record(&plan, &running).await;
+    let recorded = record_over_http(&plan, &running).await;
     let failure = "`exit 3` exited with status 3";
     assert_eq!(
         faults_of(&recorded),
@@ -367,7 +373,7 @@ async fn a_restart_command_that_restarts_nothing_makes_the_run_inconclusive() {
         restart: Some("true".to_owned()),
         ..plan(9)
     };
-    let recorded = record(&plan, &running).await;
+    let recorded = record_over_http(&plan, &running).await;
     let failure = "`true` has ended, but the service was never away, so no restart took place";
     assert_eq!(
         faults_of(&recorded),
@@ -388,16 +394,16 @@ fn faults_of(recorded: &Recorded) -> Vec<(&str, Option<&str>)> {
 
 /// Runs a soak whose only table has a local and a global index.
 async fn record_with_indexes(defect: defective::Defect) -> Recorded {
-    let running = serve(ClockKind::Real, Box::new(with_defect(defect))).await;
+    let target = in_process(Box::new(with_defect(defect)));
     let mut plan = plan(1);
     plan.profile
         .tables
         .retain(|table| table.local_index.is_some());
     (plan.clients, plan.seconds) = (1, 15.0);
-    record(&plan, &running).await
+    record(&plan, target).await
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_restore_without_the_indexes_is_a_violation() {
     let notes = record_with_indexes(defective::Defect::IndexesLost)
         .await
@@ -406,7 +412,7 @@ async fn a_restore_without_the_indexes_is_a_violation() {
     assert!(violations.any(|it| it.contains("RESTORE-017")), "{notes:?}");
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn the_order_in_which_an_index_lists_its_keys_does_not_matter() {
     let recorded = record_with_indexes(defective::Defect::IndexKeysReversed).await;
     let has_indexes = |entry: &Entry| matches!(entry, Entry::Artefact(it) if it.indexes.len() == 2);
@@ -415,7 +421,7 @@ async fn the_order_in_which_an_index_lists_its_keys_does_not_matter() {
     assert_passes(&verdict(&recorded));
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn an_unreadable_index_does_not_keep_its_table_from_being_judged() {
     let recorded = record_with_indexes(defective::Defect::IndexesUnreadable).await;
     let has_items = |entry: &Entry| matches!(entry, Entry::Artefact(it) if !it.items.is_empty());

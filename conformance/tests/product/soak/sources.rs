@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use lookback_checker::Contract;
-use lookback_conformance::server::clock::ClockKind;
 use lookback_conformance::soak::Report;
 use lookback_reference::{Buckets, Choices, Service, Settings};
 use lookback_traffic::AdminOperationKind::{Backup, DeleteTable, RecoveryOn, RestoreToLatest};
@@ -11,7 +10,7 @@ use lookback_traffic::{Family, Mix};
 use serde_json::{Value, json};
 
 use super::expectations::{STEPS, status};
-use super::{plan, record, serve};
+use super::{in_process, plan, record};
 use crate::hooks::modified_backend::ModifiedBackend;
 
 /// Changes a table's description, or a page of an index.
@@ -57,7 +56,7 @@ async fn run(scope: Scope, edit: Edit) -> Report {
         }
         answer
     });
-    let running = serve(ClockKind::Real, Box::new(backend)).await;
+    let target = in_process(Box::new(backend));
     let mut plan = plan(1);
     (plan.clients, plan.seconds) = (1, 15.0);
     plan.profile.tables.retain(|it| it.local_index.is_some());
@@ -69,8 +68,7 @@ async fn run(scope: Scope, edit: Edit) -> Report {
         (RestoreToLatest, 20),
         (DeleteTable, 1),
     ];
-    let recorded = record(&plan, &running).await;
-    running.shutdown().await;
+    let recorded = record(&plan, target).await;
     let mut report = Report::judge(recorded, &Contract::dynamodb_exclusive(), STEPS);
     report.judge_remaining_paths(STEPS);
     report
@@ -122,7 +120,7 @@ fn violated(report: &Report) -> BTreeSet<String> {
     &report.causes() - &features.collect()
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_defect_is_that_of_the_live_table_if_that_has_it_too() {
     const DESCRIPTION: &str = "control plane: TABLE-001";
     let entries = on_every_restore("index-entries");
@@ -170,7 +168,7 @@ async fn a_defect_is_that_of_the_live_table_if_that_has_it_too() {
     assert_eq!(status(report, &(&known | &features)), 1);
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn the_first_operation_that_shows_a_wrong_member_is_named() {
     for (scope, operation) in [
         (Scope::All, "CreateTable"),

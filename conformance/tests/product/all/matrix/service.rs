@@ -3,26 +3,20 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::Duration;
 
-use async_trait::async_trait;
 use lookback_conformance::server::clock::ClockKind;
 use lookback_conformance::server::{Config, Running, Server};
 use lookback_conformance::target::model::Model;
-use lookback_conformance::target::{RawAnswer, Request, Target, Unreachable};
 use lookback_reference::{Answer, Buckets, Service, Settings};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use tokio::sync::Mutex;
-use tokio::time::Instant;
 
 use super::ways::Row;
 use crate::hooks::modified_backend::{Call, ModifiedBackend, response};
-use crate::hooks::modified_target::{Hooks, ModifiedTarget};
+use crate::hooks::modified_target::ModifiedTarget;
+use crate::running_clock;
 
 const SLOW_RESTORE_US: i64 = 40_000_000;
-/// What a call takes on a real clock. A load sends no more calls than fit.
-const LATENCY: Duration = Duration::from_millis(100);
 
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Defect {
@@ -103,38 +97,6 @@ impl Defect {
     }
 }
 
-/// A clock that cannot be moved, and follows the runtime's virtual time.
-struct RealClock(Mutex<Instant>);
-
-impl RealClock {
-    async fn pass(&self, inner: &dyn Target, time: Duration) -> Result<(), Unreachable> {
-        tokio::time::sleep(time).await;
-        let mut last = self.0.lock().await;
-        let passed = last.elapsed();
-        *last += passed;
-        inner.wait(passed).await
-    }
-}
-
-#[async_trait]
-impl Hooks for RealClock {
-    async fn call(&self, inner: &dyn Target, request: &Request) -> Result<RawAnswer, Unreachable> {
-        self.pass(inner, LATENCY).await?;
-        // The model has added a millisecond for this call by itself.
-        *self.0.lock().await += Duration::from_millis(1);
-        inner.call(request).await
-    }
-
-    async fn wait(&self, inner: &dyn Target, time: Duration) -> Result<(), Unreachable> {
-        self.pass(inner, time).await
-    }
-
-    async fn now(&self, inner: &dyn Target) -> Result<f64, Unreachable> {
-        self.pass(inner, Duration::ZERO).await?;
-        inner.now().await
-    }
-}
-
 /// Starts a service, and returns whether its address is a command rather than a URL, and that address.
 pub async fn start(row: &Row, defect: Defect, servers: &mut Vec<Running>) -> (bool, String) {
     if defect == Defect::StoresNothing {
@@ -167,12 +129,11 @@ pub async fn start(row: &Row, defect: Defect, servers: &mut Vec<Running>) -> (bo
         servers.push(disk);
         return (true, command);
     }
-    let mut service = ModifiedTarget::new(Arc::new(Model::with(backend)));
-    if row.has_real_clock {
-        service.hooks = Arc::new(RealClock(Instant::now().into()));
-        service.description.movable_clock = false;
-        (service.description.lacks).insert(lookback_client::Need::MovableClock);
-    }
+    let model = Model::with(backend);
+    let service = match row.has_real_clock {
+        true => running_clock::real(model),
+        false => ModifiedTarget::new(Arc::new(model)),
+    };
     static COUNT: AtomicUsize = AtomicUsize::new(0);
     let url = format!(
         "{}/{}",

@@ -11,9 +11,7 @@ use tokio::process::{Child, ChildStderr, Command};
 
 use crate::all::stand_in::service::StandIn;
 use crate::closed_port;
-
-/// A timeout that is generous even on a loaded machine.
-const TIMEOUT: Duration = Duration::from_secs(300);
+use crate::hang::HANG_LIMIT;
 
 /// A command that is about to be started.
 pub struct Lookback {
@@ -173,9 +171,7 @@ impl Running {
             }
             panic!("standard error never contained {text}: {}", self.printed);
         };
-        tokio::time::timeout(Duration::from_secs(120), waiting)
-            .await
-            .unwrap();
+        tokio::time::timeout(HANG_LIMIT, waiting).await.unwrap();
     }
 
     /// Closes the process's output, as a `tee` does that Ctrl-C has ended. Then sends `signal`, if any, calls `release`, and
@@ -189,7 +185,7 @@ impl Running {
         drop((self.child.stdout.take(), self.stderr_lines));
         signal.inspect(|name| send_signal(id, name));
         release();
-        let status = tokio::time::timeout(TIMEOUT, self.child.wait()).await;
+        let status = tokio::time::timeout(HANG_LIMIT, self.child.wait()).await;
         status.unwrap().unwrap().code()
     }
 
@@ -207,7 +203,7 @@ impl Running {
             read.unwrap();
             self.child.wait().await.unwrap()
         };
-        let status = tokio::time::timeout(TIMEOUT, wait_for_process).await;
+        let status = tokio::time::timeout(HANG_LIMIT, wait_for_process).await;
         let text = format!("{}{output}", self.printed);
         let status = status.unwrap_or_else(|_| panic!("the process did not exit in time: {text}"));
         let report = self.report.and_then(|path| std::fs::read(path).ok());

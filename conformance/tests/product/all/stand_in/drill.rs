@@ -1,7 +1,5 @@
 //! `lookback drill --aws --bucket` as a process: its permissions, signals and expiring credentials.
 
-use std::time::Duration;
-
 use lookback_client::clock::{self, MovableClock};
 use lookback_client::endpoint::Endpoint;
 use lookback_client::{Answer, Request, Target};
@@ -12,6 +10,7 @@ use tokio::time::timeout;
 use crate::all::stand_in::command::{CommandOutput, Running};
 use crate::all::stand_in::gateway::{ACCOUNT, Gateway, PausedRequest};
 use crate::all::stand_in::policy;
+use crate::hang::HANG_LIMIT;
 use crate::hooks::proxy::edit_json;
 
 /// The command line of every drill in these tests.
@@ -123,7 +122,7 @@ impl Account {
     ) -> (Running, PausedRequest) {
         let arrived = self.gateway.pause(operation);
         let running = self.gateway.lookback(&format!("{DRILL} {options}")).start();
-        let request = timeout(Duration::from_secs(120), arrived).await;
+        let request = timeout(HANG_LIMIT, arrived).await;
         (running, request.unwrap().unwrap())
     }
 

@@ -14,6 +14,7 @@ use lookback_reference::{Answer, Choices, Service, Settings, Throttling};
 use serde_json::{Value, json};
 
 use crate::all::stand_in::command::{CommandOutput, Running};
+use crate::hang::HANG_LIMIT;
 use crate::hooks::modified_backend::{Call, ModifiedBackend};
 
 /// The factor of the accelerated clock: a restore of 200 s takes half a second.
@@ -158,7 +159,7 @@ impl StandIn {
                 self.requests()
             );
             assert!(
-                started.elapsed() < Duration::from_secs(180),
+                started.elapsed() < HANG_LIMIT,
                 "timed out after {} requests",
                 self.requests()
             );

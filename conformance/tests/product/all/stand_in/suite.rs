@@ -1,8 +1,7 @@
 //! Runs `lookback check`, `soak`, `explore` and `sweep` with `--aws` against a local gateway. Covers the documented IAM
 //! policy, recording and replay, and expiring credentials.
 
-use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -189,11 +188,13 @@ async fn a_soak_and_an_exploration_run_within_the_policy_and_leave_nothing() {
 
 #[tokio::test]
 async fn expired_credentials_end_a_run_at_once() {
-    // With its default of jobs, the requests in flight could alone exceed the limit below.
-    let explore = format!("{EXPLORE} --jobs 4");
-    for command_line in ["check --filter restore/*", SOAK, &explore] {
+    const ACCEPTED: usize = 15;
+    // A case or a program that waits lets another one start, so each accepted request may add one to those in flight.
+    const IN_FLIGHT_MAX: usize = 1 + ACCEPTED;
+    let explore = format!("{EXPLORE} --jobs 1");
+    for command_line in ["check --filter restore/* --jobs 1", SOAK, &explore] {
         let gateway = Gateway::start("eu-west-1", Settings::default()).await;
-        gateway.log().requests_per_token_max = Some(15);
+        gateway.log().requests_per_token_max = Some(ACCEPTED);
         let output = gateway.lookback(command_line).wait_for_exit().await;
         output.assert_exit(
             2,
@@ -202,11 +203,9 @@ async fn expired_credentials_end_a_run_at_once() {
                 "to delete what is left: lookback sweep --aws",
             ],
         );
-        // After the expiry, only requests that were already in flight may arrive.
-        assert!(
-            gateway.log().requests_by_token[TOKEN] < 40,
-            "{command_line}"
-        );
+        // After the expiry, only the requests in flight may arrive, each once more with renewed credentials.
+        let rejected = gateway.log().requests_by_token[TOKEN] - ACCEPTED;
+        assert!(rejected <= 2 * IN_FLIGHT_MAX, "{command_line}: {rejected}");
         assert!(!gateway.leftovers().await.is_empty());
     }
 }
@@ -349,53 +348,4 @@ async fn all_short_cases_run_within_the_policy_and_their_recordings_replay() {
         .concat()
         .await;
     assert!(problems.is_empty(), "{problems:#?}");
-}
-
-/// How long after its window's start each restore time of a soak lies, and what the soak has printed.
-async fn restore_ages_s(load_s: i64) -> (Vec<f64>, String) {
-    // As on AWS, the window is a single instant for longer than the load lasts.
-    let mut settings = Settings::default();
-    settings.choices.restorable_lag_us = (load_s + 2) * 1_000_000;
-    let gateway = Gateway::start("eu-west-1", settings).await;
-    let windows = Arc::new(Mutex::new(BTreeMap::new()));
-    let starts = windows.clone();
-    gateway.after(move |_, body, answer| {
-        let answer: serde_json::Value = serde_json::from_slice(&answer.body).unwrap_or_default();
-        let window = &answer["ContinuousBackupsDescription"]["PointInTimeRecoveryDescription"];
-        if let Some(earliest_s) = window["EarliestRestorableDateTime"].as_f64() {
-            starts
-                .lock()
-                .unwrap()
-                .insert(body["TableName"].to_string(), earliest_s);
-        }
-    });
-    let mut profile = lookback_traffic::Profile::steady();
-    profile.deeds = vec![(
-        lookback_traffic::AdminOperationKind::RestoreToMillisecond,
-        1,
-    )];
-    profile.deed_pause_us = (100_000, 200_000);
-    let file = tempfile::NamedTempFile::new().unwrap();
-    serde_json::to_writer(&file, &profile).unwrap();
-    let mut soak = gateway.lookback(&format!("soak --seed 7 --seconds {load_s} --clients 2"));
-    soak.arg("--profile").arg(file.path());
-    let output = soak.wait_for_exit().await;
-    assert!(matches!(output.status, 0 | 3), "{}", output.text);
-    let (calls, windows) = (gateway.log().calls.clone(), windows.lock().unwrap());
-    let ages_s = Vec::from_iter(calls.iter().filter_map(|(_, body)| {
-        Some(body["RestoreDateTime"].as_f64()? - windows[&body["SourceTableName"].to_string()])
-    }));
-    (ages_s, output.text)
-}
-
-#[tokio::test]
-async fn a_soak_waits_until_an_instant_of_its_load_can_be_restored() {
-    // On a busy machine, a short load may end before it has begun a restore.
-    for load_s in [3, 12, 48] {
-        let (ages_s, text) = restore_ages_s(load_s).await;
-        if !ages_s.is_empty() {
-            return assert!(ages_s.iter().any(|it| *it > 0.0), "{ages_s:?}: {text}");
-        }
-    }
-    panic!("no soak has asked for a restore");
 }

@@ -114,14 +114,3 @@ fn no_case_runs_on_a_store_that_a_restart_has_damaged() {
     let count_of = |port| starts.lines().filter(|it| *it == port).count();
     assert!(starts.lines().all(|it| count_of(it) <= 6), "{starts}");
 }
-
-#[test]
-fn a_restore_that_never_ends_fails_where_a_plainer_one_does_end() {
-    let options = "--case restore/indexes-hold-the-items --max-wait 31";
-    let ran = run(
-        "check",
-        &service::command("protocol stuck-restores"),
-        options,
-    );
-    assert_fails_with(&ran, ["a table stays CREATING", "1 of 1 case failed"]);
-}

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
-use std::time::{Duration, Instant};
 
 use lookback_conformance::run::Answer as ParsedAnswer;
 use lookback_conformance::server::Running;
@@ -13,6 +12,7 @@ use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_reference::{Answer, Service as Model, Settings};
 use serde_json::{Value, json};
 
+use crate::hang::wait_until;
 use crate::hooks::modified_backend::{Call, ModifiedBackend};
 
 /// State shared between the test and the server.
@@ -30,17 +30,9 @@ struct Shared {
 impl Shared {
     /// Waits for the client's process id: its first requests may arrive before the test has stored it.
     fn client_pid(&self) -> u32 {
-        let started = Instant::now();
-        loop {
-            match self.client_pid.load(Ordering::SeqCst) {
-                0 => assert!(
-                    started.elapsed() < Duration::from_secs(60),
-                    "the test never stored the client's process id"
-                ),
-                client_pid => return client_pid,
-            }
-            std::thread::sleep(Duration::from_millis(1));
-        }
+        let client_pid = || self.client_pid.load(Ordering::SeqCst);
+        wait_until(|| client_pid() != 0);
+        client_pid()
     }
 
     /// Counts the request, and kills the client or fails a restore if that was asked for.

@@ -22,7 +22,7 @@ fn without_what_ran(mut known: Expectations) -> Expectations {
     known
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_known_difference_does_not_hide_another_in_the_same_response() {
     const ID: &str = "restore/answer-says-creating";
     let active_at_once: Defect = |operation, body| {
@@ -43,7 +43,7 @@ async fn a_known_difference_does_not_hide_another_in_the_same_response() {
     assert_eq!(status(&worse, &without_what_ran(known)), 0);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_weak_case_that_has_passed_must_go_on_passing() {
     const ID: &str = "consistency/two-instants-are-monotone";
     let known = expectations_from(&run(&[], ID).await);
@@ -52,7 +52,7 @@ async fn a_weak_case_that_has_passed_must_go_on_passing() {
     assert_eq!(status(&worse, &without_what_ran(known)), 0);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn only_a_step_down_counts_against_the_file_of_an_earlier_release() {
     let (passed, failed) = (
         run(&[], RESTORE_CASE).await,
@@ -69,7 +69,7 @@ async fn only_a_step_down_counts_against_the_file_of_an_earlier_release() {
     assert_eq!(status(&passed, &expectations_from(&failed)), 1);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn only_a_case_that_is_newer_than_the_file_may_fail() {
     let (passed, failed) = (
         run(&[], RESTORE_CASE).await,
@@ -127,7 +127,7 @@ async fn only_a_case_that_is_newer_than_the_file_may_fail() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn rejecting_valid_restores_too_repairs_nothing() {
     const WITH_CONTROL: &str = "restore/provisioned-needs-capacity";
     const WITHOUT_CONTROL: &str = "restore/table-arn-as-backup-arn";
@@ -176,7 +176,7 @@ async fn rejecting_valid_restores_too_repairs_nothing() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_file_that_does_not_say_what_ran_is_of_an_earlier_release() {
     const ADDED_LATER: &str = "import/each-kind-of-index";
     let all_passed = without_what_ran(expectations_from(&run(&[], RESTORE_CASE).await));

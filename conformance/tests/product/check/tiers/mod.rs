@@ -1,7 +1,7 @@
 //! Tests how defects of a service are classified into severity tiers and reported.
 
 mod gate;
-mod service;
+pub mod service;
 mod short_statuses;
 
 use lookback_conformance::case::paths::RecoveryPath;
@@ -78,7 +78,7 @@ fn backup_cell(row: Row) -> String {
         .to_owned()
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn different_messages_and_extra_members_do_not_affect_conformance_levels() {
     let extra_member: Defect = |_, body| {
         if let Some(details) = body.get_mut("BackupDetails") {
@@ -122,7 +122,7 @@ async fn different_messages_and_extra_members_do_not_affect_conformance_levels()
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_known_behaviour_failure_does_not_mask_new_data_loss() {
     let before = run(&[DROP_FAILURE_CODE], IMPORT_CASE).await;
     let mut known = expectations_from(&before);
@@ -175,7 +175,7 @@ async fn a_known_behaviour_failure_does_not_mask_new_data_loss() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_known_data_loss_does_not_mask_a_larger_one() {
     for id in [RESTORE_CASE, GENERATED_DATA_CASE] {
         let known = expectations_from(&run(&[KEEP_TWO_ITEMS], id).await);
@@ -199,7 +199,7 @@ async fn a_known_data_loss_does_not_mask_a_larger_one() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn data_is_not_reported_as_correct_without_the_edge_case_datasets() {
     let mut runs = run(&[], RESTORE_CASE).await;
     assert_eq!(
@@ -246,7 +246,7 @@ fn a_known_failure_tolerates_a_changed_count_only_if_many_items_are_missing() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn wrong_items_count_as_weak_evidence_only_where_the_sources_disagree() {
     for path in RecoveryPath::ALL {
         assert!(
@@ -269,7 +269,7 @@ async fn wrong_items_count_as_weak_evidence_only_where_the_sources_disagree() {
     assert_eq!(ambiguous_clause_report.cases[0].standing, Standing::Weak);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_restore_that_is_rejected_or_never_completes_is_wrong_data() {
     let never_active: Defect = |_, body| {
         if body["Table"]["TableName"]
@@ -294,7 +294,7 @@ async fn a_restore_that_is_rejected_or_never_completes_is_wrong_data() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_path_is_not_blamed_for_a_defect_of_the_live_table() {
     let runs = run(&[KEEP_TWO_ITEMS], GENERATED_DATA_CASE).await;
     for row in [
@@ -307,7 +307,7 @@ async fn a_path_is_not_blamed_for_a_defect_of_the_live_table() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn items_that_were_not_compared_neither_pass_nor_fail() {
     let no_puts: Defect = |operation, body| {
         if operation == "PutItem" {
@@ -342,7 +342,7 @@ async fn items_that_were_not_compared_neither_pass_nor_fail() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn data_failures_are_listed_first_and_each_failure_has_one_cause() {
     let mut runs = run_where(&[DROP_FAILURE_CODE], |case| {
         case.id.starts_with("import/a-")
@@ -364,7 +364,7 @@ async fn data_failures_are_listed_first_and_each_failure_has_one_cause() {
     assert!(page::text(&report, &CORPUS, None).contains("<a href=\"https://docs.aws.amazon.com/"));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn service_messages_cannot_inject_control_codes_or_workflow_commands() {
     let report = default_report(&run(&[REJECT_RESTORE], RESTORE_CASE).await);
     let actions_log_layout = Layout {

@@ -80,7 +80,12 @@ pub fn report(runs: &[CaseRun], known: Option<&Expectations>, tier: Tier) -> Rep
         expectations: known.cloned(),
         ..Rules::default()
     };
-    let info = RunInfo {
+    let policy = Policy::new(&CORPUS, &rules, tier);
+    Report::judged(&CORPUS, runs, &policy, run_info())
+}
+
+pub fn run_info() -> RunInfo {
+    RunInfo {
         target: TargetReport {
             name: "service".to_owned(),
             url: None,
@@ -90,6 +95,5 @@ pub fn report(runs: &[CaseRun], known: Option<&Expectations>, tier: Tier) -> Rep
         profile: "full".to_owned(),
         took_s: 1.0,
         repeat: "lookback check".to_owned(),
-    };
-    Report::judged(&CORPUS, runs, &Policy::new(&CORPUS, &rules, tier), info)
+    }
 }

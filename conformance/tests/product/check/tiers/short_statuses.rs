@@ -66,7 +66,7 @@ async fn runs_with(seed: u64) -> Vec<CaseRun> {
     runs
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn each_run_is_green_with_the_file_of_each_other() {
     let mut all = Vec::new();
     for seed in 0..8 {

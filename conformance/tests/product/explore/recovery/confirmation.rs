@@ -13,7 +13,7 @@ fn confirming(steps: u64) -> Settings {
     settings
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn no_path_is_blamed_for_a_write_that_had_to_be_rejected() {
     let ignores_conditions: Defect = |_, _, request| {
         for action in request.get_mut("TransactItems")?.as_array_mut()? {
@@ -42,7 +42,7 @@ async fn no_path_is_blamed_for_a_write_that_had_to_be_rejected() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn wrong_items_that_do_not_repeat_fail_as_flaky() {
     static HAS_STRUCK: AtomicBool = AtomicBool::new(false);
     let loses_one_write: Defect = |_, operation, _| {
@@ -58,7 +58,7 @@ async fn wrong_items_that_do_not_repeat_fail_as_flaky() {
     assert!(run.exit_status() == 1 && is_flaky, "{}", run.recovery);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_account_is_known_although_a_disconnect_takes_the_first_response() {
     let identities = Identities::new("000000000000", "", "us-east-1");
     let model = move || Model::new(Default::default()).with_identities(identities.clone());
