@@ -175,7 +175,7 @@ pub mod table {
         CreateTableOutput, DeleteTableInput, DeleteTableOutput, DescribeTableInput,
         DescribeTableOutput, KeySchemaElement, ListTablesInput, ListTablesOutput, SSEDescription,
         SSESpecification, StreamSpecification, TableClassSummary, TableDescription,
-        UpdateTableInput, UpdateTableOutput,
+        TableThroughputModeSummary, UpdateTableInput, UpdateTableOutput,
     };
 }
 

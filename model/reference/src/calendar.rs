@@ -27,6 +27,12 @@ pub(crate) fn iso_8601_shortest_ns(instant_ns: i128) -> String {
     format!("{instant:.*}", 3 * groups.count())
 }
 
+/// Formats as the message about switches of the billing mode does: `Fri Sep 18 09:01:50 UTC 2026`.
+pub(crate) fn with_weekday(instant_us: i64) -> String {
+    let instant = to_timestamp(instant_us);
+    instant.strftime("%a %b %d %H:%M:%S UTC %Y").to_string()
+}
+
 /// Truncates to milliseconds, the precision of timestamps in responses.
 pub(crate) fn truncate_to_milliseconds(instant_us: i64) -> i64 {
     instant_us - instant_us.rem_euclid(MILLISECOND_US)
@@ -57,6 +63,10 @@ mod tests {
         assert_eq!(
             iso_8601_millis(951_782_400_123_456),
             "2000-02-29T00:00:00.123Z"
+        );
+        assert_eq!(
+            with_weekday(1_789_722_110_528_000),
+            "Fri Sep 18 09:01:50 UTC 2026"
         );
     }
 

@@ -156,7 +156,7 @@ impl Choices {
         self.choose("rewrites", serial, 1, 1, (0, 1)) == 1
     }
 
-    /// Whether a restored table reports a throughput decrease, because extra capacity is provisioned during the restore
+    /// Whether a restored table and its indexes report a throughput decrease, because extra capacity is provisioned during the restore
     /// and removed when it ends (record S5).
     pub(crate) fn restore_lowers_capacity(&self) -> bool {
         self.mode_of(ChoiceKind::RestoreTime) == Mode::Typical
@@ -192,6 +192,11 @@ impl Choices {
     /// expose clients that depend on it.
     pub(crate) fn reports_window_days(&self) -> bool {
         self.mode_of(ChoiceKind::WindowDays) != Mode::Adversarial
+    }
+
+    /// Whether to report the undocumented TableThroughputModeSummary (record 21.6).
+    pub(crate) fn reports_throughput_mode(&self) -> bool {
+        self.mode_of(ChoiceKind::WindowDays) == Mode::Typical
     }
 
     /// Invents the last three digits of the nanosecond timestamp in the error for an invalid restore time (record S10),

@@ -4,10 +4,6 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use lookback_protocol::time::SECOND_US;
-use lookback_protocol::wire::transaction::TransactWriteItemsInput;
-
-/// Transaction tokens last ten minutes. The outcome is whether the transaction committed (ITEM-019).
-pub(crate) type TransactionTokens = ClientTokens<TransactWriteItemsInput, bool, 600>;
 
 /// The result of looking up a token.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -55,6 +55,7 @@ use lookback_protocol::wire::{OperationInput, Request, Response, is_known_operat
 use crate::service::{Call, Service};
 pub(crate) use next_token::NextTokens;
 pub(crate) use start_restore::{RestorePlan, check_target_name_is_free, start_restore};
+pub(crate) use transact_write_items::TransactionTokens;
 
 /// Generates both dispatch functions from one table of handlers. Operations under `in_enums` have `Request` and
 /// `Response` variants; those under `by_name_only` can be called only as JSON.
@@ -153,7 +154,11 @@ fn run_json<I: OperationInput, E: Into<ApiError>>(
     body: &[u8],
     handler: impl Fn(&mut Service, &Call<'_>, I) -> Result<I::Output, E>,
 ) -> Result<Vec<u8>, ApiError> {
-    let input = I::parse(body)?;
+    let input = I::parse(body);
+    if input.is_err() {
+        service.throttle_invalid_request(call, I::OPERATION)?;
+    }
+    let input = input?;
     let call = service.begin_call(call.now_us, call.caller, I::OPERATION)?;
     let output = handler(service, &call, input).map_err(Into::into)?;
     let mut body = Vec::with_capacity(RESPONSE_CAPACITY_BYTES);

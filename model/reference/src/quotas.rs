@@ -8,9 +8,11 @@
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::time::{DAY_US, SECOND_US};
 
+use crate::calendar::with_weekday;
+use crate::choices::Mode;
 use crate::promises::rate_limits::Throttling;
 use crate::service::{Call, Service};
-use crate::table::{Status, Table};
+use crate::table::{Status, Table, ThroughputChanges};
 use crate::tenant::Tenant;
 
 /// The maximum number of concurrent table operations: creations, updates, deletions and restores (RATE-012).
@@ -29,6 +31,8 @@ const DECREASES_MAX: u64 = 27;
 const DECREASES_WITHOUT_WAIT: u64 = 4;
 /// The waiting period before each further decrease.
 const DECREASE_INTERVAL_US: i64 = 3_600 * SECOND_US;
+/// How often a table may become on-demand within 24 hours.
+pub(crate) const ON_DEMAND_SWITCHES_MAX: usize = 4;
 /// The maximum number of table class changes within [`CLASS_CHANGES_PERIOD_US`] (TABLE-020).
 pub(crate) const CLASS_CHANGES_MAX: usize = 2;
 /// The period over which table class changes are counted.
@@ -122,28 +126,51 @@ pub(crate) fn check_import_quota(service: &Service, call: &Call<'_>) -> Result<(
     )))
 }
 
-/// Checks that the capacity of a table may be lowered now (TABLE-022).
+/// Whether decreases of capacity and switches to on-demand are rationed. DynamoDB does that (AWS records 22.21 and 22.24
+/// in `corpus/records`), but a test that changes its table again and again should not have to wait for a day by default.
+pub(crate) fn enforces_capacity_quotas(service: &Service) -> bool {
+    service.throttling() != Throttling::Off || service.choices.mode == Mode::Typical
+}
+
+/// Checks that the capacity of a table or index with this history may be lowered now (TABLE-022).
 ///
 /// # Errors
 /// LimitExceededException.
 pub(crate) fn check_decrease_quota(
-    throttling: Throttling,
-    table: &Table,
+    changes: ThroughputChanges,
     now_us: i64,
 ) -> Result<(), ServiceError> {
-    let changes = &table.throughput_changes;
     let decreases_today = changes.decreases_today(now_us);
     let has_waited = changes
-        .last_decrease_us(now_us)
+        .decreased_us
         .is_none_or(|last_us| now_us >= last_us + DECREASE_INTERVAL_US);
-    let is_allowed =
-        decreases_today < DECREASES_WITHOUT_WAIT || decreases_today < DECREASES_MAX && has_waited;
-    if throttling != Throttling::Documented || is_allowed {
+    if decreases_today < DECREASES_WITHOUT_WAIT || decreases_today < DECREASES_MAX && has_waited {
         return Ok(());
     }
     Err(limit_exceeded(format_args!(
         "Provisioned throughput decreases are limited within a given UTC day: {decreases_today} were made today"
     )))
+}
+
+/// Checks that a table may be switched to on-demand now (record 22.24).
+///
+/// # Errors
+/// LimitExceededException, with the time at which it may.
+pub(crate) fn check_on_demand_switch_quota(table: &Table, now_us: i64) -> Result<(), ServiceError> {
+    match table.became_on_demand_us[..] {
+        [first_us, .., last_us]
+            if table.became_on_demand_us.len() >= ON_DEMAND_SWITCHES_MAX
+                && now_us < first_us + DAY_US =>
+        {
+            Err(limit_exceeded(format_args!(
+                "Update to PayPerRequest mode are limited to {ON_DEMAND_SWITCHES_MAX} in 1 day(s). Last update at {}. \
+                 Next update can be made at {}",
+                with_weekday(last_us),
+                with_weekday(first_us + DAY_US)
+            )))
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Checks that the class of a table may be changed now (TABLE-020).

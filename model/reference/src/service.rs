@@ -181,6 +181,20 @@ impl Service {
         Ok(Call { now_us, caller })
     }
 
+    /// Applies the observed rate limit to a request that the API model rejects. DynamoDB throttles before it validates
+    /// (AWS record 21.39 in `corpus/records`).
+    pub(crate) fn throttle_invalid_request(
+        &mut self,
+        call: &Call<'_>,
+        operation: &'static str,
+    ) -> Result<(), ServiceError> {
+        if self.throttling() != Throttling::Observed {
+            return Ok(());
+        }
+        let now_us = self.advance_to(call.now_us);
+        self.throttle.try_acquire(now_us, call.caller, operation)
+    }
+
     /// Advances the clock, never backwards, and returns the current time. It stops at each event of AWS Backup on the way.
     pub(crate) fn advance_to(&mut self, now_us: i64) -> i64 {
         let now_us = self.now_us.max(now_us);
@@ -289,6 +303,7 @@ impl Service {
             store: self.storage.add(store),
             tags,
             name,
+            reports_throughput_mode: self.choices.reports_throughput_mode(),
         });
         self.schedule_status_change(visible_us);
         self.schedule_status_change(active_us);

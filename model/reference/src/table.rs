@@ -12,6 +12,7 @@ mod name_set;
 mod pitr;
 mod policy;
 mod propagated;
+mod throughput_changes;
 mod ttl;
 mod unsupported;
 mod warm;
@@ -22,8 +23,10 @@ use std::sync::Arc;
 use lookback_protocol::item_op::ItemRules;
 
 use background::BackgroundChanges;
+pub(crate) use background::IndexChange;
 pub(crate) use capacity::{
-    TABLE_UNITS_MAX, check_throughput_limit, index_throughput, on_demand_limits, table_throughput,
+    TABLE_UNITS_MAX, check_throughput_limit, index_throughput, new_index_on_demand_limits,
+    on_demand_limits, table_throughput,
 };
 pub(crate) use create::{GLOBAL_INDEXES_MAX, attribute_types, check_table_class, index, stream};
 pub(crate) use definition::{Billing, Definition, Encryption, GlobalIndex, Index, Throughput};
@@ -33,6 +36,7 @@ pub(crate) use key_schema::{global_key_schema, key_schema_to_wire};
 pub(crate) use pitr::{PointInTimeRecovery, Window};
 pub(crate) use policy::{Policy, PolicyRevision, canonical_policy};
 pub(crate) use propagated::Tags;
+pub(crate) use throughput_changes::ThroughputChanges;
 pub(crate) use ttl::Ttl;
 pub(crate) use unsupported::{
     reject_replica_updates, reject_unsupported_create_parameters,
@@ -42,10 +46,10 @@ pub(crate) use warm::{WarmThroughputState, WarmThroughputTimes};
 
 use lookback_protocol::wire::throughput::OnDemandThroughput;
 
-use crate::quotas::CLASS_CHANGES_MAX;
+use crate::quotas::{CLASS_CHANGES_MAX, ON_DEMAND_SWITCHES_MAX};
 use crate::storage::StoreId;
 use crate::storage::{Position, Snapshot};
-use lookback_protocol::time::{DAY_US, SECOND_US};
+use lookback_protocol::time::SECOND_US;
 
 /// TableStatus, computed from stored timestamps and the current time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -148,11 +152,14 @@ pub(crate) struct Table {
     pub pitr: PointInTimeRecovery,
     /// When the stream was last enabled. This time is also the stream's label.
     pub stream_since_us: i64,
-    /// When the billing mode last became on-demand (BillingModeSummary).
-    pub on_demand_since_us: Option<i64>,
-    /// Whether the billing mode was ever switched. A provisioned table reports a BillingModeSummary only if it was once
+    /// The latest times at which the table became on-demand, also by its creation, oldest first, at most
+    /// [`ON_DEMAND_SWITCHES_MAX`].
+    pub became_on_demand_us: Vec<i64>,
+    /// When the billing mode was last switched. A provisioned table reports a BillingModeSummary only if it was once
     /// on-demand (TABLE-006).
-    pub billing_was_switched: bool,
+    pub billing_switched_us: Option<i64>,
+    /// Whether its description has the undocumented TableThroughputModeSummary.
+    pub reports_throughput_mode: bool,
     /// The times of the latest table class changes, oldest first, at most [`CLASS_CHANGES_MAX`] (TABLE-020).
     pub class_changes_us: Vec<i64>,
     /// Whether CreateTable specified a TableClass. If so, DescribeTable reports it even if it is STANDARD (TABLE-020).
@@ -163,6 +170,8 @@ pub(crate) struct Table {
     pub throughput_before: Option<Throughput>,
     /// When throughput was last raised and lowered, and how often it was lowered today.
     pub throughput_changes: ThroughputChanges,
+    /// The same for its global indexes, by name. An index without an entry has had no change.
+    pub index_throughput_changes: BTreeMap<String, ThroughputChanges>,
     /// The warm throughput of the table and its global indexes.
     pub warm: WarmThroughputState,
     /// The time and the previous value of each recent OnDemandThroughput change, for backups that record a stale value.
@@ -172,35 +181,6 @@ pub(crate) struct Table {
 /// How long changes of the on-demand throughput limits are remembered: the longest time for which a backup may still
 /// record the previous limits.
 const ON_DEMAND_HISTORY_US: i64 = 300 * SECOND_US;
-
-/// The throughput change history that DescribeTable reports.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct ThroughputChanges {
-    pub increased_us: Option<i64>,
-    decreased_us: Option<i64>,
-    /// The number of decreases on the UTC day of `decreased_us`.
-    decreases: u64,
-}
-
-impl ThroughputChanges {
-    /// Records a decrease. `at_us` may be in the future: a restore records a decrease for the time at which it ends.
-    pub fn decrease(&mut self, at_us: i64) {
-        self.decreases = self.decreases_today(at_us) + 1;
-        self.decreased_us = Some(at_us);
-    }
-
-    /// LastDecreaseDateTime, unless it is still in the future.
-    pub fn last_decrease_us(&self, now_us: i64) -> Option<i64> {
-        self.decreased_us.filter(|at_us| *at_us <= now_us)
-    }
-
-    /// NumberOfDecreasesToday: days are UTC (TABLE-022).
-    pub fn decreases_today(&self, now_us: i64) -> u64 {
-        let today = |at_us: i64| at_us.div_euclid(DAY_US) == now_us.div_euclid(DAY_US);
-        self.last_decrease_us(now_us)
-            .map_or(0, |at_us| if today(at_us) { self.decreases } else { 0 })
-    }
-}
 
 /// The initial values of a table.
 pub(crate) struct TableInit {
@@ -216,12 +196,18 @@ pub(crate) struct TableInit {
     pub definition: Definition,
     pub store: StoreId,
     pub tags: Tags,
+    pub reports_throughput_mode: bool,
 }
 
 impl Table {
     /// A table that is CREATING until `active_us`.
     pub fn new(init: TableInit) -> Self {
-        let on_demand = init.definition.billing == Billing::PayPerRequest;
+        let became_on_demand_us = match (init.definition.billing, &init.restored) {
+            (Billing::Provisioned, _) => Vec::new(),
+            (Billing::PayPerRequest, None) => vec![init.created_us],
+            // A restore switches the table to on-demand when it ends (AWS record 21.26 in `corpus/records`).
+            (Billing::PayPerRequest, Some(_)) => vec![init.active_us],
+        };
         Self {
             name: init.name,
             id: init.id,
@@ -251,13 +237,15 @@ impl Table {
             insights: BTreeMap::new(),
             pitr: PointInTimeRecovery::default(),
             stream_since_us: init.created_us,
-            on_demand_since_us: on_demand.then_some(init.created_us),
-            billing_was_switched: false,
+            became_on_demand_us,
+            billing_switched_us: None,
+            reports_throughput_mode: init.reports_throughput_mode,
             class_changes_us: Vec::new(),
             has_explicit_table_class: false,
             protection_changed_us: None,
             throughput_before: None,
             throughput_changes: ThroughputChanges::default(),
+            index_throughput_changes: BTreeMap::new(),
             on_demand_history: Vec::new(),
         }
     }
@@ -296,6 +284,19 @@ impl Table {
         self.restored.is_some() && now_us < self.active_us
     }
 
+    /// Whether backups and the settings of recovery are available. A table that is deleted before they are never gets
+    /// them (BACKUP-CREATE-011, record 21.2).
+    pub fn is_ready_for_backups(&self, now_us: i64) -> bool {
+        let at_us = self.deletion.map_or(now_us, |it| it.requested_us);
+        at_us >= self.backups_ready_us
+    }
+
+    /// When the capacity of a global index was last raised and lowered.
+    pub fn throughput_changes_of(&self, index: &str) -> ThroughputChanges {
+        let changes = self.index_throughput_changes.get(index);
+        changes.copied().unwrap_or_default()
+    }
+
     /// The global index that UpdateTable is creating or deleting (TABLE-010).
     pub fn index_being_created_or_deleted(&self, now_us: i64) -> Option<&GlobalIndex> {
         let mut indexes = self.definition.global_indexes.iter();
@@ -325,6 +326,14 @@ impl Table {
             self.class_changes_us.remove(0);
         }
         self.class_changes_us.push(now_us);
+    }
+
+    /// Records a switch to on-demand billing.
+    pub fn remember_switch_to_on_demand(&mut self, now_us: i64) {
+        if self.became_on_demand_us.len() >= ON_DEMAND_SWITCHES_MAX {
+            self.became_on_demand_us.remove(0);
+        }
+        self.became_on_demand_us.push(now_us);
     }
 
     /// Records the current OnDemandThroughput before it changes.

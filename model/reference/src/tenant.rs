@@ -7,11 +7,11 @@ use lookback_protocol::error::{ErrorCode, ServiceError};
 use crate::arn::{Arn, is_resource_name, table_arn_violation};
 use crate::backup::{Backup, BackupKey};
 use crate::caller::Caller;
-use crate::client_tokens::TransactionTokens;
 use crate::export::Exports;
 use crate::ids::ResourceIds;
 use crate::import::Imports;
 use crate::listing::Listing;
+use crate::op::TransactionTokens;
 use crate::table::{Status, Table};
 
 /// The tables, backups, exports and imports of one account in one region.

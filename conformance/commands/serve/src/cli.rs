@@ -93,7 +93,7 @@ pub struct Args {
     /// How long a restored table is CREATING, in milliseconds [default: 1000 exact, 200000 typical]
     #[arg(long, value_name = "MS", help_heading = LIMITS_HEADING)]
     pub restore_ms: Option<u32>,
-    /// Which rates of calls are enforced; calls beyond them are throttled
+    /// Which rates of calls are enforced; calls beyond them are throttled. They are those of one connection: DynamoDB accepts far more over many
     #[arg(long, value_enum, default_value = "off", help_heading = LIMITS_HEADING)]
     pub throttle: ThrottlingMode,
     /// How long overwritten and deleted items are kept at most, in hours [default: each table's recovery period]

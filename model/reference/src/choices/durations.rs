@@ -21,8 +21,8 @@ pub(crate) struct ImportTimes {
 }
 
 impl Choices {
-    /// The time from CreateTable to ACTIVE: about 1 to 8 s on the live service (TABLE-001), and up to 22 s with many indexes
-    /// (record 20.13).
+    /// The time from CreateTable to ACTIVE: about 1 to 10 s on the live service (TABLE-001, record 21.5), and up to 22 s
+    /// with indexes (record 20.13).
     pub(crate) fn table_creation_us(&self, serial: u64) -> i64 {
         let longest_s = if self.takes_longest { 22 } else { 8 };
         self.choose(
@@ -46,13 +46,15 @@ impl Choices {
         self.choose("enabling", serial, 0, 3 * SECOND_US, permitted_us)
     }
 
-    /// The time from a restore request until backup operations find its table: 9 to 22 s (RESTORE-009, record 19.1).
+    /// The time from a restore request until backup operations find its table: 9 to 22 s (RESTORE-009, record 19.1),
+    /// and once 43 s (record 21.24).
     pub(crate) fn restore_target_found_us(&self, serial: u64) -> i64 {
         let (exact_us, permitted_us) = (500 * MILLISECOND_US, (0, 22 * SECOND_US));
         self.choose("found", serial, exact_us, 9 * SECOND_US, permitted_us)
     }
 
-    /// The time from UpdateTable to ACTIVE again (TABLE-009). A switch of the billing mode took 113 s (record 20.13).
+    /// The time from UpdateTable to ACTIVE again (TABLE-009). A switch of the billing mode took 113 s (record 20.13),
+    /// and once 289 s (record 22.26).
     pub(crate) fn table_update_us(&self, serial: u64) -> i64 {
         let longest_s = if self.takes_longest { 113 } else { 60 };
         self.choose(

@@ -59,7 +59,14 @@ pub(crate) fn parse_backup_arn<'a>(
     if arn.region.is_empty() {
         return Err(BackupArnFault::Foreign);
     }
-    if !arn.is_valid_for(caller) || !is_resource_id(id) {
+    // Capitals are valid in the region and in the id, although such an id names no backup (record 21.36).
+    let region = arn.region.to_ascii_lowercase();
+    let in_lower_case = Arn {
+        region: &region,
+        ..arn.clone()
+    };
+    let has_valid_parts = arn.is_valid_for(caller) || in_lower_case.is_valid_for(caller);
+    if !has_valid_parts || !is_resource_id(&id.to_ascii_lowercase()) {
         return Err(BackupArnFault::Part);
     }
     Ok(ParsedBackupArn {

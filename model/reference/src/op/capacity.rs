@@ -15,8 +15,9 @@ const READ_BLOCK_BYTES: usize = 4 * 1024;
 const WRITE_BLOCK_BYTES: usize = 1024;
 
 /// The value of ReturnConsumedCapacity.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum CapacityDetail {
+    #[default]
     Nothing,
     Total,
     Indexes,

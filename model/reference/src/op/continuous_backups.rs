@@ -48,10 +48,10 @@ pub(crate) fn update_continuous_backups(
     let table = service
         .tenant(call.caller)
         .table_for_backup(name, call.now_us)?;
+    if !table.is_ready_for_backups(call.now_us) {
+        return Err(backups_being_enabled_error(name));
+    }
     if specification.point_in_time_recovery_enabled {
-        if table.deletion.is_none() && call.now_us < table.backups_ready_us {
-            return Err(backups_being_enabled_error(name));
-        }
         table.pitr.enable(position, period_days, lag_us);
         if let Some(max_us) = history_us_max {
             table.pitr.cap_window_length(max_us);
@@ -71,7 +71,6 @@ pub(crate) fn update_continuous_backups(
 /// point-in-time recovery (PITR-CFG-002). The restorable period is reported only while recovery is enabled
 /// (PITR-CFG-003, -004).
 fn describe(table: &Table, now_us: i64, reports_window_days: bool) -> ContinuousBackupsDescription {
-    let are_backups_enabled = now_us >= table.backups_ready_us || table.pitr.window().is_some();
     let recovery = match table.pitr.window() {
         Some(window) => PointInTimeRecoveryDescription {
             point_in_time_recovery_status: Some("ENABLED".to_owned()),
@@ -87,7 +86,7 @@ fn describe(table: &Table, now_us: i64, reports_window_days: bool) -> Continuous
         },
     };
     ContinuousBackupsDescription {
-        continuous_backups_status: if are_backups_enabled {
+        continuous_backups_status: if table.is_ready_for_backups(now_us) {
             "ENABLED"
         } else {
             "DISABLED"

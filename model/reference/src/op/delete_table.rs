@@ -32,6 +32,10 @@ pub(crate) fn delete_table(
     let tenant = service.tenant(call.caller);
     let table = tenant.table_in_any_state(name)?;
     let state = match table.status(call.now_us) {
+        // AWS record 21.31 in `corpus/records`.
+        Status::Creating if table.is_restoring(call.now_us) => {
+            return Err(in_use_error(&format!("Table: {name} is being used.")));
+        }
         Status::Creating => Some("created"),
         Status::Active | Status::Updating
             if table.index_being_created_or_deleted(call.now_us).is_some()

@@ -143,12 +143,7 @@ pub(crate) fn describe(
         .table_for_settings(name, call.now_us)?;
     let destinations = table.kinesis_destinations.iter().map(|(arn, destination)| {
         let status = destination.status.at(call.now_us);
-        let failure = || {
-            format!(
-                "StreamArn must have the form {}NAME",
-                stream_arn_prefix(call.caller)
-            )
-        };
+        let failure = || reason_of_failure(arn, call.caller);
         KinesisDataStreamDestination {
             stream_arn: Some(arn.clone()),
             destination_status: Some(status.to_owned()),
@@ -167,6 +162,17 @@ pub(crate) fn describe(
 fn is_callers_stream(arn: &str, caller: &Caller) -> bool {
     arn.strip_prefix(&stream_arn_prefix(caller))
         .is_some_and(|name| !name.is_empty())
+}
+
+/// Why a destination is ENABLE_FAILED (AWS record 22.33 in `corpus/records`).
+fn reason_of_failure(arn: &str, caller: &Caller) -> String {
+    let state = match arn.split(':').nth(3) {
+        Some(region) if region != caller.region => "the current region",
+        _ => "Active state",
+    };
+    format!(
+        "The kinesis Arn used to enable kinesis replication belongs to a stream which is not in {state}"
+    )
 }
 
 fn stream_arn_prefix(Caller { account, region }: &Caller) -> String {

@@ -8,7 +8,7 @@ use crate::quotas::{TableOperation, check_table_quotas};
 use crate::service::{Call, NewTable, Service, internal_error};
 use crate::storage::{Restore, StoreId};
 use crate::storage::{Snapshot, Store};
-use crate::table::{Billing, Definition, RestoreOrigin, Tags};
+use crate::table::{Billing, Definition, RestoreOrigin, Table, Tags, ThroughputChanges};
 
 /// The limit on concurrent restores per account (RESTORE-028, AWS record 2.26 in `corpus/records`).
 const CONCURRENT_RESTORES_MAX: usize = 50;
@@ -89,24 +89,15 @@ pub(crate) fn start_restore(
         store: Store::new(call.now_us, service.choices.backup_read_tolerance_us()),
         tags: Tags::default(),
     };
-    let is_on_demand = table.definition.billing == Billing::PayPerRequest;
-    let (mut description, active_us) = service.add_table(call, table);
-    // RESTORE-041.
-    if is_on_demand && let Some(throughput) = &mut description.provisioned_throughput {
-        throughput.number_of_decreases_today = None;
-    }
-    // Record 19.20.
-    if let Some(summary) = &mut description.billing_mode_summary {
-        summary.last_update_to_pay_per_request_date_time = None;
-    }
+    let (description, active_us) = service.add_table(call, table);
     let lowers_capacity = service.choices.restore_lowers_capacity();
     let found_us = call.now_us + service.choices.restore_target_found_us(serial);
     let tenant = service.tenant(call.caller);
     tenant.restores.insert((active_us, target.to_owned()));
     let table = tenant.tables.get_mut(target).ok_or_else(internal_error)?;
     table.found_by_backups_us = found_us;
-    if lowers_capacity && !is_on_demand {
-        table.throughput_changes.decrease(active_us);
+    if lowers_capacity {
+        record_capacity_of_restore(table, active_us);
     }
     let target = table.store;
     service.storage.restore(Restore {
@@ -118,4 +109,19 @@ pub(crate) fn start_restore(
         last_copied_key: None,
     });
     Ok((description, active_us))
+}
+
+/// Records the changes of capacity with which a restore ends. An on-demand table reports none, but its global indexes do
+/// (AWS records S5, 21.27 and 21.28 in `corpus/records`).
+fn record_capacity_of_restore(table: &mut Table, active_us: i64) {
+    let definition = &table.definition;
+    if definition.billing == Billing::Provisioned {
+        table.throughput_changes =
+            ThroughputChanges::after_restore(definition.throughput, active_us);
+    }
+    for global in &definition.global_indexes {
+        let changes = ThroughputChanges::after_restore(global.throughput, active_us);
+        let name = global.index.name.clone();
+        table.index_throughput_changes.insert(name, changes);
+    }
 }

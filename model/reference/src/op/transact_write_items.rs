@@ -5,15 +5,15 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use lookback_protocol::error::{CancellationReason, ErrorCode, ServiceError};
-use lookback_protocol::item_op::{TOO_LARGE, get, update};
+use lookback_protocol::item_op::{TOO_LARGE, update};
 use lookback_protocol::value::item_size_bytes;
 use lookback_protocol::wire::transaction::{TransactWriteItemsInput, TransactWriteItemsOutput};
 
 use super::capacity::{CapacityDetail, ConsumptionByTable, ReadMode, RequestKind};
 use super::item_call::{TargetTable, name_without_arn};
-use super::item_collection::ItemCollections;
+use super::item_collection::{self, ItemCollections};
 use super::transaction_member::{Action, Expressions, Member, parse_member};
-use crate::client_tokens::TokenLookup;
+use crate::client_tokens::{ClientTokens, TokenLookup};
 use crate::service::{Call, Service};
 
 /// The bytes that one transaction may read or write.
@@ -22,14 +22,34 @@ pub(super) const TRANSACTION_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// A write to a table costs twice as much in a transaction. The factor does not apply to index writes.
 const TRANSACTION_COST_FACTOR: f64 = 2.0;
 
+/// Transaction tokens last ten minutes (ITEM-019). The outcome is the response to a repetition, or `None` if the
+/// transaction was cancelled.
+pub(crate) type TransactionTokens = ClientTokens<Parameters, Option<TransactWriteItemsOutput>, 600>;
+
+/// What a repeated request has to agree in. It may spell numbers differently, and name defaults that the first left out
+/// (AWS record 22.12 in `corpus/records`).
+#[derive(Debug, Default, PartialEq)]
+pub(crate) struct Parameters {
+    members: Vec<Member>,
+    capacity: CapacityDetail,
+    reports_collections: bool,
+}
+
+/// The responses of a transaction that has committed.
+struct Responses {
+    first: TransactWriteItemsOutput,
+    /// A repetition consumes read capacity for the items as the transaction found or left them (record 22.11).
+    repeated: TransactWriteItemsOutput,
+}
+
 pub(crate) fn transact_write_items(
     service: &mut Service,
     call: &Call<'_>,
-    input: TransactWriteItemsInput,
+    mut input: TransactWriteItemsInput,
 ) -> Result<TransactWriteItemsOutput, ServiceError> {
     let mut members = Vec::with_capacity(input.transact_items.len());
     let mut parse_error = None;
-    for wire_member in input.transact_items.clone() {
+    for wire_member in std::mem::take(&mut input.transact_items) {
         match parse_member(wire_member) {
             Ok(member) => members.push(member),
             Err(error) => {
@@ -38,6 +58,14 @@ pub(crate) fn transact_write_items(
             }
         }
     }
+    let parameters = Parameters {
+        members,
+        capacity: CapacityDetail::parse(input.return_consumed_capacity.as_deref()),
+        reports_collections: item_collection::is_requested(
+            input.return_item_collection_metrics.as_deref(),
+        ),
+    };
+    let members = &parameters.members;
     // Each action is validated in turn before any table, token or item is looked up (VALIDATION-029, AWS record 10.9 in
     // `corpus/records`).
     let expressions = members
@@ -56,13 +84,10 @@ pub(crate) fn transact_write_items(
     }
     if let Some(token) = &input.client_request_token {
         let tokens = &mut service.tenant(call.caller).transaction_tokens;
-        match tokens.look_up(call.now_us, token, &input) {
-            // `Same` holds whether the earlier transaction committed. A cancelled one can be retried with the same
-            // parameters (AWS record 15.9).
-            TokenLookup::New | TokenLookup::Same(false) => {}
-            TokenLookup::Same(true) => {
-                return Ok(idempotent_response(service, call, &members, &input));
-            }
+        match tokens.look_up(call.now_us, token, &parameters) {
+            // A cancelled transaction can be retried with the same parameters (AWS record 15.9).
+            TokenLookup::New | TokenLookup::Same(None) => {}
+            TokenLookup::Same(Some(response)) => return Ok(response),
             TokenLookup::Different => {
                 return Err(ServiceError::new(
                     ErrorCode::IdempotentParameterMismatchException,
@@ -71,16 +96,18 @@ pub(crate) fn transact_write_items(
             }
         }
     }
-    let outcome = execute(service, call, &input, &members, &expressions);
+    let outcome = execute(service, call, &input, members, &expressions);
+    drop(expressions);
     let is_cancelled =
         matches!(&outcome, Err(error) if error.code == ErrorCode::TransactionCanceledException);
-    if let Some(token) = input.client_request_token.clone()
+    if let Some(token) = input.client_request_token
         && (outcome.is_ok() || is_cancelled)
     {
         let tokens = &mut service.tenant(call.caller).transaction_tokens;
-        tokens.remember(call.now_us, token, input, !is_cancelled);
+        let repeated = outcome.as_ref().ok().map(|it| it.repeated.clone());
+        tokens.remember(call.now_us, token, parameters, repeated);
     }
-    outcome
+    outcome.map(|it| it.first)
 }
 
 /// Applies all actions or none.
@@ -90,7 +117,7 @@ fn execute(
     input: &TransactWriteItemsInput,
     members: &[Member],
     expressions: &[Expressions<'_>],
-) -> Result<TransactWriteItemsOutput, ServiceError> {
+) -> Result<Responses, ServiceError> {
     // A missing table takes precedence over the remaining errors of any action (record 15.4).
     let targets = members
         .iter()
@@ -137,6 +164,7 @@ fn execute(
     }
     let detail = CapacityDetail::parse(input.return_consumed_capacity.as_deref());
     let mut consumed = ConsumptionByTable::default();
+    let mut consumed_again = ConsumptionByTable::default();
     let mut written_items = Vec::with_capacity(outcomes.len());
     for (((member, outcome), target), key) in members.iter().zip(outcomes).zip(targets).zip(&keys) {
         let table = name_without_arn(&member.table);
@@ -152,6 +180,9 @@ fn execute(
                 new,
                 TRANSACTION_COST_FACTOR,
             );
+            let sizes_bytes = old.as_deref().into_iter().chain(new).map(item_size_bytes);
+            let units = ReadMode::Transactional.units(sizes_bytes.max().unwrap_or(0));
+            consumed_again.for_table(table).read(units);
         }
         if let Some(write) = write {
             target.commit(service, key, write);
@@ -163,39 +194,16 @@ fn execute(
     for (table, target, item) in written_items {
         collections.record_write(service, table, &target, item)?;
     }
-    Ok(TransactWriteItemsOutput {
-        consumed_capacity: consumed.to_wire(detail, RequestKind::TransactionWrite),
-        item_collection_metrics: collections.into_wire(),
+    Ok(Responses {
+        first: TransactWriteItemsOutput {
+            consumed_capacity: consumed.to_wire(detail, RequestKind::TransactionWrite),
+            item_collection_metrics: collections.into_wire(),
+        },
+        repeated: TransactWriteItemsOutput {
+            consumed_capacity: consumed_again.to_wire(detail, RequestKind::TransactionRead),
+            item_collection_metrics: None,
+        },
     })
-}
-
-/// The response to a repeated transaction, which consumes read capacity for its items (ITEM-019).
-fn idempotent_response(
-    service: &mut Service,
-    call: &Call<'_>,
-    members: &[Member],
-    input: &TransactWriteItemsInput,
-) -> TransactWriteItemsOutput {
-    let detail = CapacityDetail::parse(input.return_consumed_capacity.as_deref());
-    let mut consumed = ConsumptionByTable::default();
-    for member in members.iter().filter(|_| detail.is_requested()) {
-        // The table may have been deleted since the original request.
-        let Ok(target) = TargetTable::find(service, call, &member.table) else {
-            continue;
-        };
-        let key = target.rules.key.key_attributes(&member.item);
-        let item = get::admit(&target.rules, &key)
-            .ok()
-            .and_then(|key| target.get(service, &key));
-        let units = ReadMode::Transactional.units(item.as_deref().map_or(0, item_size_bytes));
-        consumed
-            .for_table(name_without_arn(&member.table))
-            .read(units);
-    }
-    TransactWriteItemsOutput {
-        consumed_capacity: consumed.to_wire(detail, RequestKind::TransactionRead),
-        item_collection_metrics: None,
-    }
 }
 
 /// The error for two actions on the same item.

@@ -12,6 +12,7 @@ use lookback_protocol::wire::transaction::TransactWriteItem;
 
 use super::item_call::{condition, validate_write_values};
 
+#[derive(Debug, PartialEq)]
 pub(super) enum Action {
     /// A ConditionCheck, which writes nothing.
     Check,
@@ -34,6 +35,7 @@ impl Action {
 }
 
 /// One element of TransactItems: an action, validated as far as possible without its table.
+#[derive(Debug, PartialEq)]
 pub(super) struct Member {
     pub table: String,
     pub action: Action,

@@ -9,7 +9,7 @@ use lookback_protocol::wire::table::{AttributeDefinition, UpdateTableInput};
 use crate::storage::IndexStore;
 use crate::table::{
     Billing, Definition, GLOBAL_INDEXES_MAX, GlobalIndex, Table, attribute_types,
-    global_key_schema, index, index_throughput, on_demand_limits,
+    global_key_schema, index, index_throughput, new_index_on_demand_limits, on_demand_limits,
 };
 
 /// Each entry must have exactly one action, and each index at most one entry.
@@ -76,6 +76,7 @@ pub(super) fn cancels_index_in_progress(
 /// When the changes of indexes that a request begins reach their next state.
 #[derive(Clone, Copy)]
 pub(super) struct IndexTimes {
+    pub now_us: i64,
     pub backfill_us: i64,
     pub active_us: i64,
     pub removed_us: i64,
@@ -139,8 +140,8 @@ pub(super) fn change_indexes(
                     definition.billing,
                     requested_throughput,
                 )?,
-                on_demand: on_demand_limits(
-                    Some(&format!("index {}", index.name)),
+                on_demand: new_index_on_demand_limits(
+                    &index.name,
                     definition.billing,
                     create.on_demand_throughput.as_ref(),
                 )?,
@@ -161,7 +162,11 @@ pub(super) fn change_indexes(
                     "Cannot delete an index that is not a GlobalSecondaryIndex: {name}"
                 )));
             }
-            index_mut(definition, name, &input.table_name)?.removed_us = Some(times.removed_us);
+            let global = index_mut(definition, name, &input.table_name)?;
+            global.removed_us = Some(times.removed_us);
+            if times.now_us < global.active_us {
+                global.active_us = i64::MAX;
+            }
         }
         if let Some(change) = &update.update {
             let billing = definition.billing;

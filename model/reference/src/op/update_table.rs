@@ -5,7 +5,10 @@ use lookback_protocol::wire::index::UpdateGlobalSecondaryIndexAction;
 use lookback_protocol::wire::table::{UpdateTableInput, UpdateTableOutput};
 
 use super::describe_table::description;
-use super::update_capacity::{change_billing, lowers_capacity};
+use super::update_capacity::{
+    begin_index_changes, change_billing, check_capacity_quotas, indexes_with_new_capacity,
+    record_capacity_changes, reject_unchanged_index_capacity,
+};
 use super::update_combinations::check_combination;
 use super::update_indexes::{
     IndexTimes, cancels_index_in_progress, change_indexes, check_one_action_per_index,
@@ -13,13 +16,13 @@ use super::update_indexes::{
 };
 use crate::promises::rate_limits::Throttling;
 use crate::quotas::{
-    TableOperation, check_class_change_quota, check_decrease_quota,
-    check_protection_change_interval, check_table_quotas,
+    TableOperation, check_class_change_quota, check_protection_change_interval, check_table_quotas,
+    enforces_capacity_quotas,
 };
 use crate::service::{Call, Service};
 use crate::table::{
-    Billing, Definition, Policy, Status, Table, Tags, WarmThroughputTimes, check_table_class,
-    encryption, reject_replica_updates, reject_unsupported_update_parameters, stream,
+    Definition, Policy, Status, Table, Tags, WarmThroughputTimes, check_table_class, encryption,
+    reject_replica_updates, reject_unsupported_update_parameters, stream,
 };
 use crate::tenant::table_name;
 
@@ -50,6 +53,7 @@ pub(crate) fn update_table(
     let updated_us = call.now_us + service.choices.table_update_us(serial);
     let backfill_us = call.now_us + service.choices.index_allocation_us(serial);
     let index_times = IndexTimes {
+        now_us: call.now_us,
         backfill_us,
         active_us: backfill_us + service.choices.index_backfill_us(serial),
         removed_us: call.now_us + service.choices.index_deletion_us(serial),
@@ -63,6 +67,7 @@ pub(crate) fn update_table(
     let encrypted_us = call.now_us + service.choices.encryption_change_us(serial);
     let index_updated_us = call.now_us + service.choices.index_update_us(serial);
     let throttling = service.throttling();
+    let has_capacity_quotas = enforces_capacity_quotas(service);
     let quota_check = check_table_quotas(service, call, TableOperation::Change);
     let table = service
         .tenant(call.caller)
@@ -93,6 +98,7 @@ pub(crate) fn update_table(
     }
     quota_check?;
     reject_replica_updates(input.replica_updates.as_deref(), &call.caller.region)?;
+    reject_unchanged_index_capacity(&table.definition, input)?;
     let store = table.store;
     let mut definition = (*table.definition).clone();
     change_billing(&mut definition, input, &call.caller.region)?;
@@ -116,7 +122,18 @@ pub(crate) fn update_table(
     let added_indexes = change_indexes(&mut definition, input, updates, index_times)?;
     definition.check_index_names_and_projections()?;
     let warm_throughput = table.warm.updated(input, &definition, warm_times)?;
+    if has_capacity_quotas {
+        check_capacity_quotas(table, &definition, call.now_us)?;
+    }
     check_change_quotas(throttling, table, &definition, call.now_us)?;
+    // An index that changes together with its table is UPDATING for as long as the table (record 21.9).
+    let index_end_us = if keeps_table_status(input) {
+        index_updated_us
+    } else {
+        updated_us
+    };
+    begin_index_changes(table, &definition, input, call.now_us, index_end_us);
+    record_capacity_changes(table, &definition, call.now_us, index_end_us);
     record_setting_changes(table, &definition, call.now_us);
     let removed_indexes: Vec<String> = definition
         .global_indexes
@@ -129,7 +146,13 @@ pub(crate) fn update_table(
             .as_ref()
             .is_none_or(|name| !removed_indexes.contains(name))
     });
+    table
+        .index_throughput_changes
+        .retain(|index, _| !removed_indexes.contains(index));
     let mut due_times_us = Vec::new();
+    if indexes_with_new_capacity(input).next().is_some() {
+        due_times_us.push(index_end_us);
+    }
     if input.sse_specification.is_some() {
         let before = table.definition.encryption.clone();
         table
@@ -143,14 +166,7 @@ pub(crate) fn update_table(
         .and(definition.encryption.clone());
     table.set_definition(definition);
     table.warm = warm_throughput;
-    if keeps_table_status(input) {
-        for index in indexes_with_new_capacity(input) {
-            table
-                .background
-                .change_index(index, call.now_us, index_updated_us);
-            due_times_us.push(index_updated_us);
-        }
-    } else {
+    if !keeps_table_status(input) {
         table.updating_until_us = if !added_indexes.is_empty() {
             index_times.backfill_us
         } else if !removed_indexes.is_empty() {
@@ -234,13 +250,6 @@ pub(super) fn index_changes(
     updates.filter_map(|it| it.update.as_ref())
 }
 
-/// The names of the global indexes that get another capacity or other on-demand maxima.
-fn indexes_with_new_capacity(input: &UpdateTableInput) -> impl Iterator<Item = &str> {
-    index_changes(input)
-        .filter(|it| it.provisioned_throughput.is_some() || it.on_demand_throughput.is_some())
-        .map(|it| it.index_name.as_str())
-}
-
 /// The ResourceInUseException for a request to change or delete a table that is busy.
 pub(super) fn in_use_error(reason: &str) -> ServiceError {
     ServiceError::new(
@@ -282,9 +291,6 @@ fn check_change_quotas(
     now_us: i64,
 ) -> Result<(), ServiceError> {
     let before = &table.definition;
-    if lowers_capacity(before, definition) {
-        check_decrease_quota(throttling, table, now_us)?;
-    }
     if definition.infrequent_access != before.infrequent_access {
         check_class_change_quota(table, now_us)?;
     }
@@ -302,27 +308,7 @@ fn record_setting_changes(table: &mut Table, definition: &Definition, now_us: i6
     } else if definition.on_demand != table.definition.on_demand {
         table.record_on_demand_limits(now_us);
     }
-    let before = &table.definition;
-    // A change beside a running one must not reveal the new capacity early.
-    if table.status(now_us) != Status::Updating {
-        table.throughput_before =
-            (definition.billing == before.billing).then_some(before.throughput);
-    }
-    if definition.billing != before.billing {
-        table.billing_was_switched = true;
-        if definition.billing == Billing::PayPerRequest {
-            table.on_demand_since_us = Some(now_us);
-        }
-    } else if definition.billing == Billing::Provisioned {
-        let (old, new) = (before.throughput, definition.throughput);
-        if new.read > old.read || new.write > old.write {
-            table.throughput_changes.increased_us = Some(now_us);
-        }
-        if lowers_capacity(before, definition) {
-            table.throughput_changes.decrease(now_us);
-        }
-    }
-    if definition.infrequent_access != before.infrequent_access {
+    if definition.infrequent_access != table.definition.infrequent_access {
         table.remember_class_change(now_us);
     }
     if table.definition.deletion_protection != definition.deletion_protection {

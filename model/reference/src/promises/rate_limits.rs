@@ -2,7 +2,8 @@
 //!
 //! - The documented limits per second are 50 for CreateBackup, 5 for ListBackups, and 10 for the other backup and
 //!   restore operations.
-//! - Each account, region and operation has its own token bucket.
+//! - Each account, region and operation has its own token bucket. That is how DynamoDB treats one connection; over many
+//!   it accepts far more (AWS record 21.40 in `corpus/records`).
 //! - A call above the limit fails with ThrottlingException and has no effect.
 //!
 //! [`Throttling`] selects the documented or the observed limits. Limits on counts are in `quotas.rs`. Tested in
@@ -22,11 +23,11 @@ pub enum Throttling {
     /// No throttling. Emulators need not implement rate limits.
     #[default]
     Off,
-    /// The documented requests per second, and the documented quotas that AWS was never seen to enforce: concurrent
-    /// table operations, the number of tables, and capacity decreases per day.
+    /// The documented requests per second, the quotas on changes of capacity, and the documented quotas that AWS was
+    /// never seen to enforce: concurrent table operations and the number of tables.
     Documented,
-    /// Only the limits observed on the live service: its burst sizes, and 15 seconds between changes of deletion
-    /// protection or of a resource policy.
+    /// Only the limits observed on the live service: its rates on one connection, the quotas on changes of capacity, and
+    /// 15 seconds between changes of deletion protection or of a resource policy.
     Observed,
 }
 
@@ -144,7 +145,9 @@ fn documented_rate(operation: &str) -> Option<Rate> {
 /// is an assumption. ExportTableToPointInTime accepted about twenty calls and then one every 1.5 s (RATE-011).
 fn observed_rate(operation: &str) -> Option<Rate> {
     match operation {
-        "DeleteBackup" | "DescribeBackup" => Some(Rate::per_second(10).with_burst(13)),
+        "DeleteBackup" => Some(Rate::per_second(10).with_burst(13)),
+        // The 13 calls of record 1.24 are a bucket of 10 that refills meanwhile (record 21.38).
+        "DescribeBackup" => Some(Rate::per_second(10)),
         "ListBackups" => Some(Rate::per_second(5)),
         "DescribeTimeToLive" => Some(Rate::per_second(4)),
         "ExportTableToPointInTime" => Some(Rate {

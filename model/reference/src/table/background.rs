@@ -5,7 +5,18 @@ use std::collections::BTreeMap;
 
 use lookback_protocol::wire::table::SSEDescription;
 
-use super::definition::Encryption;
+use super::definition::{Encryption, Throughput};
+use super::throughput_changes::ThroughputChanges;
+
+/// A change of the capacity or the on-demand maxima of a global index.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct IndexChange {
+    pub end_us: i64,
+    /// The capacity that is reported until the end (record 21.9).
+    pub throughput: Throughput,
+    /// The history that is reported until the end.
+    pub changes: ThroughputChanges,
+}
 
 /// When the latest changes of a table's encryption and of its indexes end.
 #[derive(Clone, Debug, Default)]
@@ -13,7 +24,7 @@ pub(crate) struct BackgroundChanges {
     /// The encryption before the change, and the end of the change.
     encryption: Option<(Option<Encryption>, i64)>,
     /// By the name of the global index.
-    index_ends_us: BTreeMap<String, i64>,
+    indexes: BTreeMap<String, IndexChange>,
 }
 
 impl BackgroundChanges {
@@ -40,18 +51,22 @@ impl BackgroundChanges {
         })
     }
 
-    /// Begins a change of the capacity or the on-demand maxima of a global index.
-    pub fn change_index(&mut self, name: &str, now_us: i64, end_us: i64) {
-        self.index_ends_us.retain(|_, end_us| now_us < *end_us);
-        self.index_ends_us.insert(name.to_owned(), end_us);
+    /// Begins a change of a global index.
+    pub fn change_index(&mut self, name: &str, now_us: i64, change: IndexChange) {
+        self.indexes.retain(|_, it| now_us < it.end_us);
+        self.indexes.insert(name.to_owned(), change);
+    }
+
+    /// The change of a global index that is running.
+    pub fn index_change(&self, name: &str, now_us: i64) -> Option<&IndexChange> {
+        self.indexes.get(name).filter(|it| now_us < it.end_us)
     }
 
     pub fn is_changing_index(&self, name: &str, now_us: i64) -> bool {
-        let end_us = self.index_ends_us.get(name);
-        end_us.is_some_and(|end_us| now_us < *end_us)
+        self.index_change(name, now_us).is_some()
     }
 
     pub fn is_changing_any_index(&self, now_us: i64) -> bool {
-        self.index_ends_us.values().any(|end_us| now_us < *end_us)
+        self.indexes.values().any(|it| now_us < it.end_us)
     }
 }

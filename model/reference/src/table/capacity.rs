@@ -94,6 +94,21 @@ pub(crate) fn on_demand_limits(
     Ok(has_limit.then_some(limits))
 }
 
+/// Like [`on_demand_limits`], for a global index that is being created. It has no limit that -1 could remove (AWS
+/// record 22.27 in `corpus/records`).
+pub(crate) fn new_index_on_demand_limits(
+    name: &str,
+    billing: Billing,
+    given: Option<&OnDemandThroughput>,
+) -> Result<Option<OnDemandThroughput>, ServiceError> {
+    let out_of_range_if_removed = |units: Option<i64>| units.map(|it| it.max(0));
+    let given = given.map(|limits| OnDemandThroughput {
+        max_read_request_units: out_of_range_if_removed(limits.max_read_request_units),
+        max_write_request_units: out_of_range_if_removed(limits.max_write_request_units),
+    });
+    on_demand_limits(Some(&format!("index: {name}")), billing, given.as_ref())
+}
+
 /// Validates a global index's throughput against the table's billing mode.
 pub(crate) fn index_throughput(
     name: &str,

@@ -7,7 +7,9 @@ use lookback_protocol::key::{IndexKeySchema, KeySchema, KeyType};
 use lookback_protocol::wire::index::{GlobalSecondaryIndex, LocalSecondaryIndex, Projection};
 use lookback_protocol::wire::table::{AttributeDefinition, CreateTableInput, StreamSpecification};
 
-use super::capacity::{index_throughput, on_demand_limits, table_throughput};
+use super::capacity::{
+    index_throughput, new_index_on_demand_limits, on_demand_limits, table_throughput,
+};
 use super::definition::{Billing, Definition, GlobalIndex, Index};
 use super::encryption::encryption;
 use super::key_schema::{global_key_schema, key_schema};
@@ -244,8 +246,8 @@ fn global_indexes(
                     billing,
                     wire.provisioned_throughput.as_ref(),
                 )?,
-                on_demand: on_demand_limits(
-                    Some(&format!("index {}", wire.index_name)),
+                on_demand: new_index_on_demand_limits(
+                    &wire.index_name,
                     billing,
                     wire.on_demand_throughput.as_ref(),
                 )?,

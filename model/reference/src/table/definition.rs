@@ -44,6 +44,11 @@ pub(crate) struct Throughput {
 }
 
 impl Throughput {
+    /// Whether the read units or the write units are fewer than those of `other`.
+    pub fn has_fewer_units_than(self, other: Self) -> bool {
+        self.read < other.read || self.write < other.write
+    }
+
     pub fn to_wire(self) -> ProvisionedThroughput {
         ProvisionedThroughput {
             read_capacity_units: self.read,
@@ -83,10 +88,18 @@ pub(crate) struct GlobalIndex {
     /// When an index added by UpdateTable begins to be filled. Its table is UPDATING only until then (TABLE-011).
     pub backfill_us: i64,
     /// When an index added by UpdateTable finishes backfilling and becomes ACTIVE (TABLE-011). `i64::MIN` for an index
-    /// created with its table.
+    /// created with its table, and `i64::MAX` for one that was deleted before it became ACTIVE.
     pub active_us: i64,
     /// When an index deleted by UpdateTable disappears. It is DELETING until then.
     pub removed_us: Option<i64>,
+}
+
+impl GlobalIndex {
+    /// Whether it was deleted before it became ACTIVE. Its keys are then gone at once (AWS record 21.11 in
+    /// `corpus/records`).
+    pub fn is_cancelled(&self) -> bool {
+        self.active_us == i64::MAX
+    }
 }
 
 /// The settings of a table.
@@ -133,7 +146,9 @@ impl Definition {
     /// AttributeDefinitions: exactly the key attributes of the table and of its indexes (VALIDATION-026).
     pub fn attribute_definitions(&self) -> Vec<AttributeDefinition> {
         let mut kinds: BTreeMap<&str, KeyType> = BTreeMap::new();
-        let indexes = self.indexes().map(|index| index.schema.as_attributes());
+        let global = self.global_indexes.iter().filter(|it| !it.is_cancelled());
+        let indexes = self.local_indexes.iter().chain(global.map(|it| &it.index));
+        let indexes = indexes.map(|index| index.schema.as_attributes());
         for attribute in std::iter::once(self.schema.as_attributes())
             .chain(indexes)
             .flat_map(KeyAttributes::iter)

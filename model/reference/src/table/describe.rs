@@ -7,12 +7,13 @@ use lookback_protocol::wire::index::{
 use lookback_protocol::wire::restore::RestoreSummary;
 use lookback_protocol::wire::table::{
     BillingModeSummary, SSEDescription, TableClassSummary, TableDescription,
+    TableThroughputModeSummary,
 };
 use lookback_protocol::wire::throughput::ProvisionedThroughputDescription;
 
 use super::definition::{Billing, Encryption, GlobalIndex, Index, Throughput};
 use super::key_schema::key_schema_to_wire;
-use super::{Status, Table};
+use super::{Status, Table, ThroughputChanges};
 use crate::storage::ItemTotals;
 
 /// Returns the statistics of the named index, or of the table for `None` (TABLE-019).
@@ -20,10 +21,11 @@ pub(crate) type StatisticsLookup<'a> = dyn Fn(Option<&str>) -> ItemTotals + 'a;
 
 impl Table {
     /// The TableDescription at `now_us`. A table that is being deleted shows neither keys nor attributes nor indexes
-    /// (TABLE-012, AWS record S20 in `corpus/records`).
+    /// (TABLE-012, AWS records S20 and 21.7 in `corpus/records`).
     pub fn describe(&self, now_us: i64, statistics: &StatisticsLookup<'_>) -> TableDescription {
         let status = self.status(now_us);
         let totals = statistics(None);
+        let definition = &self.definition;
         let mut description = TableDescription {
             table_name: Some(self.name.clone()),
             table_status: Some(status.name().to_owned()),
@@ -33,13 +35,25 @@ impl Table {
             table_arn: Some(self.arn.clone()),
             table_id: Some(self.id.clone()),
             billing_mode_summary: self.billing_mode_summary(now_us),
+            table_throughput_mode_summary: self.throughput_mode_summary(now_us),
             table_class_summary: self.table_class_summary(),
+            on_demand_throughput: definition.on_demand.clone(),
             ..TableDescription::default()
         };
+        if let Some(stream) = &definition.stream {
+            description.stream_specification = Some(stream.clone());
+            description.latest_stream_arn = self.stream_arn();
+            description.latest_stream_label = Some(stream_label(self.stream_since_us));
+        }
+        if self.is_restoring(now_us) {
+            // While restoring, the live service leaves DeletionProtectionEnabled out (record S4).
+            description.restore_summary = self.restore_summary();
+        } else {
+            description.deletion_protection_enabled = Some(definition.deletion_protection);
+        }
         if status == Status::Deleting {
             return description;
         }
-        let definition = &self.definition;
         description.attribute_definitions = Some(definition.attribute_definitions());
         description.key_schema = Some(key_schema_to_wire(definition.schema.as_attributes()));
         description.creation_date_time = Some(Timestamp(self.created_us));
@@ -63,19 +77,7 @@ impl Table {
         let changing = self.background.describe_encryption(now_us);
         description.sse_description =
             changing.or_else(|| definition.encryption.as_ref().map(Encryption::describe));
-        description.on_demand_throughput = definition.on_demand.clone();
         description.warm_throughput = self.warm.describe(status != Status::Creating, now_us);
-        if let Some(stream) = &definition.stream {
-            description.stream_specification = Some(stream.clone());
-            description.latest_stream_arn = self.stream_arn();
-            description.latest_stream_label = Some(stream_label(self.stream_since_us));
-        }
-        if self.is_restoring(now_us) {
-            // While restoring, the live service leaves DeletionProtectionEnabled out (record S4).
-            description.restore_summary = self.restore_summary();
-        } else {
-            description.deletion_protection_enabled = Some(definition.deletion_protection);
-        }
         description
     }
 
@@ -87,28 +89,90 @@ impl Table {
     }
 
     fn throughput_description(&self, now_us: i64) -> ProvisionedThroughputDescription {
-        let changes = &self.throughput_changes;
-        ProvisionedThroughputDescription {
-            last_increase_date_time: changes.increased_us.map(Timestamp),
-            last_decrease_date_time: changes.last_decrease_us(now_us).map(Timestamp),
-            number_of_decreases_today: Some(changes.decreases_today(now_us) as i64),
-            ..throughput_description(
-                self.throughput_before
-                    .filter(|_| self.status(now_us) == Status::Updating)
-                    .unwrap_or(self.definition.throughput),
-            )
+        let throughput = self.definition.throughput;
+        match self.status(now_us) {
+            Status::Creating => self.initial_throughput_description(throughput, now_us),
+            Status::Active => self.throughput_changes.describe(throughput, now_us),
+            Status::Updating => self.updating_throughput_description(now_us),
+            // Record 21.8.
+            Status::Deleting => ThroughputChanges::default().describe(throughput, now_us),
+        }
+    }
+
+    /// The capacity of a CREATING table or of one of its indexes. During an on-demand restore it has no count of
+    /// decreases (RESTORE-041, record 21.25).
+    fn initial_throughput_description(
+        &self,
+        throughput: Throughput,
+        now_us: i64,
+    ) -> ProvisionedThroughputDescription {
+        let mut description = ThroughputChanges::default().describe(throughput, now_us);
+        if self.restored.is_some() && self.definition.billing == Billing::PayPerRequest {
+            description.number_of_decreases_today = None;
+        }
+        description
+    }
+
+    /// A change of capacity is dated at once, but shows and counts only when it ends (records 16.52, 22.22). A switch to
+    /// provisioned capacity shows at once, and is dated as an increase only while it lasts (record 22.25).
+    fn updating_throughput_description(&self, now_us: i64) -> ProvisionedThroughputDescription {
+        let (changes, throughput) = (&self.throughput_changes, self.definition.throughput);
+        let Some(before) = self.throughput_before else {
+            let mut description = changes.describe(throughput, now_us);
+            if self.definition.billing == Billing::Provisioned {
+                description.last_increase_date_time = self.billing_switched_us.map(Timestamp);
+            }
+            return description;
+        };
+        let mut description = changes.describe(before, now_us);
+        if throughput.has_fewer_units_than(before) {
+            let finished_count = changes.decreases_today(now_us).saturating_sub(1);
+            description.number_of_decreases_today = Some(finished_count as i64);
+        }
+        description
+    }
+
+    fn index_throughput_description(
+        &self,
+        global: &GlobalIndex,
+        now_us: i64,
+    ) -> ProvisionedThroughputDescription {
+        if self.status(now_us) == Status::Creating {
+            return self.initial_throughput_description(global.throughput, now_us);
+        }
+        let name = &global.index.name;
+        match self.background.index_change(name, now_us) {
+            Some(running) => running.changes.describe(running.throughput, now_us),
+            None => self
+                .throughput_changes_of(name)
+                .describe(global.throughput, now_us),
         }
     }
 
     /// The billing mode is summarised for tables that are or were on-demand (TABLE-006), and while a table is being
-    /// restored (record S4).
+    /// restored (record S4). The summary has no date until the table is ACTIVE (record 21.4).
     fn billing_mode_summary(&self, now_us: i64) -> Option<BillingModeSummary> {
         let is_reported = self.definition.billing == Billing::PayPerRequest
-            || self.billing_was_switched
+            || self.billing_switched_us.is_some()
             || self.is_restoring(now_us);
+        let since_us = self.became_on_demand_us.last().copied();
+        let since_us = since_us.filter(|_| self.status(now_us) != Status::Creating);
         is_reported.then(|| BillingModeSummary {
             billing_mode: Some(self.definition.billing.name().to_owned()),
-            last_update_to_pay_per_request_date_time: self.on_demand_since_us.map(Timestamp),
+            last_update_to_pay_per_request_date_time: since_us.map(Timestamp),
+        })
+    }
+
+    /// The undocumented twin of the BillingModeSummary, which a table lacks during its restore (record 21.6).
+    fn throughput_mode_summary(&self, now_us: i64) -> Option<TableThroughputModeSummary> {
+        if !self.reports_throughput_mode || self.is_restoring(now_us) {
+            return None;
+        }
+        let summary = self.billing_mode_summary(now_us)?;
+        Some(TableThroughputModeSummary {
+            table_throughput_mode: summary.billing_mode,
+            last_update_to_pay_per_request_date_time: summary
+                .last_update_to_pay_per_request_date_time,
         })
     }
 
@@ -158,21 +222,29 @@ impl Table {
         let index = &global.index;
         let is_added_after_creation = global.active_us > self.active_us;
         let creating = now_us < global.active_us.max(self.active_us);
+        let is_defined = !global.is_cancelled();
+        let backfilling = (is_defined && is_added_after_creation && now_us < global.active_us)
+            .then_some(now_us >= global.backfill_us);
+        let is_backfilling = backfilling == Some(true);
         GlobalSecondaryIndexDescription {
             index_name: Some(index.name.clone()),
-            key_schema: Some(key_schema_to_wire(index.schema.as_attributes())),
-            projection: Some(index.projection.clone()),
+            key_schema: is_defined.then(|| key_schema_to_wire(index.schema.as_attributes())),
+            projection: is_defined.then(|| index.projection.clone()),
             // A restoring table lists its global indexes without a status (RESTORE-032).
             index_status: (!self.is_restoring(now_us))
                 .then(|| self.index_status(global, now_us).to_owned()),
-            backfilling: (is_added_after_creation && now_us < global.active_us)
-                .then_some(now_us >= global.backfill_us),
-            provisioned_throughput: Some(throughput_description(global.throughput)),
+            backfilling,
+            provisioned_throughput: Some(self.index_throughput_description(global, now_us)),
             index_size_bytes: Some(totals.bytes as i64),
             item_count: Some(totals.items as i64),
             index_arn: Some(format!("{}/index/{}", self.arn, index.name)),
             on_demand_throughput: global.on_demand.clone(),
-            warm_throughput: self.warm.describe_index(&index.name, !creating, now_us),
+            warm_throughput: self.warm.describe_index(
+                &index.name,
+                !creating,
+                is_backfilling,
+                now_us,
+            ),
         }
     }
 
@@ -201,16 +273,6 @@ impl Encryption {
             kms_master_key_arn: Some(self.key_arn.clone()),
             inaccessible_encryption_date_time: None,
         }
-    }
-}
-
-fn throughput_description(throughput: Throughput) -> ProvisionedThroughputDescription {
-    ProvisionedThroughputDescription {
-        last_increase_date_time: None,
-        last_decrease_date_time: None,
-        number_of_decreases_today: Some(0),
-        read_capacity_units: Some(throughput.read),
-        write_capacity_units: Some(throughput.write),
     }
 }
 

@@ -147,14 +147,21 @@ impl WarmThroughputState {
         })
     }
 
-    /// An index's WarmThroughput description. `active` is false while the index is CREATING.
+    /// An index's WarmThroughput description. `active` is false while the index is CREATING. One that is being filled
+    /// already reports its default (record 21.10).
     pub fn describe_index(
         &self,
         name: &str,
         active: bool,
+        is_backfilling: bool,
         now_us: i64,
     ) -> Option<GlobalSecondaryIndexWarmThroughputDescription> {
-        let (units, status) = self.indexes.get(name)?.visible_state(active, now_us)?;
+        let setting = self.indexes.get(name)?;
+        let (units, status) = if is_backfilling {
+            (setting.units_at(now_us), "UPDATING")
+        } else {
+            setting.visible_state(active, now_us)?
+        };
         Some(GlobalSecondaryIndexWarmThroughputDescription {
             read_units_per_second: Some(units.read),
             write_units_per_second: Some(units.write),

@@ -157,9 +157,10 @@ fn in_typical_mode_backups_are_unavailable_for_three_seconds_after_table_creatio
     );
     let backup = json!({"TableName": "music", "BackupName": "nightly"});
     assert_eq!(aws.expect_error("CreateBackup", backup), unavailable);
-    assert_eq!(aws.try_set_recovery("music", true, None), Err(unavailable));
-    // Disabling succeeds because recovery is already disabled.
-    aws.set_recovery("music", false, None);
+    for is_enabled in [true, false] {
+        let result = aws.try_set_recovery("music", is_enabled, None);
+        assert_eq!(result.unwrap_err(), unavailable);
+    }
     let status = |aws: &mut TestService| {
         let body = aws.ok("DescribeContinuousBackups", json!({"TableName": "music"}));
         text(&body["ContinuousBackupsDescription"]["ContinuousBackupsStatus"])

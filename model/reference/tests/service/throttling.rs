@@ -60,7 +60,7 @@ fn documented_rates_are_enforced() {
 #[test]
 fn observed_bursts_are_enforced() {
     let (mut aws, backup) = fixture_with_backup(Throttling::Observed);
-    assert_eq!(accepted_count(&mut aws, "DescribeBackup", &backup, 20), 13);
+    assert_eq!(accepted_count(&mut aws, "DescribeBackup", &backup, 20), 10);
     assert_eq!(accepted_count(&mut aws, "ListBackups", &json!({}), 20), 5);
     let create = json!({"TableName": "music", "BackupName": "nightly"});
     assert_eq!(
@@ -68,6 +68,52 @@ fn observed_bursts_are_enforced() {
         60,
         "AWS was never seen to throttle CreateBackup"
     );
+}
+
+/// The positions, from 1, of the calls that are not throttled. `pause_us` gives the time after each position.
+fn unthrottled_positions(
+    calls: usize,
+    request: impl Fn(usize) -> (&'static str, serde_json::Value),
+    pause_us: impl Fn(usize) -> i64,
+) -> Vec<usize> {
+    let mut aws = TestService::throttled(Throttling::Observed);
+    let throttled = Err(error_response("ThrottlingException", "Rate exceeded"));
+    let mut positions = Vec::new();
+    for position in 1..=calls {
+        let (operation, input) = request(position);
+        if aws.call(operation, input) != throttled {
+            positions.push(position);
+        }
+        aws.now_us += pause_us(position);
+    }
+    positions
+}
+
+/// Records 21.37 and 21.39.
+#[test]
+fn listings_of_all_tables_share_a_bucket_even_if_they_are_invalid() {
+    for limit in [1, 0] {
+        let list = |position: usize| {
+            let input = json!({"TableName": format!("music{}", position % 2), "Limit": limit});
+            ("ListBackups", input)
+        };
+        let positions = unthrottled_positions(1_100, list, |_| 120_000_000 / 1_100);
+        assert_eq!(positions[..10], [1, 2, 3, 4, 5, 6, 7, 8, 9, 11]);
+        assert_eq!(positions.len(), 604);
+    }
+}
+
+/// Record 21.38. An accepted call took about 17 ms, and a throttled one about 4 ms.
+#[test]
+fn a_burst_of_describe_backup_is_throttled_at_the_recorded_positions() {
+    let recorded = Vec::from_iter((1..=11).chain([15]));
+    let arn = "arn:aws:dynamodb:us-east-1:111122223333:table/music/backup/01700000000000-0a1b2c3d";
+    let describe = |_| ("DescribeBackup", json!({"BackupArn": arn}));
+    let pause_us = |position| match recorded.contains(&position) {
+        true => 17_400,
+        false => 4_200,
+    };
+    assert_eq!(unthrottled_positions(20, describe, pause_us), recorded);
 }
 
 #[test]
@@ -83,7 +129,7 @@ fn observed_mode_ignores_limits_that_are_only_documented() {
         60
     );
     assert_eq!(accepted_count(&mut aws, "DescribeTable", &music, 60), 60);
-    assert_eq!(accepted_count(&mut aws, "DescribeBackup", &backup, 60), 13);
+    assert_eq!(accepted_count(&mut aws, "DescribeBackup", &backup, 60), 10);
 }
 
 /// RATE-015.

@@ -13,8 +13,8 @@ use crate::record::{Setting, SettingState};
 const TABLE_MEMBERS: &str = "AttributeDefinitions BillingMode BillingModeSummary CreationDateTime DeletionProtectionEnabled \
     GlobalSecondaryIndexes ItemCount KeySchema LatestStreamArn LatestStreamLabel LocalSecondaryIndexes OnDemandThroughput \
     ProvisionedThroughput Replicas RestoreSummary SSEDescription StreamDescription StreamSpecification TableArn \
-    TableClassSummary TableCreationDateTime TableId TableName TableSizeBytes TableStatus TimeToLiveDescription VectorIndexes \
-    WarmThroughput";
+    TableClassSummary TableCreationDateTime TableId TableName TableSizeBytes TableStatus TableThroughputModeSummary \
+    TimeToLiveDescription VectorIndexes WarmThroughput";
 /// The same for an index.
 const INDEX_MEMBERS: &str = "Backfilling Dimensions DistanceFunction IndexArn IndexName IndexSizeBytes IndexStatus ItemCount \
     KeySchema Projection ProvisionedThroughput SearchSchema VectorAttribute";

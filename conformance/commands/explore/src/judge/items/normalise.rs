@@ -23,6 +23,9 @@ const STATISTICS: [&str; 4] = [
     "IndexSizeBytes",
     "Backfilling",
 ];
+/// DynamoDB sends this member of a table description without documenting it (AWS record 21.6 in `corpus/records`), so a
+/// service may have it or not.
+const UNDOCUMENTED_MEMBER: &str = "TableThroughputModeSummary";
 
 /// Normalises a response body for comparison; masked values become "~". With `canonical_numbers`, numbers are also rewritten
 /// in canonical form.
@@ -166,7 +169,9 @@ fn mask_table_description(value: &mut Value) {
             elements.sort_by_key(Value::to_string);
         }
         Value::Object(members) => {
-            members.retain(|name, _| !STATISTICS.contains(&name.as_str()));
+            members.retain(|name, _| {
+                !STATISTICS.contains(&name.as_str()) && name != UNDOCUMENTED_MEMBER
+            });
             for (name, inner) in members.iter_mut() {
                 let is_time = name.ends_with("DateTime");
                 match inner {
