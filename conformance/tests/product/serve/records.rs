@@ -22,7 +22,7 @@ async fn every_record_about_recovery_is_shown_or_has_a_reason() {
     let corpus = lookback_conformance::corpus::shared().unwrap();
     let pattern = |text| Regex::new(text).unwrap();
     let (numbered, worded) = (
-        pattern(r"^(S\d|[1-6]\.|19\.|12\.([0-9]|[12][0-9]|3[0-3]|4[01])$)"),
+        pattern(r"^(S\d|[1-6]\.|19\.|2[12]\.|12\.([0-9]|[12][0-9]|3[0-3]|4[01])$)"),
         pattern("(?i)backup|restor|export|import"),
     );
     let is_tolerated = pattern(

@@ -1,5 +1,7 @@
 //! Demands of the typical model exactly what the records say about durations, absent fields and files.
 
+mod captured;
+
 use std::io::Read as _;
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -581,5 +583,6 @@ pub async fn run_all() -> (Vec<&'static str>, Vec<String>) {
     service.exports().await;
     service.edges().await;
     service.imports().await;
+    service.captures().await;
     (service.shown, service.wrong)
 }
