@@ -1,25 +1,26 @@
 //! Ends all processes of the service.
+//!
+//! Many services take a second SIGTERM for an order to skip their clean-up, and launchers such as `npm start` pass the signal on. So a
+//! process gets SIGTERM from here only when it has no parent in the service: the first one at once, and another when its parent has gone.
 
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::sleep;
 use std::time::Duration;
 
+use crate::processes::{Process, descendants, members};
 use crate::sys::{self, Pid};
 
 /// The exit status which tells Lookback that the service did not stop in time.
 const KILLED_AFTER_GRACE: i32 = 3;
 /// A process may fork while the others are killed, so the killing is repeated.
 const KILL_ROUNDS: u32 = 100;
-const KILL_INTERVAL: Duration = Duration::from_millis(50);
+/// The pause between two rounds of signals.
+const SIGNAL_INTERVAL: Duration = Duration::from_millis(50);
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
+static IS_STOPPING: AtomicBool = AtomicBool::new(false);
 static HAS_OUTLASTED_GRACE: AtomicBool = AtomicBool::new(false);
-
-struct Process {
-    pid: Pid,
-    parent: Pid,
-    name: String,
-}
 
 /// The processes of a service.
 #[derive(Clone, Copy)]
@@ -31,21 +32,20 @@ pub(crate) struct Service {
 }
 
 impl Service {
-    /// Sends SIGTERM, and after `grace` SIGKILL. The main thread exits as soon as no process is left.
+    /// Sends SIGTERM, and after `grace` SIGKILL. Of several calls, the earliest end of a grace counts. The main thread exits as soon
+    /// as no process is left.
     pub fn stop(self, grace: Duration) {
+        let was_stopping = IS_STOPPING.swap(true, Ordering::Relaxed);
         if !grace.is_zero() {
-            // Many services take a second SIGTERM for an order to skip their clean-up.
-            static IS_STOPPING: AtomicBool = AtomicBool::new(false);
-            if IS_STOPPING.swap(true, Ordering::Relaxed) {
-                return;
+            if !was_stopping {
+                std::thread::spawn(move || self.terminate());
             }
-            self.signal(sys::SIGTERM);
             sleep(grace);
             HAS_OUTLASTED_GRACE.store(true, Ordering::Relaxed);
         }
         for _ in 0..KILL_ROUNDS {
-            self.signal(sys::SIGKILL);
-            sleep(KILL_INTERVAL);
+            self.kill();
+            sleep(SIGNAL_INTERVAL);
         }
         // Lookback may be gone, so this goes to its standard error directly.
         for Process { pid, name, .. } in descendants() {
@@ -56,6 +56,13 @@ impl Service {
         exit();
     }
 
+    /// Like [`Self::stop`], but leaves a stop that has begun its own grace.
+    pub fn stop_unless_stopping(self, grace: Duration) {
+        if !IS_STOPPING.load(Ordering::Relaxed) {
+            self.stop(grace);
+        }
+    }
+
     /// Waits for the members of the group that have another parent by now.
     pub fn wait_for_group(self) {
         while !self.has_all_descendants && sys::signal(-self.group, 0) {
@@ -63,12 +70,40 @@ impl Service {
         }
     }
 
-    fn signal(self, signal: i32) {
-        let known = self.has_all_descendants.then(descendants);
-        // There may be no /proc.
-        match known.filter(|it| !it.is_empty()) {
-            Some(all) => all.iter().for_each(|it| _ = sys::signal(it.pid, signal)),
-            None => _ = sys::signal(-self.group, signal),
+    /// Sends each process one SIGTERM, as soon as it has no parent in the service.
+    fn terminate(self) {
+        sys::signal(self.group, sys::SIGTERM);
+        let mut signalled = BTreeSet::from([self.group]);
+        loop {
+            let processes = match self.has_all_descendants {
+                true => descendants(),
+                false => members(self.group),
+            };
+            if processes.is_empty() && signalled.len() == 1 && !sys::signal(self.group, 0) {
+                // The system does not list processes, so the rest of the group gets the signal together.
+                sys::signal(-self.group, sys::SIGTERM);
+                return;
+            }
+            for process in &processes {
+                let has_parent = processes.iter().any(|it| it.pid == process.parent);
+                if !has_parent && signalled.insert(process.pid) {
+                    sys::signal(process.pid, sys::SIGTERM);
+                }
+            }
+            sleep(SIGNAL_INTERVAL);
+        }
+    }
+
+    fn kill(self) {
+        let known = match self.has_all_descendants {
+            true => descendants(),
+            false => Vec::new(),
+        };
+        if known.is_empty() {
+            sys::signal(-self.group, sys::SIGKILL);
+        }
+        for process in known {
+            sys::signal(process.pid, sys::SIGKILL);
         }
     }
 }
@@ -78,31 +113,4 @@ pub(crate) fn exit() -> ! {
         true => std::process::exit(KILLED_AFTER_GRACE),
         false => std::process::exit(0),
     }
-}
-
-/// Parents come before their children, so that none restarts a child that has just ended.
-fn descendants() -> Vec<Process> {
-    let entries = std::fs::read_dir("/proc").into_iter().flatten().flatten();
-    let pids = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
-    let mut others: Vec<Process> = pids.filter_map(read_process).collect();
-    let (mut found, mut parents) = (Vec::new(), vec![std::process::id().cast_signed()]);
-    while let Some(parent) = parents.pop() {
-        for child in others.extract_if(.., |it| it.parent == parent) {
-            parents.push(child.pid);
-            found.push(child);
-        }
-    }
-    found
-}
-
-/// Parses `PID (NAME) STATE PARENT ...`, where the name may hold any byte.
-fn read_process(pid: Pid) -> Option<Process> {
-    let stat = std::fs::read(format!("/proc/{pid}/stat")).ok()?;
-    let stat = String::from_utf8_lossy(&stat);
-    let (name, rest) = stat.split_once('(')?.1.rsplit_once(')')?;
-    Some(Process {
-        pid,
-        parent: rest.split_whitespace().nth(1)?.parse().ok()?,
-        name: name.to_owned(),
-    })
 }

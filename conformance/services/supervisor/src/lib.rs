@@ -8,18 +8,19 @@
 //! ```
 //!
 //! The service's output goes to standard output. When standard input closes, which happens however Lookback exits, the service
-//! is [stopped](Service::stop). A line on it says how many seconds the service has after SIGTERM; with 0, it is killed at
-//! once. The service has ended when none of its processes is left, or when the first one fails.
+//! is [stopped](Service::stop). So it is when this program gets a signal that would end it. A line on that input also stops the
+//! service, and says how many seconds it has after SIGTERM; with 0, it is killed at once. The service has ended when none of its processes is left, or when the first one fails.
 
 #![cfg(unix)]
 
 mod descendants;
+mod processes;
 mod sys;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod tracer;
 
 use std::ffi::OsString;
-use std::io;
+use std::io::{self, Read as _};
 use std::os::fd::AsFd as _;
 use std::os::unix::process::CommandExt as _;
 use std::process::{Command, ExitStatus, Stdio};
@@ -56,6 +57,7 @@ pub fn main() {
 }
 
 fn run(program: &OsString, arguments: &[OsString], adopts_orphans: bool) -> io::Result<()> {
+    let signals = sys::catch_signals()?;
     let mut command = Command::new(program);
     let first = spawn(command.args(arguments).stdin(Stdio::null()), adopts_orphans)
         .map_err(|error| cannot_run(program, &error))?;
@@ -63,7 +65,7 @@ fn run(program: &OsString, arguments: &[OsString], adopts_orphans: bool) -> io::
         group: first.id().cast_signed(),
         has_all_descendants: adopts_orphans,
     };
-    supervise(service, |_, status| Some(status));
+    supervise(service, signals, |_, status| Some(status));
     Ok(())
 }
 
@@ -77,19 +79,31 @@ fn spawn(command: &mut Command, adopts_orphans: bool) -> io::Result<std::process
         #[cfg(target_os = "linux")]
         sys::adopt_orphans()?;
     }
+    #[cfg(target_os = "linux")]
+    sys::terminate_with_parent(command);
     let output = io::stdout().as_fd().try_clone_to_owned()?;
     command.stderr(output).process_group(0).spawn()
 }
 
 /// Waits until no process is left. `on_status` resumes a traced thread that has stopped, and returns the status of one that has
 /// ended.
-fn supervise(service: Service, mut on_status: impl FnMut(Pid, ExitStatus) -> Option<ExitStatus>) {
+fn supervise(
+    service: Service,
+    mut signals: io::PipeReader,
+    mut on_status: impl FnMut(Pid, ExitStatus) -> Option<ExitStatus>,
+) {
     std::thread::spawn(move || {
-        let grace_s = io::stdin()
-            .lines()
-            .next()
-            .and_then(|it| it.ok()?.parse().ok());
-        service.stop(grace_s.map_or(GRACE, Duration::from_secs));
+        for line in io::stdin().lines().map_while(Result::ok) {
+            let grace = line.parse().map_or(GRACE, Duration::from_secs);
+            std::thread::spawn(move || service.stop(grace));
+        }
+        service.stop(GRACE);
+    });
+    std::thread::spawn(move || {
+        if signals.read_exact(&mut [0]).is_ok() {
+            println!("(its supervisor got a signal)");
+            service.stop(GRACE);
+        }
     });
     let mut first = Some(service.group);
     while let Ok((pid, status)) = sys::wait(sys::ANY_CHILD) {
@@ -101,7 +115,7 @@ fn supervise(service: Service, mut on_status: impl FnMut(Pid, ExitStatus) -> Opt
                 None => println!("({status})"),
             }
             if !status.success() {
-                std::thread::spawn(move || service.stop(GRACE));
+                std::thread::spawn(move || service.stop_unless_stopping(GRACE));
             }
         }
     }

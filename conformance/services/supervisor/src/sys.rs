@@ -4,13 +4,18 @@
 
 use std::ffi::{c_int, c_long};
 use std::io;
+use std::os::fd::IntoRawFd as _;
 use std::os::unix::process::ExitStatusExt as _;
 use std::process::ExitStatus;
+use std::sync::atomic::{AtomicI32, Ordering};
 
 /// The id of a process or thread.
 pub(crate) type Pid = i32;
 
 pub(crate) const ANY_CHILD: Pid = -1;
+const SIGHUP: c_int = 1;
+const SIGINT: c_int = 2;
+const SIGQUIT: c_int = 3;
 pub(crate) const SIGKILL: c_int = 9;
 pub(crate) const SIGTERM: c_int = 15;
 /// `__WALL`: also wait for threads.
@@ -23,6 +28,9 @@ const WAIT_FOR_ALL: c_int = if cfg!(target_os = "linux") {
 unsafe extern "C" {
     safe fn kill(pid: Pid, signal: c_int) -> c_int;
     safe fn waitpid(pid: Pid, status: &mut c_int, options: c_int) -> Pid;
+    #[link_name = "signal"]
+    fn set_handler(signal: c_int, handler: usize) -> usize;
+    fn write(descriptor: c_int, bytes: *const u8, count: usize) -> isize;
     #[cfg(target_os = "linux")]
     fn prctl(option: c_int, ...) -> c_int;
 }
@@ -37,6 +45,42 @@ fn checked(result: impl Into<c_long>) -> io::Result<()> {
 /// Sends a signal to a process, or to the group with the negated id. Returns whether any exists that may get it.
 pub(crate) fn signal(pid: Pid, signal: c_int) -> bool {
     kill(pid, signal) == 0
+}
+
+/// Keeps the usual signals from ending this process. Each writes a byte into the returned pipe instead.
+pub(crate) fn catch_signals() -> io::Result<io::PipeReader> {
+    const SIG_IGN: usize = 1;
+    static PIPE: AtomicI32 = AtomicI32::new(-1);
+    extern "C" fn note(_signal: c_int) {
+        // SAFETY: the call reads one byte, and may be made in a handler.
+        unsafe { write(PIPE.load(Ordering::Relaxed), &0, 1) };
+    }
+    let (reader, writer) = io::pipe()?;
+    PIPE.store(writer.into_raw_fd(), Ordering::Relaxed);
+    for signal in [SIGHUP, SIGINT, SIGQUIT, SIGTERM] {
+        // SAFETY: `note` has the type of a handler, and only writes to a pipe.
+        unsafe {
+            // What was ignored, as under `nohup`, has to stay so for the service.
+            if set_handler(signal, note as *const () as usize) == SIG_IGN && signal != SIGTERM {
+                set_handler(signal, SIG_IGN);
+            }
+        }
+    }
+    Ok(reader)
+}
+
+/// Makes the child of a command get SIGTERM when this process is killed.
+#[cfg(target_os = "linux")]
+pub(crate) fn terminate_with_parent(command: &mut std::process::Command) {
+    use std::os::unix::process::CommandExt as _;
+    const PR_SET_PDEATHSIG: c_int = 1;
+    // SAFETY: the closure makes one system call, which takes no pointer.
+    unsafe {
+        command.pre_exec(|| {
+            prctl(PR_SET_PDEATHSIG, c_long::from(SIGTERM));
+            Ok(())
+        });
+    }
 }
 
 /// Waits for a child or a traced thread to end or stop. Fails if there is none.

@@ -90,6 +90,7 @@ pub(crate) fn run(offset_file: &OsString, command: &[OsString]) -> io::Result<()
         original_deadlines: BTreeMap::new(),
         memories: BTreeMap::new(),
     };
+    let signals = sys::catch_signals()?;
     let mut traced = Command::new("/proc/self/exe");
     traced.arg(TRACED).arg(offset_file).args(command);
     let mut first = crate::spawn(traced.stdin(Stdio::piped()), true)?;
@@ -107,7 +108,9 @@ pub(crate) fn run(offset_file: &OsString, command: &[OsString]) -> io::Result<()
         group: pid,
         has_all_descendants: true,
     };
-    crate::supervise(service, |pid, status| tracer.on_status(pid, status));
+    crate::supervise(service, signals, |pid, status| {
+        tracer.on_status(pid, status)
+    });
     Ok(())
 }
 
