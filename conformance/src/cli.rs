@@ -40,7 +40,9 @@ use more_commands::MoreCommands;
 
 /// Runs the command.
 pub fn main() -> ExitCode {
-    parse_and_run().unwrap_or_else(|error| report_usage_error(&error))
+    lookback_command::on_large_stack(|| {
+        parse_and_run().unwrap_or_else(|error| report_usage_error(&error))
+    })
 }
 
 fn parse_and_run() -> Result<ExitCode, clap::Error> {
@@ -168,6 +170,11 @@ async fn dispatch(mut cli: Cli, serve_args: serve::MoreArgs) -> ExitCode {
     };
     match result {
         Ok(status) => ExitCode::from(status),
+        // The signal has ended the start of a service.
+        Err(error) if lookback_command::is_interrupted() => {
+            print_diagnostic(&error.0);
+            ExitCode::from(INTERRUPTED)
+        }
         Err(error) => report_error(&error),
     }
 }

@@ -1,4 +1,4 @@
-//! One run of each command, from end to end, with nothing but Rust. The slow tier has their options and their failures.
+//! One run of each command, from end to end, with nothing but Rust and on the smallest main stack. The slow tier has their options and their failures.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,
@@ -13,6 +13,7 @@ mod closed_port;
 mod program;
 
 use std::path::Path;
+use std::process::Command;
 
 use lookback_conformance::target::{Identities, Request, Target, reference};
 use serde_json::{Value, json};
@@ -23,11 +24,27 @@ use program::{program, run_to_end};
 const LOOKBACK: &str = env!("CARGO_BIN_EXE_lookback");
 const CHECKOUT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 
+/// The program with a main stack of 1 MiB, which is what Windows gives it.
+fn on_small_stack(program: Command) -> Command {
+    if cfg!(windows) {
+        return program;
+    }
+    let mut shell = Command::new("sh");
+    shell.args(["-c", r#"ulimit -s 1024 && exec "$0" "$@""#, LOOKBACK]);
+    for (name, value) in program.get_envs() {
+        match value {
+            Some(value) => shell.env(name, value),
+            None => shell.env_remove(name),
+        };
+    }
+    shell
+}
+
 /// Runs a command line in a folder. It has to end with `status`, and to print `text`.
 #[track_caller]
 fn run(folder: &Path, line: &str, status: i32, text: &str) -> String {
     let words = shlex::split(line).unwrap();
-    let output = run_to_end(program().current_dir(folder).args(words));
+    let output = run_to_end(on_small_stack(program()).current_dir(folder).args(words));
     let all = format!("{}{}", output.out, output.err);
     assert!(
         output.status == Some(status) && all.contains(text),

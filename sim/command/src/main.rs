@@ -7,7 +7,7 @@ mod simulate;
 
 #[cfg(madsim)]
 fn main() -> ExitCode {
-    simulate::main()
+    lookback_command::on_large_stack(simulate::main)
 }
 
 #[cfg(not(madsim))]

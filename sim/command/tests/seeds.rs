@@ -5,7 +5,10 @@
 use std::process::Command;
 
 fn assert_passes(options: &[&str]) {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_lookback-simulate"));
+    // Windows has the smallest main stack, of 1 MiB.
+    let mut command = Command::new("sh");
+    command.args(["-c", r#"ulimit -s 1024 && exec "$0" "$@""#]);
+    command.arg(env!("CARGO_BIN_EXE_lookback-simulate"));
     command.current_dir(env!("CARGO_TARGET_TMPDIR"));
     let output = command.arg("simulate").args(options).output().unwrap();
     let [out, err] = [&output.stdout, &output.stderr].map(|it| String::from_utf8_lossy(it));

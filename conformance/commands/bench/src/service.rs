@@ -1,9 +1,10 @@
 //! A service to measure: already running, or started by the benchmark.
 
-use std::net::{SocketAddr, TcpListener, ToSocketAddrs as _};
+use std::net::{SocketAddr, ToSocketAddrs as _};
 use std::time::{Duration, Instant};
 
 use lookback_command::CommandError;
+use lookback_launch::Port;
 use serde_json::json;
 
 use crate::call::{Caller, Failure};
@@ -12,6 +13,8 @@ use crate::ratio::median;
 
 /// How long a service may take from its start to its first response.
 const START_TIMEOUT: Duration = Duration::from_secs(60);
+/// A process that ends before it answers may have found its port taken, and gets another one.
+const START_TRIES_MAX: usize = 2;
 /// Poll interval during startup.
 const POLL_INTERVAL: Duration = Duration::from_millis(1);
 
@@ -75,41 +78,52 @@ impl Service {
     /// # Errors
     /// The service does not start, or does not respond.
     pub async fn start(spec: &LaunchSpec, times: usize) -> Result<Self, CommandError> {
-        let error_with = |reason: String| CommandError(format!("{}: {reason}", spec.name));
         let mut took_ms = Vec::new();
         let mut last_instance = None;
         for _ in 0..times.max(1) {
             drop(last_instance.take());
-            let port = free_port().map_err(|error| error_with(format!("no free port: {error}")))?;
+            let service = Self::start_once(spec).await?;
+            took_ms.extend(service.start_ms);
+            last_instance = Some(service);
+        }
+        took_ms.sort_by(f64::total_cmp);
+        let mut service =
+            last_instance.ok_or_else(|| CommandError(format!("{}: was not started", spec.name)))?;
+        service.start_ms = median(&took_ms);
+        Ok(service)
+    }
+
+    async fn start_once(spec: &LaunchSpec) -> Result<Self, CommandError> {
+        let error_with = |reason: String| CommandError(format!("{}: {reason}", spec.name));
+        let mut try_count = 0;
+        loop {
+            try_count += 1;
+            let reserved = Port::reserve().map_err(|error| error_with(error.to_string()))?;
+            let port = reserved.number();
             let begun = Instant::now();
-            let process = Process::start(spec, port)
+            let mut process = Process::start(spec, port)
                 .map_err(|error| error_with(format!("cannot be started: {error}")))?;
             let mut service = Self {
                 name: spec.name.clone(),
                 address: SocketAddr::from(([127, 0, 0, 1], port)),
-                process: Some(process),
+                process: None,
                 start_ms: None,
             };
-            while service.probe().await.is_err() {
-                let process = service.process.as_mut();
-                let has_failed = process
-                    .is_some_and(|process| process.has_ended() || begun.elapsed() > START_TIMEOUT);
-                if has_failed {
-                    let output_tail = service.process.as_mut().map(Process::output_tail);
-                    return Err(error_with(format!(
-                        "did not answer on port {port}; it printed:\n{}",
-                        output_tail.unwrap_or_default()
-                    )));
+            while !process.has_ended() && begun.elapsed() <= START_TIMEOUT {
+                if service.probe().await.is_ok() {
+                    service.start_ms = Some(begun.elapsed().as_secs_f64() * 1e3);
+                    service.process = Some(process);
+                    return Ok(service);
                 }
                 tokio::time::sleep(POLL_INTERVAL).await;
             }
-            took_ms.push(begun.elapsed().as_secs_f64() * 1e3);
-            last_instance = Some(service);
+            if !process.has_ended() || try_count == START_TRIES_MAX {
+                return Err(error_with(format!(
+                    "did not answer on port {port}; it printed:\n{}",
+                    process.output_tail()
+                )));
+            }
         }
-        took_ms.sort_by(f64::total_cmp);
-        let mut service = last_instance.ok_or_else(|| error_with("was not started".to_owned()))?;
-        service.start_ms = median(&took_ms);
-        Ok(service)
     }
 
     async fn probe(&self) -> Result<(), Failure> {
@@ -133,8 +147,4 @@ impl Service {
     pub fn memory_bytes(&self) -> Option<u64> {
         crate::usage::memory_bytes(self.process.as_ref()?.id())
     }
-}
-
-fn free_port() -> std::io::Result<u16> {
-    Ok(TcpListener::bind(("127.0.0.1", 0))?.local_addr()?.port())
 }

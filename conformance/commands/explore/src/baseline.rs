@@ -22,6 +22,7 @@ use lookback_cases::case::Case;
 use lookback_cases::run::CaseResult;
 use lookback_cases::tier::Tier;
 use lookback_cases::verdict::reason::Prerequisite;
+use lookback_client::time_limit::GIVEN_UP;
 use lookback_command::{CommandError, Shard};
 use lookback_gate::baseline::{Entry, Standing, Trial};
 use lookback_gate::evidence::Evidence;
@@ -131,7 +132,24 @@ impl<'a> Builds<'a> {
     /// Whether no further program is to start.
     pub(crate) fn has_enough(&self) -> bool {
         self.control.ended.load(Ordering::Relaxed)
+            || self.has_given_up()
             || (!self.plan.keeps_going && !self.state().worse.is_empty())
+    }
+
+    /// Whether the time limit has cut short some work on either build.
+    fn has_given_up(&self) -> bool {
+        let builds = [self.change, self.baseline];
+        builds
+            .iter()
+            .any(|it| it.explorer.time_limit().has_given_up())
+    }
+
+    /// Whether no process of some build is left.
+    fn has_failed_start(&self) -> bool {
+        let builds = [self.change, self.baseline];
+        builds
+            .iter()
+            .any(|it| it.explorer.instances.failed_start().is_some())
     }
 
     /// Waits while the search is paused, and returns whether a program may start.
@@ -231,7 +249,15 @@ impl<'a> Builds<'a> {
             })
             .buffered(self.change.item_jobs(plan));
         while let Some(ended) = programs.next().await {
-            let (number, on_change) = ended?;
+            let (number, on_change) = match ended {
+                Err(error) if self.has_failed_start() => {
+                    let title = "a build has not started again, so the item programs ended early";
+                    self.state().add_undecided(title, error.0);
+                    is_done.store(true, Ordering::Relaxed);
+                    continue;
+                }
+                ended => ended?,
+            };
             // Every further program would wait as long.
             let has_timed_out = on_change.timed_out.is_some();
             result.add(&self.change.pair, number, on_change);
@@ -314,7 +340,8 @@ impl<'a> Builds<'a> {
             let state = self.state();
             state.compared_calls + state.compared_recoveries > 0
         };
-        let is_needed = !has_compared && !self.control.ended.load(Ordering::Relaxed);
+        let is_needed =
+            !has_compared && !self.control.ended.load(Ordering::Relaxed) && !self.has_given_up();
         let probe = table_probe().filter(|_| is_needed);
         let samples = Vec::from_iter(probe.map(|it| Sample::saved(it.program())));
         Ok(match self.baseline.run(&samples).await?.pop() {
@@ -356,6 +383,8 @@ impl<'a> Builds<'a> {
         let has_none = |count| count == 0 && state.worse.is_empty();
         if self.control.ended.load(Ordering::Relaxed) {
             reasons.push("the run was interrupted".to_owned());
+        } else if self.has_given_up() {
+            reasons.push(GIVEN_UP.to_owned());
         } else if has_none(state.compared_recoveries) && (has_recovery || !has_items) {
             reasons.push("no restore, export or import was compared".to_owned());
         } else if has_none(state.compared_calls) && has_items {

@@ -19,6 +19,7 @@ use futures::future::OptionFuture;
 use lookback_cases::aws::names::now_ms;
 use lookback_cases::case::Case;
 use lookback_cases::corpus::Source;
+use lookback_client::time_limit::GIVEN_UP;
 use lookback_command::{CommandError, EXIT_ERROR, INTERRUPTED, Signals, listen, print};
 use lookback_gate::causes;
 use lookback_gate::causes::Gate;
@@ -185,8 +186,19 @@ impl Session<'_> {
         if let Some(budget) = args.budget_of_time() {
             settings.searches_until = Some(self.started + budget.for_recovery);
             settings.ends_at = Some(self.started + budget.whole);
+            let is_up_at = (self.started + budget.whole).into();
+            settings.shared.time_limit.set(is_up_at, budget.excess_max);
         }
         Ok(settings)
+    }
+
+    /// Gives shrinking its own share of `--minutes`, however late the search has ended.
+    fn begin_time_of_shrinking(&self, explorer: &Explorer) {
+        let time = self.args.save_options().duration_max;
+        if let (Some(budget), Some(time)) = (self.args.budget_of_time(), time) {
+            let is_up_at = tokio::time::Instant::now() + time + explorer.confirmation_time();
+            explorer.time_limit().set(is_up_at, budget.excess_max);
+        }
     }
 
     /// The progress and the limits of the item programs.
@@ -196,6 +208,7 @@ impl Session<'_> {
         Arc::new(CampaignControl {
             wait_max: Some(Duration::from_secs(settings.wait_s_max)),
             searches_until: budget.map(|it| self.started + it.for_search),
+            time_limit: settings.shared.time_limit.clone(),
             confirms: settings.confirms,
             closes_gaps: settings.is_guided,
             has_unmoved_timers: instances
@@ -268,7 +281,9 @@ impl Session<'_> {
         let mut summary = Summary::default();
         summary.leave_out_paths("--focus");
         let should_continue = |summary: &Summary| {
-            summary.lost.is_none() && (plan.keeps_going || !summary.ends_search())
+            summary.lost.is_none()
+                && !explorer.time_limit().has_given_up()
+                && (plan.keeps_going || !summary.ends_search())
         };
         let recovery_phase = async {
             explorer
@@ -282,6 +297,9 @@ impl Session<'_> {
         monitor
             .watch(|| recovery_progress(&explorer, total), recovery_phase)
             .await;
+        if explorer.time_limit().has_given_up() {
+            summary.not_compared.push(GIVEN_UP.to_owned());
+        }
         sdk.report(&mut summary, &settings.gate);
         // A probe ends before its restores do. The final clean-up waits for them, and names what it leaves.
         if args.aws.aws {
@@ -318,6 +336,7 @@ impl Session<'_> {
         let saver = Saver::new(&options, &self.corpus_source, &run);
         let (failures, mut saved) = (RefCell::new(Failures::of(&run)), Ok(()));
         if !run.items.interrupted {
+            self.begin_time_of_shrinking(&explorer);
             let saving = saver.save(&explorer, &pair, &plan, &control.ended, |it| {
                 failures.borrow_mut().note(it)
             });

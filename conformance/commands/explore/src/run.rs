@@ -12,6 +12,7 @@ use std::time::Instant;
 
 use lookback_cases::finding::RecoveryPath;
 use lookback_cases::target::Target;
+use lookback_client::time_limit::TimeLimit;
 use lookback_command::CommandError;
 use lookback_launch::started::{Instance, Launcher};
 
@@ -76,6 +77,7 @@ impl Explorer {
         jobs: Option<usize>,
         settings: Settings,
     ) -> Self {
+        launcher.set_time_limit(settings.shared.time_limit.clone());
         Self {
             instances: Arc::new(Instances::started(launcher, first.clone(), jobs)),
             ..Self::new(Arc::new(move || first.clone()), settings)
@@ -105,6 +107,11 @@ impl Explorer {
     pub fn judged_paths(&self) -> (usize, usize) {
         let count = self.judged_paths.lock().map_or(0, |it| it.len());
         (count, RecoveryPath::ALL.len())
+    }
+
+    /// How far the run may exceed its time.
+    pub(crate) fn time_limit(&self) -> &TimeLimit {
+        &self.settings.shared.time_limit
     }
 
     /// Whether the time of the whole run is up.

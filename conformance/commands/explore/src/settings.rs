@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use lookback_cases::run::Shared;
 use lookback_cases::tier::Tier;
+use lookback_client::time_limit::TimeLimit;
 use lookback_command::Shard;
 use lookback_gate::causes::not_offered;
 use lookback_traffic::program;
@@ -107,6 +108,9 @@ pub struct CampaignControl {
     /// No program starts after this time (`--minutes`).
     #[doc(hidden)]
     pub searches_until: Option<Instant>,
+    /// Shortens the waits of the last programs.
+    #[doc(hidden)]
+    pub time_limit: TimeLimit,
     /// Whether the program of a new difference runs again before that counts.
     #[doc(hidden)]
     pub confirms: bool,

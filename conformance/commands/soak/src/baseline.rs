@@ -127,6 +127,14 @@ impl Suspects {
         Vec::from_iter(is_needless.then(|| SYSTEM_BACKUPS.to_owned()))
     }
 
+    /// Notes a turn that could not be run.
+    #[doc(hidden)]
+    pub fn note_unjudged_turn(&mut self, turn: &Turn<Subject>) {
+        for subject in &turn.suspects {
+            self.trial.note(subject, turn.scope, None);
+        }
+    }
+
     /// Notes a further run of the baseline and one of the change.
     pub fn note_turn(&mut self, turn: &Turn<Subject>, pair: &[Shown; 2]) {
         self.turn_count += 1;

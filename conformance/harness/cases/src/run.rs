@@ -123,6 +123,9 @@ pub struct Options {
 pub struct Shared {
     /// Set to end the run early: cases stop at their next step and clean up.
     pub interrupted: AtomicBool,
+    /// Ends the cases in the same way, when the run has exceeded its time too far.
+    #[doc(hidden)]
+    pub time_limit: lookback_client::time_limit::TimeLimit,
     /// Set if the target never reports that backups are available, so that later cases do not wait for that.
     skips_backup_wait: AtomicBool,
     /// The caller's partition, region and account, once they are known.

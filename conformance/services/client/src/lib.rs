@@ -45,6 +45,8 @@ pub mod s3;
 mod scripted;
 pub mod sign;
 mod target;
+#[doc(hidden)]
+pub mod time_limit;
 pub mod transport;
 pub mod trust;
 #[doc(hidden)]

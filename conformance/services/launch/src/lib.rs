@@ -7,6 +7,7 @@ mod memory_file;
 #[doc(hidden)]
 pub mod no_tables;
 pub mod one_clock;
+mod port;
 mod process;
 #[doc(hidden)]
 pub mod serving;
@@ -16,5 +17,5 @@ pub mod started;
 #[doc(hidden)]
 pub use clock::PreloadedClock;
 #[doc(hidden)]
-pub use process::free_port;
+pub use port::Port;
 pub use process::{LaunchSpec, Process};

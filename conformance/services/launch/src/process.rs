@@ -3,13 +3,10 @@
 mod spec;
 mod supervisor;
 
-use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::{self, Write};
-use std::net::TcpListener;
-use std::process::{Child, Stdio};
-use std::sync::{Arc, Mutex, Once, PoisonError};
-use std::time::Instant;
+use std::process::{Child, ChildStdin, Stdio};
+use std::sync::{Arc, Once};
 
 use lookback_command::ProcessGroup;
 
@@ -24,25 +21,6 @@ const EXCERPT_BYTES_MAX: u64 = 64 << 10;
 const REMARK_CHARS_MAX: usize = 300;
 /// How many lines of a service's output an error shows.
 const OUTPUT_LINES_MAX: usize = 10;
-
-/// A free loopback port that no earlier call has returned: a service that is still starting has not bound its port yet.
-///
-/// # Errors
-/// No port is free.
-pub fn free_port() -> io::Result<u16> {
-    static TAKEN: Mutex<BTreeSet<u16>> = Mutex::new(BTreeSet::new());
-    let mut taken = TAKEN.lock().unwrap_or_else(PoisonError::into_inner);
-    // Rejected ports stay bound, so that the next one differs.
-    let mut rejected = Vec::new();
-    loop {
-        let listener = TcpListener::bind(("127.0.0.1", 0))?;
-        let port = listener.local_addr()?.port();
-        if taken.insert(port) {
-            return Ok(port);
-        }
-        rejected.push(listener);
-    }
-}
 
 /// A running service, stopped on drop.
 #[derive(Debug)]
@@ -162,25 +140,29 @@ impl Process {
     /// Ends the service at once, as a crash does.
     #[doc(hidden)]
     pub fn kill(&mut self) {
-        self.stop_within(0);
+        drop(self.begin_stop(0));
+        self.wait_for_end();
     }
 
-    /// Sends SIGTERM, and after `grace_s` SIGKILL. Returns whether the service has ended before that.
-    pub(crate) fn stop_within(&mut self, grace_s: u64) -> bool {
-        let started = Instant::now();
-        if let Some(mut input) = self.supervisor.stdin.take() {
-            drop(input.write_all(format!("{grace_s}\n").as_bytes()));
-        }
-        drop(self.supervisor.wait());
-        started.elapsed().as_secs() < grace_s
+    /// Sends SIGTERM, and after `grace_s` SIGKILL. Dropping the result leaves the service only 5 s more.
+    pub(crate) fn begin_stop(&mut self, grace_s: u64) -> Option<ChildStdin> {
+        let mut input = self.supervisor.stdin.take()?;
+        input.write_all(format!("{grace_s}\n").as_bytes()).ok()?;
+        Some(input)
+    }
+
+    /// Waits for a service that is stopping. Returns whether it has ended within its grace.
+    pub(crate) fn wait_for_end(&mut self) -> bool {
+        let status = self.supervisor.wait().ok().and_then(|it| it.code());
+        status != Some(supervisor::KILLED_AFTER_GRACE)
     }
 }
 
 impl Drop for Process {
     fn drop(&mut self) {
         // This closes the supervisor's input first, which makes it stop the service.
-        let status = self.supervisor.wait().ok().and_then(|it| it.code());
-        if status == Some(supervisor::KILLED_AFTER_GRACE) {
+        let was_running = self.supervisor.stdin.is_some();
+        if !self.wait_for_end() && was_running {
             static WARNING: Once = Once::new();
             WARNING.call_once(|| {
                 tracing::warn!(
@@ -194,126 +176,4 @@ impl Drop for Process {
 
 #[cfg(test)]
 #[cfg(unix)]
-mod tests {
-    use std::path::Path;
-    use std::time::Duration;
-
-    use super::*;
-
-    /// Starts a script in a folder under each kind of supervisor.
-    fn with_each_supervisor(script: &str, test: impl Fn(Process, &Path) + Sync) {
-        // Side by side, because a stubborn service takes its whole grace period.
-        std::thread::scope(|scope| {
-            for supervisor in [Supervisor::new(&["run"]), Supervisor::on_disk(&["group"])] {
-                scope.spawn(|| with_supervisor(supervisor.unwrap(), script, &test));
-            }
-        });
-    }
-
-    fn with_supervisor(supervisor: Supervisor, script: &str, test: impl Fn(Process, &Path)) {
-        let folder = tempfile::tempdir().unwrap();
-        let spec = LaunchSpec {
-            environment: [("PORT".to_owned(), "{port}".to_owned())].into(),
-            folder: Some(folder.path().to_owned()),
-            ..LaunchSpec::of_shell_command(script)
-        };
-        test(
-            Process::start_under(supervisor, &spec, 7).unwrap(),
-            folder.path(),
-        );
-    }
-
-    fn wait_until(mut holds: impl FnMut() -> bool) {
-        while !holds() {
-            std::thread::sleep(Duration::from_millis(5));
-        }
-    }
-
-    /// Checks that the process, which writes to the file `alive` for as long as it lives, is ended by `end`.
-    fn assert_ended_by(end: impl Fn(Process)) -> impl Fn(Process, &Path) {
-        move |process, folder| {
-            let length = || {
-                std::fs::metadata(folder.join("alive"))
-                    .map(|it| it.len())
-                    .ok()
-            };
-            wait_until(|| length().is_some());
-            end(process);
-            std::thread::sleep(Duration::from_millis(50));
-            let before = length();
-            std::thread::sleep(Duration::from_millis(100));
-            assert_eq!(length(), before);
-        }
-    }
-
-    const STUBBORN: &str = "trap \"\" TERM; while :; do date >> alive; sleep 0.01; done";
-
-    #[test]
-    fn a_service_gets_its_port_and_its_output_is_captured() {
-        with_each_supervisor(
-            "echo on $PORT; echo {port} >&2; exit 3",
-            |mut process, _| {
-                wait_until(|| process.has_ended());
-                assert_eq!(process.output_tail(), "on 7\n7\n(exit status 3)");
-            },
-        );
-    }
-
-    #[test]
-    fn dropping_a_process_stops_its_descendants() {
-        with_each_supervisor(&format!("({STUBBORN}) & wait"), assert_ended_by(drop));
-    }
-
-    #[test]
-    fn a_kill_leaves_no_descendant() {
-        with_each_supervisor(
-            &format!("({STUBBORN}) & wait"),
-            assert_ended_by(|mut process| process.kill()),
-        );
-    }
-
-    #[test]
-    #[cfg(target_os = "linux")]
-    fn a_daemon_is_part_of_the_service() {
-        let end = |mut process: Process| {
-            wait_until(|| process.output_tail() == "(exit status 0)");
-            assert!(!process.has_ended());
-        };
-        let script = format!("(env -i setsid /bin/sh -c '{STUBBORN}' &)");
-        with_supervisor(
-            Supervisor::new(&["run"]).unwrap(),
-            &script,
-            assert_ended_by(end),
-        );
-    }
-
-    #[test]
-    fn a_clean_stop_says_whether_the_service_had_to_be_killed() {
-        for (trap, grace_s, is_clean) in [("exit", 600, true), ("", 1, false)] {
-            let script = format!("trap '{trap}' TERM; : > ready; while :; do sleep 0.01; done");
-            with_each_supervisor(&script, |mut process, folder| {
-                wait_until(|| folder.join("ready").exists());
-                assert_eq!(process.stop_within(grace_s), is_clean);
-            });
-        }
-    }
-
-    #[test]
-    fn a_crash_is_the_end_of_a_service_even_if_a_child_survives_it() {
-        with_each_supervisor("sleep 600 & exit 7", |mut process, _| {
-            wait_until(|| process.has_ended());
-            assert_eq!(process.output_tail(), "(exit status 7)");
-        });
-    }
-
-    /// The outer shell dies of SIGTERM at once, and with it goes the last writer of the output.
-    #[test]
-    fn a_service_behind_a_shell_gets_time_to_stop() {
-        let script = "sh -c 'trap \"sleep 0.3; : > stopped; exit\" TERM; : > ready; while :; do sleep 0.01; done' > log 2>&1; true";
-        with_each_supervisor(script, |process, folder| {
-            wait_until(|| folder.join("ready").exists());
-            drop(process);
-            assert!(folder.join("stopped").exists());
-        });
-    }
-}
+mod tests;

@@ -15,21 +15,18 @@ mod proof;
 mod sharing;
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
-use std::time::{Duration, Instant};
 
 use lookback_client::fault::Shutdown;
+use lookback_client::time_limit::TimeLimit;
 use lookback_client::{ConnectOptions, Need, Target as _};
 use lookback_command::{CommandError, print_diagnostic};
 
 use crate::{LaunchSpec, PreloadedClock};
-use instance::Durability;
 pub use instance::{BrokenRequest, Care, Instance, Monotonic, Outage, OutageKind};
+use instance::{Durability, FailureKind};
 pub use jumps::Doubts;
 use proof::Unproved;
 
-/// A start that fails later has not failed because of the library, and is not tried again.
-const LOADING_TIME_MAX: Duration = Duration::from_secs(5);
 /// How many lines of a service's output an error shows: the end of a traceback.
 const PRINTED_LINES_MAX: usize = 20;
 
@@ -130,13 +127,16 @@ impl Launcher {
         let mut failures: Vec<String> = Vec::new();
         for mover in [Mover::Library, Mover::Tracer] {
             self.mover = Some(mover);
-            let started = Instant::now();
-            let instance = match self.start().await {
-                Ok(instance) => instance,
-                Err(error) if mover == Mover::Library && started.elapsed() > LOADING_TIME_MAX => {
-                    return Err(error);
-                }
-                Err(CommandError(why)) => {
+            let instance = match Instance::start(self).await {
+                Ok(instance) => Arc::new(instance),
+                Err(failure) => {
+                    // The library makes a program fail when it is loaded, and never makes it hang.
+                    let hangs_by_itself =
+                        failure.kind == FailureKind::TimedOut && mover == Mover::Library;
+                    if hangs_by_itself || failure.kind == FailureKind::Abandoned {
+                        return Err(failure.error);
+                    }
+                    let CommandError(why) = failure.error;
                     let cause = why.lines().rfind(|line| !line.starts_with("(exit status"));
                     failures.push(format!(
                         "it does not start under {} ({})",
@@ -235,16 +235,17 @@ impl Launcher {
         first.set_durability(self.durability);
     }
 
-    /// Whether an instance has not come back from a restart. If all share a store, no further one may start.
-    pub fn has_failed_restart(&self) -> bool {
-        self.history.has_failed_restart.load(Ordering::Relaxed)
+    /// Makes the starts and stops of all instances keep to the time limit of a run.
+    pub fn set_time_limit(&self, limit: TimeLimit) {
+        *instance::lock(&self.history.time_limit) = limit;
     }
 
-    /// Starts another instance.
+    /// Starts another instance, if need be on other ports than at the first try.
     ///
     /// # Errors
     /// The service does not start, or is no DynamoDB.
     pub async fn start(&self) -> Result<Arc<Instance>, CommandError> {
-        Instance::start(self).await.map(Arc::new)
+        let instance = Instance::start(self).await.map_err(|it| it.error)?;
+        Ok(Arc::new(instance))
     }
 }

@@ -21,6 +21,7 @@ mod sanitise;
 mod shard;
 mod shell;
 mod signals;
+mod stack;
 
 #[doc(hidden)]
 pub use bar::Bar;
@@ -41,4 +42,8 @@ pub use shard::Shard;
 #[doc(hidden)]
 pub use shell::{IS_OPTIMISED, note_if_unoptimised};
 pub use shell::{program, quote, relative};
+#[doc(hidden)]
+pub use signals::is_interrupted;
 pub use signals::{Signals, listen};
+#[doc(hidden)]
+pub use stack::on_large_stack;

@@ -1,6 +1,11 @@
 //! Ctrl-C, SIGTERM and SIGHUP. Commands clean up after the first signal and stop immediately after the second.
 
+use std::sync::Once;
+use std::sync::atomic::{AtomicBool, Ordering};
+
 use crate::CommandError;
+
+static IS_INTERRUPTED: AtomicBool = AtomicBool::new(false);
 
 /// The signals that end a run.
 #[derive(Debug)]
@@ -83,5 +88,23 @@ impl Signals {
 /// # Errors
 /// A handler cannot be installed. The command should not start, because it could not clean up.
 pub fn listen() -> Result<Signals, CommandError> {
-    Signals::new().map_err(|error| CommandError(format!("cannot listen for Ctrl-C: {error}")))
+    static WATCH: Once = Once::new();
+    let new = || {
+        Signals::new().map_err(|error| CommandError(format!("cannot listen for Ctrl-C: {error}")))
+    };
+    let mut watched = new()?;
+    if let Ok(runtime) = tokio::runtime::Handle::try_current() {
+        WATCH.call_once(|| {
+            runtime.spawn(async move {
+                watched.next().await;
+                IS_INTERRUPTED.store(true, Ordering::Relaxed);
+            });
+        });
+    }
+    new()
+}
+
+/// Whether a signal has come since the first call of [`listen`].
+pub fn is_interrupted() -> bool {
+    IS_INTERRUPTED.load(Ordering::Relaxed)
 }

@@ -8,6 +8,8 @@ pub mod outages;
 mod repair;
 pub mod service;
 mod sharing;
+#[cfg(unix)]
+mod starts;
 mod tls;
 
 use crate::program::{CommandOutput, lookback};

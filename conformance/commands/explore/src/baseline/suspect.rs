@@ -240,10 +240,15 @@ impl Builds<'_> {
             });
             Vec::from_iter(suspects)
         };
-        let pairs = match turn.scope {
+        let mut pairs = match turn.scope {
+            _ if self.has_given_up() => Vec::new(),
             Scope::Alone => self.repeat_alone(&suspects).await?,
             Scope::WholeRun => self.repeat_all(&suspects).await?,
         };
+        // A turn that was cut short would acquit its suspects.
+        if self.has_given_up() {
+            pairs.clear();
+        }
         let (mut state, mut pairs) = (self.state(), pairs.into_iter());
         for (key, ..) in &suspects {
             state.trial.note(key, turn.scope, pairs.next().flatten());
@@ -251,18 +256,29 @@ impl Builds<'_> {
         Ok(())
     }
 
-    /// Runs samples on new processes of both builds. `None` if a clock has stood.
+    /// The baseline and the change in new processes. `None` if one does not start, which leaves only this turn unjudged.
+    async fn renewed(&self, scope: Scope) -> Option<(Build, Build)> {
+        let renewed = futures::try_join!(self.baseline.renewed(scope), self.change.renewed(scope));
+        let warn = |error: &CommandError| {
+            print_diagnostic(&format!("warning: a repetition is not judged: {error}"))
+        };
+        renewed.inspect_err(warn).ok()
+    }
+
+    /// Runs samples on new processes of both builds. `None` if one has not started, or a clock has stood.
     async fn on_both(
         &self,
         samples: &[(&Sample, Option<u64>)],
     ) -> Result<Option<[Vec<Run>; 2]>, CommandError> {
-        let run = async |build: &Build| {
-            let build = build.renewed(Scope::Alone).await?;
+        let Some((baseline, change)) = self.renewed(Scope::Alone).await else {
+            return Ok(None);
+        };
+        let run = async |build: Build| {
             let runs = build.run_all(samples).await?;
             let has_followed = build.explorer.clock_error().await.is_none();
             Ok::<_, CommandError>(has_followed.then_some(runs))
         };
-        let (on_baseline, on_change) = futures::try_join!(run(self.baseline), run(self.change))?;
+        let (on_baseline, on_change) = futures::try_join!(run(baseline), run(change))?;
         Ok(on_baseline.zip(on_change).map(Into::into))
     }
 
@@ -299,10 +315,9 @@ impl Builds<'_> {
         ));
         let count = suspects.iter().map(|it| it.1.number + 1).max().unwrap_or(0);
         let sent = Vec::from_iter(self.state().sent.iter().take(count).cloned());
-        let (baseline, change) = &futures::try_join!(
-            self.baseline.renewed(Scope::WholeRun),
-            self.change.renewed(Scope::WholeRun)
-        )?;
+        let Some((baseline, change)) = &self.renewed(Scope::WholeRun).await else {
+            return Ok(Vec::new());
+        };
         let repetitions = sent.iter().enumerate().map(|(number, recipe)| async move {
             let sample = (recipe.draw)();
             let samples = Vec::from_iter(sample.iter().map(|it| (it, recipe.wait_s_max)));

@@ -140,8 +140,10 @@ pub struct ExploreArgs {
     pub steps: Option<u64>,
     /// Run for about this time, including shrinking, or until --steps; without a baseline, continue after a failure
     ///
-    /// The last fifth is for shrinking. With --focus all, recovery programs get three quarters of the rest. A run also exceeds
-    /// the time if it has yet to check a kind of recovery, or to confirm a regression. Shrinking may take N minutes by itself.
+    /// The last fifth is for shrinking. With --focus all, recovery programs get three quarters of the rest. When the time is up, a
+    /// run still checks each kind of recovery once and confirms its failures. It gives up when it has waited 30 s for one job or
+    /// start, and at the latest after N more minutes, or 10 if that is longer. What is left is not judged. Shrinking then has N
+    /// minutes of its own, at least one, and on a real clock three times --max-wait more; its last try ends by the same rule.
     #[arg(long, value_name = "N", value_parser = lookback_service::values::minutes, conflicts_with_all = ["expectations", "aws", "report"])]
     pub(crate) minutes: Option<f64>,
     /// Continue after a new difference, and group differences by cause
@@ -260,6 +262,8 @@ pub(super) struct TimeBudget {
     pub for_recovery: Duration,
     pub for_search: Duration,
     pub whole: Duration,
+    /// How much longer the work may take that a verdict needs.
+    pub excess_max: Duration,
 }
 
 /// The share of `--minutes` that is kept for shrinking, and the share of the rest that recovery programs get beside item programs.
@@ -268,6 +272,8 @@ const SHARE_OF_RECOVERY: f64 = 0.75;
 /// The limit on all shrinking without `--minutes`, and the least that it gets with that option.
 const SHRINKING_MAX: Duration = Duration::from_secs(600);
 const SHRINKING_MIN: Duration = Duration::from_secs(60);
+/// Even a short run has this much time beyond `--minutes` to reach its verdict. On a real clock, that takes several waits of a minute.
+const EXCESS_MIN: Duration = Duration::from_secs(600);
 /// More than any run reaches.
 const STEPS_WITHOUT_LIMIT: u64 = 1 << 56;
 
@@ -360,6 +366,7 @@ impl ExploreArgs {
             for_recovery,
             for_search,
             whole,
+            excess_max: whole.max(EXCESS_MIN),
         })
     }
 

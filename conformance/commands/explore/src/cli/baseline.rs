@@ -180,6 +180,8 @@ impl Session<'_> {
 
         let (options, progress) = (args.save_options(), crate::save::Progress::default());
         let origin = crate::save::origin(seed);
+        self.begin_time_of_shrinking(&changed.explorer);
+        self.begin_time_of_shrinking(&unchanged.explorer);
         let saving = builds.save(&self.corpus_source, &options, &origin, &progress);
         let saved = monitor
             .watch(|| format!("shrinking, {}", progress.text()), saving)

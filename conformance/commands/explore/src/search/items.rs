@@ -47,6 +47,7 @@ pub async fn explore_saving(
         .take_while(|_| std::future::ready(!has_ended()))
         .map(|number| {
             let (pair, plan) = (pair.clone(), plan.clone());
+            let wait_max = control.time_limit.shorten(wait_max);
             // Generating a program costs as much as running it, so both happen in the task.
             let run = tokio::spawn(async move {
                 // `program` returns a shrinkable value, and `current` its unshrunk form.

@@ -38,15 +38,23 @@ struct Pair {
 }
 
 impl Builds {
-    /// Runs `load` on both, each in a new process if Lookback starts them. The first pair settles its length.
-    async fn run(&mut self, load: &mut LoadSettings, is_first: bool) -> Result<Pair, CommandError> {
+    /// Runs `load` on both, each in a new process if Lookback starts them. The first pair settles its length. The inner error
+    /// says that a build has not started.
+    async fn run(
+        &mut self,
+        load: &mut LoadSettings,
+        is_first: bool,
+    ) -> Result<Result<Pair, CommandError>, CommandError> {
         let [baseline_args, args] = &self.args;
         let [baseline_launcher, launcher] = &mut self.launchers;
         let (baseline, change) = tokio::join!(
             Box::pin(Started::new(baseline_args, load, baseline_launcher)),
             Box::pin(Started::new(args, load, launcher))
         );
-        let (baseline, change) = (baseline.map_err(of_baseline)?, change?);
+        let (baseline, change) = match (baseline.map_err(of_baseline), change) {
+            (Ok(baseline), Ok(change)) => (baseline, change),
+            (Err(error), _) | (_, Err(error)) => return Ok(Err(error)),
+        };
         if is_first {
             self.moves_clocks = baseline.moves_clock(args) && change.moves_clock(args);
             load.seconds = args.load_s(self.moves_clocks);
@@ -78,11 +86,11 @@ impl Builds {
                 Err(Unrecorded::Abandoned) => (Shown::default(), None),
             }
         });
-        Ok(Pair {
+        Ok(Ok(Pair {
             shown: [baseline.0, change.0],
             of_change: change.1,
             is_interrupted,
-        })
+        }))
     }
 }
 
@@ -103,7 +111,7 @@ pub async fn run(args: &SoakArgs, seed: u64) -> Result<u8, CommandError> {
         moves_clocks: false,
     };
     let mut load = LoadSettings::requested(args, seed)?;
-    let first = builds.run(&mut load, true).await?;
+    let first = builds.run(&mut load, true).await??;
     let (mut suspects, mut is_interrupted) = (Suspects::new(first.shown), first.is_interrupted);
     builds.args.iter_mut().for_each(|it| it.history = None);
     // A turn keeps the tables and the mix of operations, on which a suspect may depend.
@@ -130,7 +138,15 @@ pub async fn run(args: &SoakArgs, seed: u64) -> Result<u8, CommandError> {
         print_diagnostic(&format!(
             "progress: repetition {number}, of {work}, for {titles}"
         ));
-        let pair = builds.run(&mut of_turn, false).await?;
+        let pair = match builds.run(&mut of_turn, false).await? {
+            Ok(pair) => pair,
+            Err(error) => {
+                print_diagnostic(&format!("warning: a repetition is not judged: {error}"));
+                is_interrupted = lookback_command::is_interrupted();
+                suspects.note_unjudged_turn(&turn);
+                continue;
+            }
+        };
         is_interrupted = pair.is_interrupted;
         if !is_interrupted {
             suspects.note_turn(&turn, &pair.shown);

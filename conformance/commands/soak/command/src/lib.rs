@@ -102,6 +102,8 @@ async fn run_loads(args: &SoakArgs, gate: &mut SoakGate<'_>) -> Result<u8, Comma
     };
     confirm_cost(&args.aws, args.budget, &args.at.region, cost_estimate).await?;
     let mut worst_status = 0;
+    // After the first run, a service that does not start is no error of the command line.
+    let mut may_end_early = false;
     for (path, run) in regressions {
         let load = LoadSettings::from_saved(&run, &path, args.choices);
         print_diagnostic(&format!("{}: {}", path.display(), run.found));
@@ -116,7 +118,16 @@ async fn run_loads(args: &SoakArgs, gate: &mut SoakGate<'_>) -> Result<u8, Comma
             }
             (Some(_), _) => contract.clone(),
         };
-        let outcome = load.run(args, &saved_contract, Some(&path), gate).await?;
+        let started = match Started::new(args, &load, &mut None).await {
+            Err(error) if may_end_early => {
+                return Ok(end_without_service(&error, worst_status, gate));
+            }
+            started => started?,
+        };
+        let outcome = load
+            .run(started, args, &saved_contract, Some(&path), gate)
+            .await?;
+        may_end_early = args.start_cmd.is_some();
         worst_status = worse_status(worst_status, outcome.status);
         if outcome.interrupted {
             gate.results
@@ -124,8 +135,25 @@ async fn run_loads(args: &SoakArgs, gate: &mut SoakGate<'_>) -> Result<u8, Comma
             return Ok(worst_status);
         }
     }
-    let outcome = requested_load.run(args, &contract, None, gate).await?;
+    let started = match Started::new(args, &requested_load, &mut None).await {
+        Err(error) if may_end_early => return Ok(end_without_service(&error, worst_status, gate)),
+        started => started?,
+    };
+    let outcome = requested_load
+        .run(started, args, &contract, None, gate)
+        .await?;
     Ok(worse_status(worst_status, outcome.status))
+}
+
+/// The exit status if the service does not start for a further run. The results of the earlier runs, with `status`, still count.
+fn end_without_service(error: &CommandError, status: u8, gate: &mut SoakGate<'_>) -> u8 {
+    print_diagnostic(&format!("not judged: {error}"));
+    gate.results
+        .set_incomplete("the requested run was not begun");
+    match lookback_command::is_interrupted() {
+        true => INTERRUPTED,
+        false => worse_status(status, lookback_gate::outcome::NOT_JUDGED),
+    }
 }
 
 fn chosen_contract(args: &SoakArgs) -> Result<Contract, CommandError> {
@@ -231,12 +259,12 @@ impl LoadSettings {
     /// Runs, cleans up and reports. `regression_file` is set when a saved run is repeated.
     async fn run(
         mut self,
+        started: Started,
         args: &SoakArgs,
         contract: &Contract,
         regression_file: Option<&Path>,
         gate: &mut SoakGate<'_>,
     ) -> Result<RunOutcome, CommandError> {
-        let started = Started::new(args, &self, &mut None).await?;
         if regression_file.is_none() {
             self.seconds = args.load_s(started.moves_clock(args));
         }

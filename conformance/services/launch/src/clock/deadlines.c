@@ -37,7 +37,7 @@ static void *wait_for(void *semaphore) {
 }
 
 static void *run(void *unused) {
-  alarm(60);
+  alarm(600);
   clockid_t clocks[] = {CLOCK_REALTIME, CLOCK_MONOTONIC};
   for (int i = 0; i < 2; i++) {
     pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;

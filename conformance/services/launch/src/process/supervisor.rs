@@ -1,5 +1,6 @@
 //! The parent of a service. When its standard input closes, which happens however this program exits, it sends the service
-//! SIGTERM, and after 5 s SIGKILL. A line on that input has other seconds, or 0 to kill the service at once. It exits when the service has ended.
+//! SIGTERM, and after 5 s SIGKILL. A line on that input stops the service too, and has other seconds, or 0 to kill it at once. The
+//! supervisor exits when the service has ended.
 
 use std::io::{self, Write as _};
 use std::process::Command;

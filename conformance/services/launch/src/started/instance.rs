@@ -4,6 +4,7 @@ mod clock;
 mod outage;
 mod recipe;
 mod restarts;
+mod start;
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
@@ -21,7 +22,8 @@ use crate::Process;
 pub use clock::{Care, Monotonic};
 pub(super) use outage::History;
 pub use outage::{Outage, OutageKind};
-use recipe::{Recipe, Running};
+pub(super) use recipe::FailureKind;
+use recipe::{Connection, Recipe, Running};
 pub use restarts::Durability;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(25);
@@ -69,16 +71,17 @@ pub struct BrokenRequest {
     output_bytes: u64,
 }
 
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl Instance {
-    pub(super) async fn start(launcher: &Launcher) -> Result<Self, CommandError> {
-        let recipe = Recipe::new(launcher)?;
-        let mut running = recipe.spawn()?;
-        let connected = recipe.connect(&mut running.process, launcher).await;
-        let (endpoint, options, lists_tables) = connected?;
+    fn new(launcher: &Launcher, recipe: Recipe, running: Running, connection: Connection) -> Self {
+        let Connection {
+            endpoint,
+            options,
+            lists_tables,
+        } = connection;
         let endpoint = endpoint.without(launcher.lacks.iter().copied());
         let mut description = endpoint.describe().clone();
         let has_moved_clock = recipe.clock.is_some() && !description.movable_clock;
@@ -86,7 +89,7 @@ impl Instance {
             description.movable_clock = true;
             description.lacks.remove(&Need::MovableClock);
         }
-        Ok(Self {
+        Self {
             endpoint,
             description,
             options,
@@ -108,7 +111,7 @@ impl Instance {
             first_restart: Mutex::default(),
             running: Mutex::new(Some(running)),
             broken_requests: Mutex::default(),
-        })
+        }
     }
 
     /// Connects to this instance through another address, such as that of a proxy.

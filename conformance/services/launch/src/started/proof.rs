@@ -254,6 +254,6 @@ pub(super) async fn second_instance(
 /// Stops both before either starts again. Returns whether they are back; if not, a later restart shows that defect.
 async fn restart_together(instances: [&Instance; 2]) -> bool {
     futures::future::join_all(instances.map(|it| it.stop_by(Shutdown::Clean))).await;
-    let started = futures::future::join_all(instances.map(|it| it.start_again(false))).await;
+    let started = futures::future::join_all(instances.map(|it| it.start_again(None))).await;
     started.iter().all(Result::is_ok)
 }

@@ -6,6 +6,7 @@ use lookback_cases::finding::Harm;
 use lookback_cases::program::Program;
 use lookback_cases::run::{CaseResult, TargetLost};
 use lookback_cases::tier::Tier;
+use lookback_client::time_limit::GIVEN_UP;
 use lookback_gate::confirmation::{Difference, Repetition, Ruling};
 use lookback_reproduce::Failure;
 
@@ -102,6 +103,14 @@ impl Explorer {
             return Ok((difference, String::new()));
         };
         difference.repetition = repetition(&run, entry);
+        let is_cut_short = self.time_limit().has_given_up() && !run.trail.calls.is_complete;
+        if is_cut_short
+            && difference.repetition == Repetition::Unknown
+            && self.instances.has_forced_clock()
+        {
+            difference.repetition = Repetition::ClockInDoubt;
+            return Ok((difference, GIVEN_UP.to_owned()));
+        }
         let why = match run.trail.clock_doubt {
             Some(_) if run.failure.is_none() => explanation(&run),
             _ => "it did not happen again when its case ran alone".to_owned(),

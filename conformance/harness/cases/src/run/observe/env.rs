@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use lookback_client::time_limit::GIVEN_UP;
 use lookback_client::wait::Wait;
 use lookback_launch::started::Instance;
 use tokio::time::Instant;
@@ -90,6 +91,14 @@ impl<'a> Env<'a> {
     pub fn check_interrupted(&self) -> Result<(), Stop> {
         if self.options.has_to_stop() {
             return Err(Stop::Indeterminate("interrupted".to_owned()));
+        }
+        self.check_wait(tokio::time::Instant::now())
+    }
+
+    /// Ends the case if the time limit of the run allows no more of a wait that began at this time.
+    pub fn check_wait(&self, began_at: tokio::time::Instant) -> Result<(), Stop> {
+        if self.shared().time_limit.ends_wait(began_at) {
+            return Err(Stop::Indeterminate(GIVEN_UP.to_owned()));
         }
         Ok(())
     }

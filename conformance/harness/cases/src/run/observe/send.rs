@@ -6,10 +6,12 @@ use lookback_account::shared_bucket::needs_own_bucket;
 use lookback_client::ledger::Resource;
 use lookback_client::retry::after_lost_connection;
 use serde_json::Value;
+use tokio::time::Instant;
 
 use super::control::before_request;
 use super::detour::waits_for_busy_table;
 use super::faults::job_arn;
+use super::overtime::work_in_progress;
 use super::propagation;
 use super::session::Session;
 use crate::finding::{Finding, Got, Place, StepId, Wanted, reads_items};
@@ -69,6 +71,18 @@ impl Session<'_> {
         self.send(Request::of(operation, input)).await
     }
 
+    /// Since when the case has repeated this request to see the end of some work.
+    fn awaited_since(&self, request: &Request) -> Instant {
+        match &self.awaited {
+            Some((last, since))
+                if last.operation == request.operation && last.body == request.body =>
+            {
+                *since
+            }
+            _ => Instant::now(),
+        }
+    }
+
     /// Like [`Self::send`]. A request that the case has `written` need not be idempotent, and comes with a test for the responses
     /// that it expects, which are not retried.
     pub async fn exchange(
@@ -79,6 +93,8 @@ impl Session<'_> {
         let is_repeatable = is_repeatable(request, written.is_none());
         let expected = |answer: &Answer| written.is_some_and(|it| it(answer));
         self.env.check_interrupted()?;
+        let awaited_since = self.awaited_since(request);
+        self.env.check_wait(awaited_since)?;
         self.env.check_offered(request)?;
         if self.env.buckets().is_ok_and(|it| it.are_prefixes()) && needs_own_bucket(request) {
             return Err(Stop::Unsupported(Prerequisite::DedicatedBucket.reason()));
@@ -168,6 +184,8 @@ impl Session<'_> {
             self.note_fields(&request.operation, found);
         }
         self.note_job(request, &answer);
+        let work = work_in_progress(&request.operation, &answer);
+        self.awaited = work.map(|_| (shared.clone(), awaited_since));
         if is_of_step {
             let job = job_arn(&answer).and_then(Value::as_str).map(str::to_owned);
             let error = answer.error().map(str::to_owned);

@@ -50,6 +50,8 @@ pub struct Session<'a> {
     pub fault: Option<Fault>,
     /// When a fault has last closed a connection, and at which step.
     pub last_cut: Option<(std::time::Instant, StepId)>,
+    /// The last request, if its response said that the service is at work, and since when it has had such responses.
+    pub awaited: Option<(std::sync::Arc<crate::target::Request>, tokio::time::Instant)>,
 
     pub controls: Controls,
     pub datasets: ContentsCache,
@@ -94,6 +96,7 @@ impl<'a> Session<'a> {
             last_exchange: None,
             fault: None,
             last_cut: None,
+            awaited: None,
             transcript,
             at: Default::default(),
             datasets: Default::default(),

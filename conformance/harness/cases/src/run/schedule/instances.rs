@@ -8,7 +8,7 @@ mod crash;
 mod replacements;
 mod rounds;
 
-use std::cell::{OnceCell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Once};
@@ -43,7 +43,7 @@ type Numbered<'a> = Vec<(usize, &'a Case)>;
 /// A run that only has to answer a `question` leaves out the cases that cannot change the answer.
 ///
 /// # Errors
-/// An instance does not start.
+/// The first instance does not start again after the test of a second one.
 pub async fn run_on_instances(
     launcher: &Launcher,
     first: Arc<Instance>,
@@ -57,11 +57,12 @@ pub async fn run_on_instances(
         launcher,
         options,
         idle: RefCell::new(vec![(first.clone(), Health::of_instance(&first).await)]),
-        became_idle: Notify::new(),
+        was_put_back: Notify::new(),
         starts: Semaphore::new((core_count() / 2).max(1)),
         results: RefCell::new((Vec::new(), on_result)),
         has_movable_clock: first.describe().movable_clock,
         broken_operations: RefCell::default(),
+        lent_count: Cell::new(0),
         failed_start: OnceCell::new(),
     };
     let runs_apart = pool.has_movable_clock || first.is_persistent();
@@ -107,7 +108,7 @@ pub async fn run_on_instances(
         runs.iter_mut()
             .for_each(|run| options.withdraw_throttled_pass(run));
     } else if runs.iter().any(|run| options.needs_rerun(run))
-        && let Some((instance, health)) = pool.take().await?
+        && let Some((instance, health)) = pool.take().await
     {
         pool.idle.borrow_mut().clear();
         let target = || -> Arc<dyn Target> { instance.clone() };
@@ -136,7 +137,7 @@ struct Pool<'a, F> {
     launcher: &'a Launcher,
     options: &'a Options,
     idle: RefCell<Vec<(Arc<Instance>, Health)>>,
-    became_idle: Notify,
+    was_put_back: Notify,
     /// Limits the starts at one time. A start takes seconds of CPU, in which a busy instance often becomes idle.
     starts: Semaphore,
     /// The results so far, and who is told of each.
@@ -144,7 +145,9 @@ struct Pool<'a, F> {
     has_movable_clock: bool,
     /// The operations of which a request got its connection closed.
     broken_operations: RefCell<BTreeSet<String>>,
-    /// Why no further instance starts, after one has not come back from a restart. Their store is then damaged.
+    /// How many instances cases are using.
+    lent_count: Cell<usize>,
+    /// Why no further instance is started, after one has failed to.
     failed_start: OnceCell<String>,
 }
 
@@ -172,7 +175,7 @@ impl<F: FnMut(&CaseResult)> Pool<'_, F> {
             }
             let _instance_permit = instances.acquire().await;
             let slot = slots.acquire_new().await;
-            let taken = self.take().await?;
+            let taken = self.take().await;
             let run = match &taken {
                 Some((instance, health)) => {
                     self.run_alone(instance, health, case, number, &slot)
@@ -250,7 +253,7 @@ impl<F: FnMut(&CaseResult)> Pool<'_, F> {
     /// Runs the cases on one instance. If it breaks, those that have not started run on the next.
     async fn run_together(&self, mut cases: Numbered<'_>, jobs: usize) -> Result<(), TargetLost> {
         while !cases.is_empty() {
-            let Some((instance, health)) = self.take().await? else {
+            let Some((instance, health)) = self.take().await else {
                 cases
                     .iter()
                     .for_each(|it| self.record(&self.not_started(it.1)));
@@ -279,41 +282,62 @@ impl<F: FnMut(&CaseResult)> Pool<'_, F> {
         )
     }
 
-    /// An idle instance, or else a new one. `None` if the service has not started since a restart.
-    async fn take(&self) -> Result<Option<(Arc<Instance>, Health)>, TargetLost> {
-        let _start_permit = loop {
+    /// An idle instance, or else a new one. After a start has failed, the cases share the instances that are left. `None` if there
+    /// are none.
+    async fn take(&self) -> Option<(Arc<Instance>, Health)> {
+        loop {
             // The proof of its clock may have ended an instance.
             self.idle
                 .borrow_mut()
                 .retain(|(instance, _)| !self.has_crashed(instance));
-            if let Some(idle) = self.idle.borrow_mut().pop() {
-                return Ok(Some(idle));
+            if let Some(idle) = self.lend() {
+                return Some(idle);
+            }
+            let may_start = self.failed_start.get().is_none();
+            if !may_start && self.lent_count.get() == 0 {
+                return None;
             }
             tokio::select! {
                 biased;
-                () = self.became_idle.notified() => {}
-                permit = self.starts.acquire() => break permit,
+                () = self.was_put_back.notified() => {}
+                _permit = self.starts.acquire(), if may_start => {
+                    self.start_idle_instance().await;
+                    // A new instance is lent even if it has ended by now, or one that always does so would be started for ever.
+                    if let Some(new) = self.lend() {
+                        return Some(new);
+                    }
+                }
             }
-        };
+        }
+    }
+
+    fn lend(&self) -> Option<(Arc<Instance>, Health)> {
+        let idle = self.idle.borrow_mut().pop()?;
+        self.lent_count.update(|count| count + 1);
+        Some(idle)
+    }
+
+    async fn start_idle_instance(&self) {
         if self.failed_start.get().is_some() {
-            return Ok(None);
+            return;
+        }
+        if self.options.is_interrupted() {
+            self.failed_start.get_or_init(|| "interrupted".to_owned());
+            return;
         }
         match self.launcher.start().await {
-            Ok(instance) => Ok(Some((
-                instance.clone(),
-                Health::of_instance(&instance).await,
-            ))),
-            Err(_) if self.launcher.has_failed_restart() => {
-                let why = "it was not run, because the service has not started since a restart";
-                self.failed_start.get_or_init(|| why.to_owned());
-                Ok(None)
+            Ok(instance) => {
+                let health = Health::of_instance(&instance).await;
+                self.idle.borrow_mut().push((instance, health));
             }
             Err(error) => {
-                let advice = "if instances cannot run side by side, put {port} into the names of their files, or give --jobs 1";
-                Err(TargetLost(format!(
-                    "the start of another instance ({advice}): {}",
-                    error.0
-                )))
+                let why = "it was not run, because no further instance of the service has started";
+                if self.failed_start.set(why.to_owned()).is_ok() && !self.options.is_interrupted() {
+                    tracing::warn!(
+                        "no further instance is started. If instances cannot run side by side, put {{port}} into the names of their \
+                         files, or give --jobs 1. {error}"
+                    );
+                }
             }
         }
     }
@@ -325,11 +349,10 @@ impl<F: FnMut(&CaseResult)> Pool<'_, F> {
             .extend(broken.map(|it| it.request.operation));
         match self.has_crashed(&instance) || health.is_broken() || instance.is_too_far_ahead() {
             true => instance.stop().await,
-            false => {
-                self.idle.borrow_mut().push((instance, health));
-                self.became_idle.notify_waiters();
-            }
+            false => self.idle.borrow_mut().push((instance, health)),
         }
+        self.lent_count.update(|count| count - 1);
+        self.was_put_back.notify_waiters();
     }
 
     /// Counts a process that has ended by itself. The caller must not use it again.

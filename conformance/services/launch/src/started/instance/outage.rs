@@ -8,23 +8,17 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use lookback_client::fault::Shutdown;
+use lookback_client::time_limit::TimeLimit;
 use lookback_command::CommandError;
-use tokio::io::AsyncReadExt as _;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use super::recipe::OUTPUT_EDGE_LINES;
 use super::{Instance, POLL_INTERVAL, lock};
-use crate::serving::{START_TIMEOUT, lists_tables};
 
 /// How long a service has to save its state after SIGTERM.
 const CLEAN_STOP_S_MAX: u64 = 60;
-/// How long the next command may take to end what has outlived the last, such as a container.
-const TAKEOVER_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long the other processes of a service may outlast the one that has closed its port. The supervisor gives them 5 s.
 const ENDING_TIMEOUT: Duration = Duration::from_secs(6);
-/// The time for a restart, once another has used up all of its own. Shrinking meets such a defect again and again.
-const REPEATED_START_TIMEOUT: Duration = Duration::from_secs(30);
 const CRASH_OUTPUT_LINES_MAX: usize = 20;
 
 /// A time at which a service was down although nobody had stopped it.
@@ -51,13 +45,13 @@ impl std::fmt::Display for OutageKind {
     }
 }
 
-/// What the instances of a service have shown so far.
+/// What the instances of a service share: what they have shown so far, and the time limit of their run.
 #[derive(Debug, Default)]
 pub(in crate::started) struct History {
     crash_count: AtomicUsize,
     last_warning: Mutex<Option<Vec<String>>>,
-    has_timed_out: AtomicBool,
-    pub has_failed_restart: AtomicBool,
+    pub has_timed_out: AtomicBool,
+    pub time_limit: Mutex<TimeLimit>,
     pub never_lists_tables: AtomicBool,
 }
 
@@ -119,7 +113,7 @@ impl Instance {
                 );
             }
             self.stop_by(Shutdown::Kill).await;
-            if let Err(CommandError(why)) = self.start_again(true).await {
+            if let Err(CommandError(why)) = self.start_again(Some(Shutdown::Kill)).await {
                 tracing::warn!("{why}");
             }
         }
@@ -146,16 +140,17 @@ impl Instance {
             return Err(CommandError(why.clone()));
         }
         let is_as_asked = self.stop_by(shutdown).await;
-        self.start_again(is_as_asked).await?;
-        is_as_asked.then_some(()).ok_or_else(|| {
-            CommandError(format!(
+        self.start_again(is_as_asked.then_some(shutdown)).await?;
+        if !is_as_asked {
+            return Err(CommandError(format!(
                 "{} did not stop within {CLEAN_STOP_S_MAX} s of SIGTERM and was killed, so this was no clean stop",
                 self.description.name
-            ))
-        })
+            )));
+        }
+        Ok(())
     }
 
-    /// Returns whether that has sufficed.
+    /// Stops the process. Returns whether that has sufficed, and it did not have to be killed instead.
     pub(in crate::started) async fn stop_by(&self, shutdown: Shutdown) -> bool {
         let running = {
             let (mut outages, crash) = (lock(&self.outages), self.crash());
@@ -164,68 +159,31 @@ impl Instance {
             lock(&self.running).take()
         };
         self.recipe.link.close_connections();
-        let grace_s = match shutdown {
+        let Some(mut running) = running else {
+            return shutdown == Shutdown::Kill;
+        };
+        let full_grace = running.process.begin_stop(match shutdown {
             Shutdown::Clean => CLEAN_STOP_S_MAX,
             Shutdown::Kill => 0,
+        });
+        let mut end = tokio::task::spawn_blocking(move || {
+            let is_clean = running.process.wait_for_end();
+            drop(running);
+            is_clean
+        });
+        let is_clean = tokio::select! {
+            is_clean = &mut end => is_clean,
+            _ = self.history.until_abandoned() => {
+                drop(full_grace);
+                end.await
+            }
         };
-        let stop = move || running.is_some_and(|mut it| it.process.stop_within(grace_s));
-        let is_clean = tokio::task::spawn_blocking(stop).await.is_ok_and(|it| it);
-        is_clean || shutdown == Shutdown::Kill
+        is_clean.unwrap_or(false) || shutdown == Shutdown::Kill
     }
 
     /// A connection to whatever listens on its port.
-    async fn witness(&self) -> Option<TcpStream> {
-        TcpStream::connect(("127.0.0.1", self.recipe.port))
-            .await
-            .ok()
-    }
-
-    /// A failure is an outage if the service `is_to_blame`, because it was stopped in a way that it claims to survive.
-    pub(in crate::started) async fn start_again(
-        &self,
-        is_to_blame: bool,
-    ) -> Result<(), CommandError> {
-        let started = self.try_start(is_to_blame).await;
-        started.inspect_err(|it| drop(self.failed_start.set(it.0.clone())))
-    }
-
-    async fn try_start(&self, is_to_blame: bool) -> Result<(), CommandError> {
-        let (name, history) = (&self.description.name, &self.history);
-        let survivor = self.witness().await;
-        let mut running = self.recipe.spawn()?;
-        if let Some(mut connection) = survivor
-            && (timeout(TAKEOVER_TIMEOUT, connection.read_to_end(&mut Vec::new())).await).is_err()
-        {
-            return Err(CommandError(format!(
-                "--persistent: {name} has kept serving after its command was stopped, so no restart took place. Let --start-cmd run the \
-                 service itself, or begin it with what kills a container, such as `docker rm -f db-{{port}};`"
-            )));
-        }
-        let serves = || async {
-            self.recipe.urls().await?;
-            (!self.lists_tables || lists_tables(&self.endpoint).await?).then_some(())
-        };
-        let limit = match history.has_timed_out.load(Ordering::Relaxed) {
-            true => REPEATED_START_TIMEOUT,
-            false => START_TIMEOUT,
-        };
-        let process = &mut running.process;
-        let Err(problem) = self.recipe.wait_for(process, limit, serves).await else {
-            *lock(&self.running) = Some(running);
-            return Ok(());
-        };
-        (history.has_timed_out).fetch_or(!process.has_ended(), Ordering::Relaxed);
-        let output = process.output_excerpt(0, OUTPUT_EDGE_LINES);
-        let error = format!(
-            "--start-cmd: after a restart, {name} {problem}. It printed:\n{}",
-            output.join("\n")
-        );
-        let _ = tokio::task::spawn_blocking(move || running.process.kill()).await;
-        if is_to_blame {
-            let kind = OutageKind::FailedRestart(problem);
-            lock(&self.outages).push(Outage { kind, output });
-            history.has_failed_restart.store(true, Ordering::Relaxed);
-        }
-        Err(CommandError(error))
+    pub(super) async fn witness(&self) -> Option<TcpStream> {
+        let port = self.recipe.port.number();
+        TcpStream::connect(("127.0.0.1", port)).await.ok()
     }
 }

@@ -50,7 +50,7 @@ impl<F: FnMut(&CaseResult)> Pool<'_, F> {
             for (instance, _) in self.idle.take() {
                 instance.stop().await;
             }
-            let Some((instance, health)) = self.take().await? else {
+            let Some((instance, health)) = self.take().await else {
                 break;
             };
             instance.take_broken_requests();
