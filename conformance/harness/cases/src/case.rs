@@ -38,6 +38,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+pub(crate) use crate::margins::{EXPIRY_WAIT_S_MIN, LAG_WAIT_S, NO_LAG_WAIT_S};
 pub use expectation::{Crc, Expectation, OneOrMany, Quantity};
 pub use files::{ExportStep, ObjectStep, ObjectsStep, PutStep};
 
@@ -129,13 +130,6 @@ impl Case {
 /// How the ids of a user's own cases begin.
 #[doc(hidden)]
 pub const OWN: &str = "file/";
-
-/// What `"wait_s": "lag"` lasts: a minute more than the longest lag of the latest restorable time that counts as valid.
-pub(crate) const LAG_WAIT_S: f64 = 660.0;
-/// What it lasts on a real clock if the service has no lag.
-pub(crate) const NO_LAG_WAIT_S: f64 = 5.0;
-/// A case may rely on the deletion of expired items after a wait of this length (TTL-006).
-pub(crate) const EXPIRY_WAIT_S_MIN: f64 = 2.0 * 86_400.0;
 
 impl WaitStep {
     pub(crate) fn is_for_lag(&self) -> bool {

@@ -8,7 +8,7 @@
 //!
 //! | stage | modules |
 //! | --- | --- |
-//! | helpers | `json`: reads and edits JSON of any shape; `sync`: locks |
+//! | helpers | `json`: reads and edits JSON of any shape; `sync`: locks; `margins`: the times that a fair case leaves to a service |
 //! | finding | `finding`: what a case has found, as data; `words`: the same for people; `verdict`: the result of a case, and the checks that it rests on |
 //! | case | [`case`]: the file format; `program`: what a case does, as the runner takes it; [`bind`]: `${...}` and computed values; [`pattern`]: what a response must match; [`corpus`]: clauses, records and cases |
 //! | judge | `judge`: compares responses and items with a case; `released`: findings in the form of the released API |
@@ -41,6 +41,8 @@ mod journal;
 #[doc(hidden)]
 pub mod json;
 mod judge;
+#[doc(hidden)]
+pub mod margins;
 pub mod pattern;
 #[doc(hidden)]
 pub mod program;

@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 const STAGES: [&[&str]; 11] = [
-    &["finding", "json", "story", "sync", "verdict", "words"],
+    &[
+        "finding", "json", "margins", "story", "sync", "verdict", "words",
+    ],
     &["bind", "case", "corpus", "pattern", "program", "tier"],
     &["judge", "released"],
     &["transcript"],

@@ -7,7 +7,8 @@ use lookback_reference::{Choices, Settings};
 use lookback_traffic::{Pause, Profile, Step, Traffic};
 
 use super::cost::Estimate;
-use crate::case::{Case, LAG_WAIT_S};
+use crate::case::Case;
+use crate::margins::LAG_WAIT_S;
 use crate::run::{Options, Shared, TargetLost, UnsupportedCapabilities, run_case};
 use crate::target::model::Model;
 use crate::target::{Request, Target};

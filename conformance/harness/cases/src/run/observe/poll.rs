@@ -18,10 +18,10 @@ use super::session::Session;
 use crate::case::generated;
 use crate::finding::Finding;
 use crate::journal::{Stop, Suspension};
+use crate::margins::{DESCRIPTION_STALE_S, INDEX_WITHIN_S};
 use crate::program::{Action, Program, flattened};
 use crate::run::Answer;
 use crate::run::schedule::slots::LEND_SLOT_AFTER;
-use crate::run::steps::items::INDEX_WITHIN_S;
 use crate::verdict::reason::CUT_SHORT;
 
 /// The default first pause, in seconds.
@@ -42,8 +42,6 @@ const GIVE_UP_UNCHANGED_S: f64 = 20.0;
 /// How long a response may stay the same before its case releases its concurrency slot to another case, in seconds.
 const RELEASE_SLOT_UNCHANGED_S: f64 = 3.0;
 
-/// How long a `Describe*` response with no in-progress status, or the rejection of an invalid request, may be stale, in seconds.
-const DESCRIPTION_STALE_S: f64 = 10.0;
 /// How long a listing of tags or backups may be stale, in seconds. The cases that test this delay use the same limit.
 const LISTING_STALE_S: f64 = 60.0;
 /// After this many extended polls have timed out on a pending status, no further poll is extended.

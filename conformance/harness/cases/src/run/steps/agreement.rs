@@ -4,7 +4,7 @@
 
 use serde_json::Value;
 
-use super::items::{INDEX_WITHIN_S, compare_listed};
+use super::items::compare_listed;
 use crate::blame;
 use crate::blame::reads::Repeated;
 use crate::case::ItemsStep;
@@ -13,6 +13,7 @@ use crate::journal::Stop;
 use crate::judge::agreement;
 use crate::judge::listed::{self, ListedItems};
 use crate::judge::wrong::Compared;
+use crate::margins::INDEX_WITHIN_S;
 use crate::pattern::item::has;
 use crate::run::observe::reads::get_item;
 use crate::run::observe::session::Session;

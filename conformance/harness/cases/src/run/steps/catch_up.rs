@@ -15,9 +15,11 @@ use std::time::Duration;
 use lookback_client::wait::Wait;
 use serde_json::{Value, json};
 
-use crate::case::{EXPIRY_WAIT_S_MIN, NO_LAG_WAIT_S};
 use crate::journal::Stop;
 use crate::json::{Json, body_of};
+use crate::margins::{
+    DAY_S, EXPIRY_WAIT_S_MIN, NO_LAG_WAIT_S, WINDOW_EXTENSION_S_MAX, WINDOW_WAITS_S,
+};
 use crate::recording::earlier_releases::Added;
 use crate::run::Answer;
 use crate::run::observe::control::end_states;
@@ -26,12 +28,9 @@ use crate::run::observe::session::Session;
 use crate::target::{Caller, Request, retry};
 use crate::verdict::reason::{CUT_SHORT, TIMER_NOT_AWAITED};
 
-/// A wait of such a length ends only when the recovery window has passed its start by [`WINDOW_MARGIN_S`].
-const WINDOW_WAITS_S: std::ops::RangeInclusive<f64> = 360.0..=1800.0;
-/// What the shortest of these waits leaves after DynamoDB's lag, less a second for rounding.
+/// One of the [`WINDOW_WAITS_S`] ends only when the recovery window has passed its start by so much. That is what the shortest of
+/// them leaves after DynamoDB's lag, less a second for rounding.
 const WINDOW_MARGIN_S: f64 = 59.0;
-/// By how much a wait is extended for the window.
-const WINDOW_EXTENSION_S_MAX: f64 = 1800.0;
 /// Expired items are awaited this long before the end of a wait, so that their deletion is in the recovery window afterwards.
 const AFTER_EXPIRY_S: f64 = 3600.0;
 /// How long the smoke profile waits for them in real time: for a thread that the jump of the clock has woken.
@@ -238,7 +237,7 @@ fn is_overdue(item: &Value, attribute: &str, now_s: f64) -> bool {
     let expiry_s = item
         .get(attribute)
         .and_then(|it| it.text("N")?.parse::<f64>().ok());
-    expiry_s.is_some_and(|expiry_s| OVERDUE_DAYS.contains(&((now_s - expiry_s) / 86_400.0)))
+    expiry_s.is_some_and(|expiry_s| OVERDUE_DAYS.contains(&((now_s - expiry_s) / DAY_S)))
 }
 
 async fn has_overdue_item(session: &mut Session<'_>) -> Result<bool, Stop> {

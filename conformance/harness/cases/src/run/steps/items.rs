@@ -13,15 +13,13 @@ use crate::journal::Stop;
 use crate::judge::insight;
 use crate::judge::listed::{self, ListedItems};
 use crate::judge::wrong::Compared;
+use crate::margins::INDEX_WITHIN_S;
 use crate::run::observe::control::{blames, note_expected};
 use crate::run::observe::poll::Poll;
 use crate::run::observe::session::Session;
 use crate::run::observe::twins::next_stand_in;
 use crate::target::Caller;
 use crate::transcript::Items;
-
-/// The default time for an index to catch up with its table (`within_s`), in seconds.
-pub const INDEX_WITHIN_S: f64 = 30.0;
 
 pub async fn run_items(session: &mut Session<'_>, step: &ItemsStep) -> Result<(), Stop> {
     let table = session.text(&step.items).await?;

@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use super::catch_up::pass_expiry;
-use crate::case::{LAG_WAIT_S, NO_LAG_WAIT_S, WaitStep};
+use crate::case::WaitStep;
 use crate::journal::{Stop, Suspension};
+use crate::margins::{LAG_WAIT_S, NO_LAG_WAIT_S};
 use crate::run::observe::control::before_wait;
 use crate::run::observe::session::Session;
 use crate::transcript::evidence::Evidence;

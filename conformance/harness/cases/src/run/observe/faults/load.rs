@@ -17,11 +17,11 @@ use crate::finding::{Got, Harm};
 use crate::journal::Stop;
 use crate::json::Json;
 use crate::judge::agreement::entries;
+use crate::margins::INDEX_WITHIN_S;
 use crate::pattern::item::{Canonical, canonical_item};
 use crate::run::Answer;
 use crate::run::observe::poll::Poll;
 use crate::run::observe::session::Session;
-use crate::run::steps::items::INDEX_WITHIN_S;
 use crate::target::Request;
 
 const CLIENTS: usize = 16;
