@@ -21,6 +21,11 @@ fn main() -> Result<ExitCode, Box<dyn Error>> {
         .iter()
         .map(|file| read(file).map_err(|error| format!("{file}: {error}")))
         .collect::<Result<Vec<_>, _>>()?;
+    let (files, crates): (Vec<_>, Vec<_>) = files
+        .iter()
+        .zip(crates)
+        .filter(|(_, krate)| !listing::is_hidden(&krate.index[&krate.root]))
+        .unzip();
     let list = |unabridged| -> Result<BTreeSet<String>, Box<dyn Error>> {
         let mut lines = BTreeSet::new();
         for (file, krate) in files.iter().zip(&crates) {
