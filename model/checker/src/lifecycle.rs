@@ -19,8 +19,9 @@
 //!   ListTables shows the tables that exist, and no deleted one.
 //! - Recovery. Status, period and earliest time follow from the calls. A restore or export succeeds inside the window, and
 //!   fails before it or without recovery. An incremental period lasts from 15 minutes to a day.
-//! - Backups. A USER backup exists until it is deleted, and a SYSTEM backup for 35 days to the second. Each has a call that
-//!   caused it, and one deletion leaves one SYSTEM backup. Each is in exactly the complete listings whose filters it matches.
+//! - Backups. A USER backup exists until it is deleted, and a SYSTEM backup until the second that it reports: after 35
+//!   days, or after its table's recovery period. Each has a call that caused it, and one deletion leaves one SYSTEM backup. Each
+//!   is in exactly the complete listings whose filters it matches.
 //! - Exports. It is listed as long as its table exists. For eight hours, a repeated request with the same token starts no
 //!   second export or import.
 //! - Members of responses. Each agrees with its request and with earlier responses, by the relations that cases use too. For
@@ -38,6 +39,7 @@
 mod backups;
 mod call;
 mod calls;
+mod expiry;
 mod interval;
 mod listings;
 mod members;

@@ -3,7 +3,8 @@
 //!
 //! A backup cannot be restored if every attempt fails through the service's fault: by three internal errors in a row, or by a
 //! rejection that is neither temporary nor about the caller's rights or request. A missing SYSTEM backup needs a complete
-//! listing between 60 s and 34 days after the table has gone. The 60 s are not documented, so that rule counts as inferred.
+//! listing between 60 s and 34 days after the table has gone, or correspondingly less after a shorter recovery period
+//! (SYSTEM-BACKUP-005). The 60 s are not documented, so that rule counts as inferred.
 //! Under `dynamodb` and `dynamodb-observed`, another client may have deleted a backup or disabled recovery, so an absent backup
 //! makes the verdict only unknown.
 

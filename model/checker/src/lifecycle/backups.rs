@@ -1,34 +1,30 @@
-//! A SYSTEM backup exists for 35 days and no longer (SYSTEM-BACKUP-004, -006). A USER backup exists from its creation until
-//! it is deleted and no longer, whatever happens to its table (SURVIVAL-001, BACKUP-DELETE-002). Listings show exactly the
-//! backups that match their filters.
+//! A USER backup exists from its creation until it is deleted and no longer, whatever happens to its table (SURVIVAL-001,
+//! BACKUP-DELETE-002). A SYSTEM backup exists until its [`expiry`]. Listings show exactly the backups that match their filters.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lookback_protocol::time::{DAY_US, HOUR_US, SECOND_US};
+use lookback_protocol::time::SECOND_US;
 use serde_json::Value;
 
 use super::listings::listings;
 use super::rates::throttled_call_took_effect;
 use super::{
-    ControlCall, Outcome, Specification, Truth, VISIBILITY_US, string_member, time_us, violation,
+    ControlCall, Outcome, Specification, Truth, VISIBILITY_US, expiry, string_member, time_us,
+    violation,
 };
 use crate::arn::{Arn, backup_id};
 use crate::verdict::Violation;
-use crate::witness::format_duration;
-
-const RETENTION_US: i64 = 35 * DAY_US;
-/// How far the service's clock may drift in 35 days from that of the recorder, the process that recorded the history. It
-/// applies when a backup's age is measured on the recorder's clock alone.
-const DRIFT_US_MAX: i64 = HOUR_US;
 
 /// A backup, and the calls that concern it.
-struct Backup<'a> {
-    arn: &'a str,
-    details: &'a Value,
+pub(super) struct Backup<'a> {
+    pub arn: &'a str,
+    pub details: &'a Value,
     /// The first call whose response described the backup.
-    first_description: &'a ControlCall,
+    pub first_description: &'a ControlCall,
     /// The calls that found it.
-    found_by: Vec<&'a ControlCall>,
+    pub found_by: Vec<&'a ControlCall>,
+    /// Each BackupExpiryDateTime that a response shows, with its call.
+    pub reported_expiries_us: Vec<(i64, &'a ControlCall)>,
     /// The calls that should have found it if it existed, and did not, each with the start of its listing or its own.
     missed_by: Vec<(i64, &'a ControlCall)>,
     deletions: Vec<&'a ControlCall>,
@@ -46,25 +42,9 @@ pub(super) fn judge(spec: &Specification<'_>) -> Vec<Violation> {
             .and_then(|it| spec.on_recorder(it))
             .filter(|_| spec.is_exclusive);
         violations.extend(creation.and_then(|it| backup.check_cause(spec, it.from_us)));
-        match (string_member(backup.details, "BackupType"), creation) {
-            (Some("USER"), _) if spec.is_exclusive => violations.extend(backup.check_not_lost()),
-            (Some("SYSTEM"), Some(_)) => {
-                let expires_us = created.and_then(time_us).unwrap_or(0) + RETENTION_US;
-                let (earliest_us, latest_us) = spec.clock.on_recorder_us(expires_us);
-                let tolerance_us = SECOND_US.saturating_add(spec.skew_us);
-                violations.extend(backup.check_not_overdue(latest_us.saturating_add(tolerance_us)));
-                violations.extend(backup.check_expiry_time(expires_us));
-                violations.extend(
-                    backup.check_not_expired_early(earliest_us.saturating_sub(tolerance_us)),
-                );
-            }
-            // Otherwise the age is measured from the backup's first description, which needs only the recorder's clock.
-            (Some("SYSTEM"), None) => {
-                let first_described_us = backup.first_description.returned_us;
-                violations.extend(backup.check_not_overdue(
-                    first_described_us.saturating_add(RETENTION_US + DRIFT_US_MAX),
-                ));
-            }
+        match string_member(backup.details, "BackupType") {
+            Some("USER") if spec.is_exclusive => violations.extend(backup.check_not_lost()),
+            Some("SYSTEM") => violations.extend(expiry::judge(spec, &backup)),
             _ => {}
         }
     }
@@ -121,9 +101,13 @@ fn backups<'a>(
                 details,
                 first_description: call,
                 found_by: Vec::new(),
+                reported_expiries_us: Vec::new(),
                 missed_by: Vec::new(),
                 deletions: Vec::new(),
             });
+            if let Some(expires_us) = details.get("BackupExpiryDateTime").and_then(time_us) {
+                backup.reported_expiries_us.push((expires_us, call));
+            }
             if string_member(details, "BackupStatus") != Some("DELETED") {
                 backup.found_by.push(call);
             }
@@ -168,7 +152,7 @@ fn backups<'a>(
 }
 
 impl Backup<'_> {
-    fn table(&self) -> Option<&str> {
+    pub fn table(&self) -> Option<&str> {
         string_member(self.details, "TableName").or(Arn::parse(self.arn).and_then(Arn::table))
     }
 
@@ -202,7 +186,7 @@ impl Backup<'_> {
     }
 
     /// A call that did not find the backup although it was visible by then, and that ended before `until_us`.
-    fn missed_before(&self, until_us: i64) -> Option<&ControlCall> {
+    pub fn missed_before(&self, until_us: i64) -> Option<&ControlCall> {
         let visible_us = |to_listing: bool| {
             let found = self.found_by.iter().map(|it| {
                 let is_proof =
@@ -310,7 +294,7 @@ impl Backup<'_> {
         })
     }
 
-    fn missing_backup_violation(
+    pub fn missing_backup_violation(
         &self,
         clause: &str,
         headline: &str,
@@ -350,42 +334,5 @@ impl Backup<'_> {
                 ),
             },
         )
-    }
-
-    fn check_not_expired_early(&self, expires_us: i64) -> Option<Violation> {
-        let headline = "A SYSTEM backup is gone before its 35 days are over";
-        Some(self.missing_backup_violation(
-            "SYSTEM-BACKUP-004",
-            headline,
-            self.missed_before(expires_us)?,
-        ))
-    }
-
-    fn check_expiry_time(&self, expires_us: i64) -> Option<Violation> {
-        let error_us = time_us(self.details.get("BackupExpiryDateTime")?)? - expires_us;
-        (error_us.abs() >= SECOND_US).then(|| {
-            let summary = format!(
-                "The expiry time of a SYSTEM backup is not 35 days after its creation. That of {} is {} too {}.",
-                self.arn,
-                format_duration(error_us),
-                if error_us < 0 { "early" } else { "late" }
-            );
-            let facts = vec![self.first_description.fact("reported the expiry time")];
-            violation("SYSTEM-BACKUP-004", summary, facts)
-        })
-    }
-
-    /// Reports a call that still found the backup after it should have expired.
-    fn check_not_overdue(&self, expires_us: i64) -> Option<Violation> {
-        let call = self
-            .found_by
-            .iter()
-            .find(|call| call.sent_us > expires_us)?;
-        let summary = format!(
-            "A SYSTEM backup outlives its 35 days. {} still finds {}.",
-            call.operation, self.arn
-        );
-        let facts = vec![call.fact("found the expired backup")];
-        Some(violation("SYSTEM-BACKUP-006", summary, facts))
     }
 }

@@ -239,14 +239,31 @@ impl<'a> Tables<'a> {
     /// The calls that may have deleted a table of this name with recovery enabled near this time, or have enabled recovery
     /// while it was being deleted (SYSTEM-BACKUP-009, -010).
     pub fn system_backup_causes(&self, name: Option<&str>, at_us: i64) -> Vec<&'a ControlCall> {
-        let episodes = self.episodes(name).iter().filter(|it| {
-            it.during.exists != Truth::Yes
+        let episodes = self.deletions_with_recovery(name, at_us);
+        let calls = episodes.flat_map(|it| it.calls.iter().copied());
+        calls.filter(|it| it.created_table().is_none()).collect()
+    }
+
+    /// The recovery period of the table that has left a SYSTEM backup at this time. It may be any if the history lacks the deletion.
+    pub fn period_at_deletion(&self, name: Option<&str>, at_us: i64) -> Period {
+        self.deletions_with_recovery(name, at_us)
+            .map(|episode| episode.during.window.period)
+            .reduce(Period::or)
+            .unwrap_or(Table::ANY.window.period)
+    }
+
+    fn deletions_with_recovery(
+        &self,
+        name: Option<&str>,
+        at_us: i64,
+    ) -> impl Iterator<Item = &Episode<'a>> {
+        self.episodes(name).iter().filter(move |it| {
+            it.calls.iter().any(|call| call.created_table().is_none())
+                && it.during.exists != Truth::Yes
                 && it.during.has_recovery != Truth::No
                 && at_us >= it.from_us.saturating_sub(SETTLING_US)
                 && at_us <= it.to_us.saturating_add(SETTLING_US)
-        });
-        let calls = episodes.flat_map(|it| it.calls.iter().copied());
-        calls.filter(|it| it.created_table().is_none()).collect()
+        })
     }
 }
 

@@ -1,6 +1,7 @@
 //! Tests of the rules about backup retention and rate limits.
 
 mod existence;
+mod expiry;
 
 use serde_json::{Value, json};
 
@@ -36,7 +37,10 @@ fn violated_clauses(all_clients_recorded: bool, calls: &[Call]) -> Vec<String> {
 }
 
 fn listing_with_backup(at_ms: i64, kind: &str) -> Call {
-    let backup = json!({"BackupArn": ARN, "BackupName": "b", "BackupType": kind, "BackupCreationDateTime": 0});
+    let mut backup = json!({"BackupArn": ARN, "BackupName": "b", "BackupType": kind, "BackupCreationDateTime": 0});
+    if kind == "SYSTEM" {
+        backup["BackupExpiryDateTime"] = json!(EXPIRY_MS / 1_000);
+    }
     let returned = json!({"out": {"BackupSummaries": [backup]}});
     (at_ms, "ListBackups", json!({"BackupType": "ALL"}), returned)
 }

@@ -6,16 +6,12 @@ mod attempts;
 use std::collections::{BTreeMap, BTreeSet};
 
 use lookback_protocol::item_op::ItemRules;
-use lookback_protocol::time::DAY_US;
 use serde_json::Value;
 
 use self::attempts::RestoreAttempts;
 use super::builder::{Builder, CompletedCall, Outcome};
 use crate::arn::{Arn, backup_id};
 use crate::register::UNBOUNDED_US;
-
-/// How long a SYSTEM backup is kept (SYSTEM-BACKUP-004), minus one day to allow for clock skew.
-pub(super) const SYSTEM_BACKUP_RETENTION_US: i64 = 34 * DAY_US;
 
 /// The call that determines the expected content of a restore: CreateBackup, DeleteTable (for a SYSTEM backup) or
 /// RestoreTableToPointInTime.
@@ -313,11 +309,13 @@ impl Builder {
         let (origin, _) = deleted_tables
             .find(|(_, deleted_id)| deleted_id.as_deref() == Some(id))?
             .clone();
-        let expires_us = origin
-            .call
-            .interval_us
-            .0
-            .saturating_add(SYSTEM_BACKUP_RETENTION_US);
+        let lifetime_us = time_us_at(summary, "/BackupExpiryDateTime")
+            .zip(time_us_at(summary, "/BackupCreationDateTime"))
+            .map(|(expires_us, created_us)| expires_us - created_us);
+        let kept_us = self
+            .system_backups
+            .kept_us(origin.source_name_id, lifetime_us);
+        let expires_us = origin.call.interval_us.0.saturating_add(kept_us);
         self.restores.add_backup(
             string_at(summary, "/BackupArn")?,
             origin,

@@ -2,16 +2,22 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lookback_protocol::time::MINUTE_US;
+use lookback_protocol::time::{DAY_US, MINUTE_US};
 use serde_json::Value;
 
 use super::builder::{Builder, CompletedCall, Outcome};
-use super::restores::{CallSummary, SYSTEM_BACKUP_RETENTION_US, string_at, summarise_call};
+use super::restores::{CallSummary, string_at, summarise_call};
 use crate::register::UNBOUNDED_US;
 
 /// How long after a table's deletion its SYSTEM backup may stay unlisted. DynamoDB takes 5 to 10 s (SYSTEM-BACKUP-001).
 const LISTING_DELAY_US_MAX: i64 = MINUTE_US;
 
+/// How long a SYSTEM backup is kept at most (SYSTEM-BACKUP-004).
+const RETENTION_DAYS: i64 = 35;
+
+const REQUESTED_PERIOD_POINTER: &str = "/PointInTimeRecoverySpecification/RecoveryPeriodInDays";
+const SHOWN_PERIOD_POINTER: &str =
+    "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/RecoveryPeriodInDays";
 const PITR_STATUS_POINTER: &str =
     "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/PointInTimeRecoveryStatus";
 
@@ -47,6 +53,8 @@ struct TableEvent {
     call: CallSummary,
     /// How many tables had been created under this name when the call ended.
     generation: usize,
+    /// The recovery period that the call sets or shows.
+    period_days: Option<i64>,
 }
 
 #[derive(Debug, PartialEq)]
@@ -69,6 +77,26 @@ struct ListedBackup {
     table: Option<u32>,
     table_id: Option<String>,
     first_listed_us: i64,
+}
+
+impl SystemBackups {
+    /// How long after its table's deletion a SYSTEM backup must exist, if it reports this lifetime or none.
+    pub(super) fn kept_us(&self, name_id: u32, reported_lifetime_us: Option<i64>) -> i64 {
+        let events = self.events.get(&name_id).into_iter().flatten();
+        surely_kept_us(reported_lifetime_us.unwrap_or_else(|| lifetime_us_min(events)))
+    }
+}
+
+/// The shortest lifetime that the SYSTEM backup of a table with these events may have (SYSTEM-BACKUP-005).
+fn lifetime_us_min<'a>(events: impl Iterator<Item = &'a TableEvent>) -> i64 {
+    let period_days = events.filter_map(|event| event.period_days).min();
+    period_days.unwrap_or(RETENTION_DAYS).saturating_mul(DAY_US)
+}
+
+/// A lifetime of 1 to 35 days, less a 35th of it to allow for clock skew.
+fn surely_kept_us(lifetime_us: i64) -> i64 {
+    let lifetime_us = lifetime_us.clamp(DAY_US, RETENTION_DAYS * DAY_US);
+    lifetime_us - lifetime_us / RETENTION_DAYS
 }
 
 impl Builder {
@@ -110,6 +138,10 @@ impl Builder {
         };
         let name_id = self.tables.intern_name(table?);
         let generation = self.tables.creation_count(name_id);
+        let period = input
+            .pointer(REQUESTED_PERIOD_POINTER)
+            .and_then(Value::as_i64);
+        let period_days = period.or_else(|| output.pointer(SHOWN_PERIOD_POINTER)?.as_i64());
         self.system_backups
             .events
             .entry(name_id)
@@ -118,6 +150,7 @@ impl Builder {
                 kind,
                 call,
                 generation,
+                period_days,
             });
         Some(())
     }
@@ -227,13 +260,17 @@ impl Builder {
                 last_us.max(event.call.interval_us.1)
             })
             .saturating_add(LISTING_DELAY_US_MAX);
+        let of_this_table = events
+            .iter()
+            .filter(|it| it.generation == deletion.generation);
+        let kept_until_us = from_us.saturating_add(surely_kept_us(lifetime_us_min(of_this_table)));
         let (_, listing) = system_backups
             .complete_listings
             .iter()
             .rfind(|(filter, listing)| {
                 filter.is_none_or(|table| table == name_id)
                     && listing.interval_us.0 >= listing_deadline_us
-                    && listing.interval_us.1 < from_us.saturating_add(SYSTEM_BACKUP_RETENTION_US)
+                    && listing.interval_us.1 < kept_until_us
             })?;
         Some(MissingSystemBackup {
             table: table.clone(),

@@ -125,6 +125,42 @@ fn only_a_complete_listing_within_the_retention_period_proves_a_system_backup_mi
     }
 }
 
+/// Deletes a table whose recovery period is a day.
+fn deleted_with_short_period() -> CallLog {
+    let mut request = pitr_request(true);
+    request["PointInTimeRecoverySpecification"]["RecoveryPeriodInDays"] = json!(1);
+    let mut log = CallLog::new();
+    log.call("UpdateContinuousBackups", request, json!({}))
+        .delete_table();
+    log
+}
+
+#[test]
+fn a_listing_after_a_short_period_proves_no_system_backup_missing() {
+    for (after_hours, outcome) in [(22, Violation), (25, Pass)] {
+        let mut log = deleted_with_short_period();
+        log.1 += after_hours * 3_600_000;
+        log.list_backups(&[]).assert_exclusive_outcome(outcome);
+    }
+}
+
+#[test]
+fn a_system_backup_must_be_restorable_until_the_expiry_that_it_reports() {
+    for (lifetime_days, after_hours, outcome) in
+        [(1, 22, Violation), (1, 25, Pass), (35, 25, Violation)]
+    {
+        let mut log = deleted_with_short_period();
+        let mut summary = backup_summary("SYSTEM", "1");
+        let created_s = log.1 / 1_000;
+        summary["BackupCreationDateTime"] = json!(created_s);
+        summary["BackupExpiryDateTime"] = json!(created_s + lifetime_days * 86_400);
+        log.list_backups(&[summary]);
+        log.1 += after_hours * 3_600_000;
+        log.rejected_restore("1", "BackupNotFoundException");
+        log.assert_outcome(outcome);
+    }
+}
+
 #[test]
 fn no_system_backup_is_due_if_pitr_may_have_been_off() {
     CallLog::new()
