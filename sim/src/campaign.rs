@@ -5,7 +5,7 @@
 mod file;
 mod tally;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use lookback_traffic::AdminOperationKind;
@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::bugs::{Bug, PlantedBug};
 use crate::finding::Finding;
+use crate::guarantee::Guarantee;
 use crate::plan::{Plan, Profile};
 use crate::run::Report;
 
@@ -110,6 +111,10 @@ pub struct SeedResult {
     /// How often each promise was checked, by its id in `corpus/promises.json`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub checks_by_promise: BTreeMap<String, u64>,
+    /// What the findings break. `None` without findings, after a panic, and in the files of releases before 0.9.0.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub broken_guarantees: Option<BTreeSet<Guarantee>>,
 }
 
 fn is_zero(number: &usize) -> bool {

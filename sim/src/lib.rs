@@ -37,6 +37,7 @@ mod disk;
 mod event_log;
 mod fault;
 mod finding;
+mod guarantee;
 mod host;
 mod jobs;
 mod machine;
@@ -71,6 +72,8 @@ pub use compat::{Broken, Doing, Found, Listed, Logged, Planned, Stage, TableDeed
 pub use event_log::{Level, LogSummary};
 pub use fault::{Fault, Moment, ScheduledFault, schedule};
 pub use finding::{BrokenPromise, Finding};
+#[doc(hidden)]
+pub use guarantee::Guarantee;
 pub use plan::{Action, AdminStep, Call, Lane, Plan, Profile, Rates, Step, StepList, Steps};
 pub use run::{Report, RunOptions, Stats, run, run_on};
 pub use search::{SearchResult, search};

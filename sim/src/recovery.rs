@@ -17,8 +17,10 @@ mod lifetimes;
 mod scenario;
 mod shrink;
 mod tables;
+mod tour;
 mod writers;
 
+use crate::Guarantee;
 use crate::run::{Report, RunOptions, run_and_judge};
 use crate::system::System;
 
@@ -66,11 +68,17 @@ pub fn run(
             }),
     );
     // The simulation's clock is exact, so the tolerance for the clocks of real services is not needed.
-    let mut remarks = report.verdict.remarks.iter();
-    let inexact = remarks.find(|it| it.text.ends_with(lookback_checker::judge::WITHIN_TOLERANCE));
-    report.broken.extend(inexact.map(|remark| crate::BrokenPromise {
+    let readings = report.verdict.readings.iter();
+    let inexact = Vec::from_iter(readings.filter(|(_, reading)| reading.is_inexact));
+    report.broken.extend(inexact.first().map(|(id, reading)| crate::BrokenPromise {
         promise: "the items are not those of the requested time (PITR-RESTORE-011, EXPORT-INCR-003)",
-        subject: remark.subject.clone(),
+        subject: format!("{} {id}", reading.kind.replace('-', " ")),
     }));
+    // A full export within the tolerance still keeps its promise, which allows a minute (EXPORT-FULL-009).
+    let failed = inexact
+        .into_iter()
+        .filter(|(_, reading)| reading.kind != "export-at")
+        .filter_map(|(_, reading)| Guarantee::of_reading(reading));
+    report.stats.deeds.failed_guarantees.extend(failed);
     Ok(report)
 }

@@ -4,8 +4,10 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use lookback_checker::history::Entry;
+use lookback_checker::judge::judge_with_minimal_witnesses;
+use lookback_checker::trace::Trace;
 use lookback_checker::verdict::{Remark, Rule};
-use lookback_checker::{History, Options, Verdict, judge};
+use lookback_checker::{History, Options, Verdict};
 
 use crate::BrokenPromise;
 use crate::event_log::{EventLog, Level, LogSummary};
@@ -33,9 +35,19 @@ pub struct RunOptions {
     pub keep_log: bool,
     /// Whether the report lists the generated steps.
     pub list_steps: bool,
+    /// Whether the caller needs only the findings, and so no minimal witness.
+    #[doc(hidden)]
+    pub findings_only: bool,
 }
 
 impl RunOptions {
+    pub(crate) fn for_shrinking() -> Self {
+        Self {
+            findings_only: true,
+            ..Self::default()
+        }
+    }
+
     /// Logs at trace level and keeps the text.
     pub fn traced() -> Self {
         Self {
@@ -193,7 +205,11 @@ pub(crate) fn run_and_judge<F: Future<Output = WorkloadResult>>(
         runtime::sleep_us(1).await;
         report
     })?;
-    let verdict = judge(&report.history, contract, &Options::default());
+    // A store with a bug can have a hundred wrong items, and a report begins with the first.
+    let minimal_count = usize::from(!options.findings_only);
+    let trace = Trace::new(&report.history, contract);
+    let verdict =
+        judge_with_minimal_witnesses(&trace, contract, &Options::default(), minimal_count);
     let remarks = std::mem::replace(&mut report.verdict, verdict).remarks;
     report.verdict.remarks.extend(remarks);
     Ok(report)

@@ -85,8 +85,9 @@ pub fn shrink(
     budget: Budget<'_>,
 ) -> Result<ShrinkResult, String> {
     let plan = listed(system, plan)?;
-    let mut reproduces =
-        |plan: &Plan| Finding::all(&run_on(system, plan, RunOptions::default())).contains(finding);
+    let mut reproduces = |plan: &Plan| {
+        Finding::all(&run_on(system, plan, RunOptions::for_shrinking())).contains(finding)
+    };
     shrink_by(plan, &mut reproduces, budget)
         .ok_or_else(|| format!("replaying the listed steps does not reproduce {finding}"))
 }
@@ -98,7 +99,7 @@ pub fn shrink(
 pub fn listed(system: &dyn System, plan: &Plan) -> Result<Plan, String> {
     let options = RunOptions {
         list_steps: true,
-        ..RunOptions::default()
+        ..RunOptions::for_shrinking()
     };
     let report: Report = run_on(system, plan, options)?;
     let steps = report.steps.unwrap_or_default();

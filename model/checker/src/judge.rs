@@ -39,12 +39,7 @@ use crate::differences::Differences;
 use crate::history::History;
 use crate::register::Solver;
 use crate::trace::{ExportCounts, READ_DURING_REPLACEMENT, Trace};
-use crate::verdict::{Remark, Rule, RuleCount, Unknown, Verdict, Violation};
-
-/// The end of the remark on items that the contract permits, but its narrower documented interval does not.
-#[doc(hidden)]
-pub const WITHIN_TOLERANCE: &str =
-    "are of another time than the requested one, but within the tolerance";
+use crate::verdict::{Reading, Remark, Rule, RuleCount, Unknown, Verdict, Violation};
 
 /// Settings of a check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -76,6 +71,18 @@ pub fn judge(history: &History, contract: &Contract, options: &Options) -> Verdi
 
 /// Checks a history that has already been converted to a [`Trace`].
 pub fn judge_trace(trace: &Trace, contract: &Contract, options: &Options) -> Verdict {
+    judge_with_minimal_witnesses(trace, contract, options, usize::MAX)
+}
+
+/// Like [`judge_trace`], but only the witnesses of the first `minimal_count` wrong items are minimised with full effort. That
+/// can take far longer than the check itself. The other witnesses are valid too, but may be longer.
+#[doc(hidden)]
+pub fn judge_with_minimal_witnesses(
+    trace: &Trace,
+    contract: &Contract,
+    options: &Options,
+    minimal_count: usize,
+) -> Verdict {
     let mut findings = Findings::default();
     let read_intervals = bands::compute_all(trace, contract, &mut findings);
     let context = CheckContext {
@@ -84,7 +91,12 @@ pub fn judge_trace(trace: &Trace, contract: &Contract, options: &Options) -> Ver
         options,
     };
     let results = items::judge(&context);
-    blame::report_violations(&context, &results.non_linearizable, &mut findings);
+    blame::report_violations(
+        &context,
+        &results.non_linearizable,
+        minimal_count,
+        &mut findings,
+    );
     findings.exhausted_searches = results.unknown.len();
     findings.unknowns.extend(results.unknown);
     findings.count_applications(Rule::ItemOrder, trace.items.len() as u64);
@@ -98,10 +110,16 @@ pub fn judge_trace(trace: &Trace, contract: &Contract, options: &Options) -> Ver
     let mut verdict = findings.into_verdict(trace, contract);
     verdict.decided.artefacts = trace.artefacts.len() as u64;
     verdict.decided.add(results.decided);
-    let nonempty = results.nonempty_artefacts.iter();
-    for artefact in nonempty.filter_map(|it| trace.artefacts.get(*it as usize)) {
-        let count = verdict.nonempty_artefacts.entry(artefact.kind.clone());
-        *count.or_default() += 1;
+    let artefacts = trace.artefacts.iter().zip(&trace.artefact_origins);
+    for (index, (artefact, origin)) in (0..).zip(artefacts) {
+        let reading = Reading {
+            kind: artefact.kind.clone(),
+            origin: *origin,
+            must_hold_item: results.nonempty_artefacts.contains(&index),
+            is_restored_after_deletion: trace.restores_after_deletion.contains(&artefact.id),
+            is_inexact: results.outside_documented.contains_key(&index),
+        };
+        verdict.readings.insert(artefact.id, reading);
     }
     verdict
 }
@@ -164,7 +182,7 @@ impl Findings {
                 self.remarks.push(Remark {
                     rule: Rule::ItemOrder,
                     subject: crate::witness::artefact_name(traced_artefact),
-                    text: format!("{item_count} of its items {WITHIN_TOLERANCE}"),
+                    text: format!("{item_count} of its items are of another time than the requested one, but within the tolerance"),
                 });
             }
         }

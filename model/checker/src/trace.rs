@@ -31,7 +31,7 @@ mod values;
 mod vanished;
 mod writes;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub use artefacts::TracedArtefact;
 pub(crate) use batch_reads::SurplusItem;
@@ -99,6 +99,8 @@ pub struct Trace {
     pub unread: BTreeMap<String, u64>,
     /// For each of `artefacts`: the id of the call that determines its content, if that is known.
     pub(crate) artefact_origins: Vec<Option<u64>>,
+    /// The ids of the `artefacts` that were restored from a backup after its table's deletion.
+    pub(crate) restores_after_deletion: BTreeSet<u64>,
     /// Whether any call requested a restore or an export.
     requests_restore_or_export: bool,
     /// The items that one backup, restore, export, Scan or Query returned twice, by item index.

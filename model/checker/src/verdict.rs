@@ -27,9 +27,26 @@ pub struct Verdict {
     pub differences: BTreeMap<u64, Differences>,
     /// How much the writes decided about the items of the backups, restores and exports.
     pub decided: Decided,
-    /// By kind, how many backups, restores and exports had to hold some item. Any other would have passed if it were empty.
+    /// The backups, restores and exports whose items were read, by id.
     #[doc(hidden)]
-    pub nonempty_artefacts: BTreeMap<String, u64>,
+    pub readings: BTreeMap<u64, Reading>,
+}
+
+/// One reading of the items of a backup, restore or export. A backup has one for each of its restores.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Reading {
+    /// The kind of artefact, as the contract names it.
+    pub kind: String,
+    /// The id of the call that determines the content, if it is known.
+    pub origin: Option<u64>,
+    /// Whether the writes required it to hold some item. Any other would have passed if it were empty.
+    pub must_hold_item: bool,
+    /// Whether it was restored from a backup after the deletion of that backup's table.
+    pub is_restored_after_deletion: bool,
+    /// Whether some item is outside the documented interval, but within the contract's tolerance.
+    pub is_inexact: bool,
 }
 
 /// How many items of all backups, restores and exports had to be in a certain state, by the writes alone. An item that was

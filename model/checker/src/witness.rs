@@ -6,7 +6,7 @@ mod summary;
 
 use lookback_protocol::value::Item;
 
-pub(crate) use self::core::{Candidate, Core, minimise};
+pub(crate) use self::core::{Candidate, Core, Effort, minimise};
 pub(crate) use self::summary::build_witness;
 use crate::judge::ReadInterval;
 use crate::picture::wording::{TimeFormat, duration};

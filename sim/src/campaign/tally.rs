@@ -1,11 +1,12 @@
-//! What a run has shown: how often it checked each promise of `corpus/promises.json`, and which faults fired.
+//! What a run has shown: how often it checked each promise of `corpus/promises.json`, which it saw broken, and which faults fired.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use lookback_checker::history::Entry;
 
 use super::{Campaign, SeedResult};
 use crate::fault::RECORDED_ENDS;
+use crate::guarantee::Guarantee;
 use crate::recovery::coverage::CoveragePoint;
 use crate::run::Report;
 
@@ -15,13 +16,12 @@ use crate::run::Report;
 pub struct Promise {
     /// Its id in the corpus, and its key in a result file.
     pub name: &'static str,
+    pub guarantee: Guarantee,
     /// What one check is.
     pub check: &'static str,
     /// What a campaign that has not judged it lacks.
     pub needs: &'static str,
-    /// The kinds of artefacts that count as checks, if the writes required them to hold an item.
-    artefact_kinds: &'static [&'static str],
-    /// Each has to be reached. Without `artefact_kinds`, they count as the checks.
+    /// Each has to be reached.
     points: &'static [CoveragePoint],
 }
 
@@ -29,23 +29,23 @@ pub struct Promise {
 pub const PROMISES: [Promise; 6] = [
     Promise {
         name: "one-minute-window",
+        guarantee: Guarantee::Backup,
         check: "backup",
         needs: "a backup of items that are over a minute old",
-        artefact_kinds: &["on-demand-backup"],
         points: &[],
     },
     Promise {
         name: "survival",
-        check: "restore",
-        needs: "a restore of a deleted table's backup",
-        artefact_kinds: &[],
-        points: &[CoveragePoint::RestoreAfterDeletion],
+        guarantee: Guarantee::Survival,
+        check: "backup",
+        needs: "a backup that is right until its table is deleted",
+        points: &[],
     },
     Promise {
         name: "system-backup-expiry",
-        check: "check",
+        guarantee: Guarantee::SystemBackup,
+        check: "backup",
         needs: "a restore just before and after the expiry",
-        artefact_kinds: &[],
         points: &[
             CoveragePoint::RestoreBeforeExpiry,
             CoveragePoint::GoneAfterExpiry,
@@ -53,23 +53,23 @@ pub const PROMISES: [Promise; 6] = [
     },
     Promise {
         name: "rate-limits",
+        guarantee: Guarantee::RateLimits,
         check: "burst",
         needs: "a burst of calls at a limit",
-        artefact_kinds: &[],
-        points: &[CoveragePoint::BurstAtLimit],
+        points: &[],
     },
     Promise {
         name: "point-in-time-recovery",
+        guarantee: Guarantee::PointInTime,
         check: "restore",
         needs: "a restore to the oldest restorable time",
-        artefact_kinds: &["point-in-time-restore"],
         points: &[CoveragePoint::OldestTimeRestored],
     },
     Promise {
         name: "exports",
+        guarantee: Guarantee::Export,
         check: "export",
         needs: "an export that has to hold an item",
-        artefact_kinds: &["export", "export-at"],
         points: &[],
     },
 ];
@@ -78,35 +78,58 @@ impl Promise {
     /// The number of checks, if the campaign has made every kind of check that the promise needs.
     pub fn checks(&self, campaign: &Campaign) -> Option<u64> {
         let is_reached = |it: &CoveragePoint| campaign.reached.get(it.name()) > Some(&0);
-        let count = *campaign.totals(|it| &it.checks_by_promise).get(self.name)?;
-        self.points.iter().all(is_reached).then_some(count)
+        let count = self.check_count(campaign);
+        (count > 0 && self.points.iter().all(is_reached)).then_some(count)
+    }
+
+    /// The number of checks of any kind. A seed does not count if nobody knows what its findings break.
+    pub fn check_count(&self, campaign: &Campaign) -> u64 {
+        let seeds = campaign.seeds.values();
+        seeds
+            .filter(|seed| seed.findings.is_empty() || seed.broken_guarantees.is_some())
+            .filter_map(|seed| seed.checks_by_promise.get(self.name))
+            .sum()
+    }
+
+    /// A backup counts once, however often it was restored, and only if the writes required it to hold an item.
+    fn checks_in(&self, report: &Report) -> u64 {
+        if self.guarantee == Guarantee::RateLimits {
+            let bursts = report.sometimes.get(CoveragePoint::BurstAtLimit.name());
+            return bursts.copied().unwrap_or(0);
+        }
+        let readings = report.verdict.readings.iter().filter(|(_, reading)| {
+            reading.must_hold_item && Guarantee::of_reading(reading) == Some(self.guarantee)
+        });
+        let artefacts = readings.map(|(id, reading)| reading.origin.ok_or(id));
+        BTreeSet::from_iter(artefacts).len() as u64
     }
 }
 
 impl SeedResult {
     pub(super) fn tally(&mut self, report: &Report) {
-        let add = |counts: &mut BTreeMap<String, u64>, name: &str, count: u64| {
-            if count > 0 {
-                *counts.entry(name.to_owned()).or_default() += count;
-            }
-        };
         for entry in &report.history.entries {
-            if let Entry::Fault(it) = entry
-                && !RECORDED_ENDS.contains(&it.kind.as_str())
+            if let Entry::Fault(fault) = entry
+                && !RECORDED_ENDS.contains(&fault.kind.as_str())
             {
-                add(&mut self.faults_by_kind, &it.kind, 1);
+                *self.faults_by_kind.entry(fault.kind.clone()).or_default() += 1;
             }
         }
-        // What the checker could not decide may be any of these checks.
-        for promise in PROMISES.iter().filter(|_| self.unknowns == 0) {
-            let (kinds, points) = (promise.artefact_kinds.iter(), promise.points.iter());
-            let artefacts = kinds.filter_map(|it| report.verdict.nonempty_artefacts.get(*it));
-            let reached = points.filter_map(|it| report.sometimes.get(it.name()));
-            let count = match promise.artefact_kinds {
-                [] => reached.sum(),
-                _ => artefacts.sum(),
-            };
-            add(&mut self.checks_by_promise, promise.name, count);
+        let mut failed = Guarantee::failed_in(report);
+        // What the checker could not decide may be any check. And it compares no copy of an item whose own history is wrong.
+        if self.unknowns == 0 && !failed.contains(&Guarantee::Items) {
+            for promise in PROMISES.iter().filter(|it| !failed.contains(&it.guarantee)) {
+                if let count @ 1.. = promise.checks_in(report) {
+                    self.checks_by_promise
+                        .insert(promise.name.to_owned(), count);
+                }
+            }
+        }
+        // If backups are wrong while their table exists, a wrong one after the deletion says nothing about survival.
+        if failed.contains(&Guarantee::Backup) {
+            failed.remove(&Guarantee::Survival);
+        }
+        if !self.findings.is_empty() {
+            self.broken_guarantees = Some(failed);
         }
     }
 }

@@ -11,9 +11,10 @@ use serde_json::{Value, json};
 use super::client::{Client, Reply, epoch_seconds, merged, string_at, timestamp_us_at};
 use super::coverage::CoveragePoint;
 use super::tables::Table;
+use crate::Guarantee;
 use crate::runtime::{Sleep, now_us, sleep_us};
 
-/// How long a SYSTEM backup is kept (SYSTEM-BACKUP-004).
+/// How long a SYSTEM backup is kept at most (SYSTEM-BACKUP-004).
 const RETENTION_US: i64 = 35 * DAY_US;
 /// A point in time at least this old is restorable, whatever the service's lag (PITR-CFG-014).
 const RESTORABLE_AGE_US: i64 = 601 * SECOND_US;
@@ -21,6 +22,8 @@ const RESTORABLE_AGE_US: i64 = 601 * SECOND_US;
 const PROBE_TABLE_NUMBER: Id = 9_999;
 /// How far outside a recovery window a restore is asked for: more than the checker's tolerance.
 const PROBE_DISTANCE_US: i64 = 90 * SECOND_US;
+/// How far inside the moving start of a window a restore is asked for.
+const PROBE_INSIDE_US: i64 = 2 * SECOND_US;
 const EARLIEST_POINTER: &str =
     "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/EarliestRestorableDateTime";
 /// The chance that a probe of a window whose start has moved lies just inside that start.
@@ -32,6 +35,8 @@ const PROBE_IN_FUTURE_PER_MILLE: u32 = 250;
 pub(super) struct Backup {
     arn: String,
     created_us: i64,
+    /// The expiry that a SYSTEM backup reports. The checker judges whether it is lawful.
+    expires_us: Option<i64>,
     is_system: bool,
     table: Id,
 }
@@ -42,6 +47,7 @@ impl Backup {
         Some(Self {
             arn: string_at(details, "/BackupArn")?.to_owned(),
             created_us: timestamp_us_at(details, "/BackupCreationDateTime")?,
+            expires_us: timestamp_us_at(details, "/BackupExpiryDateTime"),
             is_system: string_at(details, "/BackupType")? == "SYSTEM",
             table,
         })
@@ -86,7 +92,7 @@ impl Client {
     }
 
     /// Waits until the SYSTEM backup of a deleted table is listed, and schedules attempts to restore it just before and
-    /// just after it expires.
+    /// just after the expiry that it reports.
     pub async fn find_system_backup(&self, table: Id, table_id: Option<&str>) -> Option<Backup> {
         let input = json!({ "TableName": self.table(table)?.name, "BackupType": "SYSTEM" });
         let find_backup = |body: &Value| {
@@ -99,19 +105,34 @@ impl Client {
         let backup = self
             .poll(Operation::ListBackups, &input, &[], find_backup)
             .await?;
+        let lifetime_us = backup.expires_us.map_or(RETENTION_US, |expires_us| {
+            expires_us
+                .saturating_sub(backup.created_us)
+                .clamp(DAY_US, RETENTION_US)
+        });
+        let has_short_period = self
+            .table(table)?
+            .period_days
+            .is_some_and(|it| i64::from(it) * DAY_US < RETENTION_US);
         for sign in [-1, 1] {
-            let (client, backup, input) =
-                (Client::new(&self.driver), backup.clone(), input.clone());
+            let client = Client::testing(&self.driver, Guarantee::SystemBackup);
+            let (backup, input) = (backup.clone(), input.clone());
             let offset_us = sign * self.rng.between(1_100, 5_000) * MILLISECOND_US;
             self.driver.spawn(async move {
-                Sleep::until(backup.created_us + RETENTION_US + offset_us).await;
+                Sleep::until(backup.created_us + lifetime_us + offset_us).await;
                 client.call(Operation::ListBackups, &input, &[]).await;
-                match client
+                let restored_table = client
                     .restore_backup(&backup, PROBE_TABLE_NUMBER, Overrides::None)
-                    .await
-                {
-                    Some(_) => client.count_if(sign < 0, CoveragePoint::RestoreBeforeExpiry),
-                    None => client.count_if(sign > 0, CoveragePoint::GoneAfterExpiry),
+                    .await;
+                if restored_table.is_none() {
+                    client.count_if(sign > 0, CoveragePoint::GoneAfterExpiry);
+                } else if sign < 0 {
+                    client.count(CoveragePoint::RestoreBeforeExpiry);
+                    let point = match lifetime_us {
+                        RETENTION_US => CoveragePoint::KeptBeyondPeriod,
+                        _ => CoveragePoint::KeptForPeriod,
+                    };
+                    client.count_if(has_short_period, point);
                 }
             });
         }
@@ -121,6 +142,23 @@ impl Client {
     /// Waits until a backup is built, restores it and scans the result. `name_number` is the number in the new
     /// table's name.
     pub async fn restore_backup(
+        &self,
+        backup: &Backup,
+        name_number: Id,
+        overrides: Overrides,
+    ) -> Option<Table> {
+        let guarantee = if backup.is_system {
+            Guarantee::SystemBackup
+        } else if self.table(backup.table)?.is_deleted {
+            Guarantee::Survival
+        } else {
+            Guarantee::Backup
+        };
+        let restore = self.restore_and_scan_backup(backup, name_number, overrides);
+        self.test(guarantee, restore).await
+    }
+
+    async fn restore_and_scan_backup(
         &self,
         backup: &Backup,
         name_number: Id,
@@ -264,7 +302,7 @@ impl Client {
             let has_moved = earliest_us.is_some_and(|it| it > table.recovery_changed_us);
             let at_us = match earliest_us {
                 Some(earliest_us) if has_moved && self.rng.chance(PROBE_INSIDE_PER_MILLE) => {
-                    earliest_us + 2 * SECOND_US
+                    earliest_us + PROBE_INSIDE_US
                 }
                 Some(_) if self.rng.chance(PROBE_IN_FUTURE_PER_MILLE) => {
                     now_us() + PROBE_DISTANCE_US
@@ -272,21 +310,44 @@ impl Client {
                 Some(earliest_us) => earliest_us - PROBE_DISTANCE_US,
                 None => now_us() - RESTORABLE_AGE_US,
             };
-            let input =
-                json!({ "SourceTableName": table.name, "RestoreDateTime": epoch_seconds(at_us) });
-            let input = self.input_with_unique_table_name(&input, PROBE_TABLE_NUMBER)();
-            let request = self.request(Operation::RestoreTableToPointInTime, &input)?;
-            if let (id, Some(Ok(response))) = self.send(request, None).await {
-                let (client, table, result) =
-                    (Client::new(&self.driver), table.clone(), Ok(response));
-                self.driver.spawn(async move {
-                    client
-                        .scan_restored_table(&Reply { id, result }, &table)
-                        .await?;
-                    client.count(CoveragePoint::OldestTimeRestored);
-                    Some(())
-                });
+            self.probe_time(table, at_us).await?;
+        }
+        Some(())
+    }
+
+    /// Restores each table whose recovery window has moved to the start of that window.
+    async fn restore_oldest_times(&self) -> Option<()> {
+        let tables = self.state().tables.clone();
+        for table in tables
+            .values()
+            .filter(|it| it.has_recovery && !it.is_deleted)
+        {
+            let body = self.describe_recovery(table).await?;
+            let earliest_us = timestamp_us_at(&body, EARLIEST_POINTER);
+            if let Some(earliest_us) = earliest_us.filter(|it| *it > table.recovery_changed_us) {
+                self.probe_time(table, earliest_us + PROBE_INSIDE_US)
+                    .await?;
             }
+        }
+        Some(())
+    }
+
+    /// Asks once for a restore to a time near an end of the recovery window, and scans the table if it is accepted.
+    async fn probe_time(&self, table: &Table, at_us: i64) -> Option<()> {
+        let input =
+            json!({ "SourceTableName": table.name, "RestoreDateTime": epoch_seconds(at_us) });
+        let input = self.input_with_unique_table_name(&input, PROBE_TABLE_NUMBER)();
+        let request = self.request(Operation::RestoreTableToPointInTime, &input)?;
+        if let (id, Some(Ok(response))) = self.send(request, None).await {
+            let client = Client::testing(&self.driver, Guarantee::PointInTime);
+            let (table, result) = (table.clone(), Ok(response));
+            self.driver.spawn(async move {
+                client
+                    .scan_restored_table(&Reply { id, result }, &table)
+                    .await?;
+                client.count(CoveragePoint::OldestTimeRestored);
+                Some(())
+            });
         }
         Some(())
     }
@@ -347,6 +408,10 @@ impl Client {
         }
         self.check_changed_indexes().await;
         self.probe_recovery_windows().await;
+        if self.driver.scenario.oldest_restores {
+            self.test(Guarantee::PointInTime, self.restore_oldest_times())
+                .await;
+        }
         self.list_backups(None).await;
         let cursor = ("LastEvaluatedTableName", "ExclusiveStartTableName");
         self.fetch_all_pages(Operation::ListTables, json!({}), cursor)

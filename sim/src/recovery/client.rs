@@ -15,6 +15,7 @@ use serde_json::Value;
 
 use super::coverage::CoveragePoint;
 use super::driver::Driver;
+use crate::Guarantee;
 use crate::rng::{SeededRng, Stream};
 use crate::runtime::{self, now_us, sleep_us};
 use crate::system::CallResult;
@@ -44,6 +45,8 @@ pub(super) struct Client {
     pub rng: SeededRng,
     pub number: u32,
     pub role: Role,
+    /// The guarantee that its current step tests, and that a failure of the step therefore breaks.
+    pub tested: Cell<Option<Guarantee>>,
 }
 
 /// What is special about the calls of a client.
@@ -116,7 +119,15 @@ impl Client {
             rng,
             number,
             role,
+            tested: Cell::new(None),
         }
+    }
+
+    /// A new client whose failures break this guarantee.
+    pub fn testing(driver: &Rc<Driver>, guarantee: Guarantee) -> Self {
+        let client = Self::new(driver);
+        client.tested.set(Some(guarantee));
+        client
     }
 
     /// Parses a JSON input as a request, and reports it if it is invalid.
@@ -361,9 +372,7 @@ impl Client {
     async fn back_off(&self, operation: Operation, started_us: i64) -> Option<()> {
         let elapsed_us = now_us() - started_us;
         if elapsed_us > DEADLINE_US {
-            self.state()
-                .unfinished
-                .push(format!("waiting on {}", operation.name()));
+            self.report_unfinished(operation);
             return None;
         }
         sleep_us((3 * elapsed_us).clamp(300 * MILLISECOND_US, 5 * MINUTE_US)).await;

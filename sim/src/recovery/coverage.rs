@@ -8,10 +8,14 @@ crate::sometimes::coverage_points! {
     WriteInsideToleranceWindow "write-just-inside-the-band";
     /// A write is acknowledged 60 to 63 seconds after a backup or an export.
     WriteAfterToleranceWindow "write-just-after-the-band";
-    /// A SYSTEM backup is restored in the last five seconds of its 35 days.
+    /// A SYSTEM backup is restored in the last five seconds before its expiry.
     RestoreBeforeExpiry "restore-just-before-expiry";
-    /// A SYSTEM backup is gone in the first seconds after its 35 days.
+    /// A SYSTEM backup is gone in the first seconds after its expiry.
     GoneAfterExpiry "gone-just-after-expiry";
+    /// A SYSTEM backup lasts 35 days, although its table had a shorter recovery period.
+    KeptBeyondPeriod "system-backup-outlasts-a-short-period";
+    /// A SYSTEM backup lasts only for the shorter recovery period of its table.
+    KeptForPeriod "system-backup-follows-a-short-period";
     /// A burst of exactly the documented rate is accepted.
     BurstAtLimit "burst-at-the-limit";
     /// A call is throttled.

@@ -8,6 +8,7 @@ use futures::FutureExt;
 use futures::channel::oneshot;
 use futures::future::{RemoteHandle, join};
 use lookback_protocol::time::{DAY_US, MILLISECOND_US, SECOND_US};
+use lookback_protocol::wire::Operation;
 use lookback_traffic::dataset::Activity;
 use lookback_traffic::recovery::situation::Pair;
 use lookback_traffic::recovery::{Id, Step};
@@ -20,7 +21,7 @@ use super::exports::Export;
 use super::tables::Table;
 use crate::run::WorkloadResult;
 use crate::runtime::{self, EPOCH_US, Sleep, now_us, sleep_us};
-use crate::{AdminStats, RunContext, Store};
+use crate::{AdminStats, Guarantee, RunContext, Store};
 
 /// The minimum virtual duration of a run: longer than the 35 days for which DynamoDB keeps SYSTEM backups and
 /// point-in-time recovery data.
@@ -162,8 +163,24 @@ impl Client {
         subject: impl Into<String>,
     ) -> Option<T> {
         let mut admin_stats = self.driver.admin_stats.borrow_mut();
-        admin_stats.add_violation(violation_message, subject.into());
+        admin_stats.add_violation(self.tested.get(), violation_message, subject.into());
         None
+    }
+
+    /// Reports an operation that did not finish before the clients' deadline.
+    pub fn report_unfinished(&self, operation: Operation) {
+        let description = format!("waiting on {}", operation.name());
+        self.state().unfinished.push(description);
+        let mut admin_stats = self.driver.admin_stats.borrow_mut();
+        admin_stats.failed_guarantees.extend(self.tested.get());
+    }
+
+    /// Runs a part of a step, whose failures break this guarantee.
+    pub async fn test<T>(&self, guarantee: Guarantee, part: impl Future<Output = T>) -> T {
+        let outer = self.tested.replace(Some(guarantee));
+        let result = part.await;
+        self.tested.set(outer);
+        result
     }
 
     /// Like [`Self::fail`], unless `condition` is true.
@@ -193,6 +210,20 @@ impl Client {
     }
 
     async fn execute(&self, step: &Step) -> Option<()> {
+        // The guarantee of a restored backup depends on that backup, so `restore_backup` chooses it.
+        let guarantee = match step {
+            Step::CreateBackup { .. } => Some(Guarantee::Backup),
+            Step::SetRecovery { .. } | Step::RestoreToTime { .. } => Some(Guarantee::PointInTime),
+            Step::Export { .. } | Step::ReadExport { .. } => Some(Guarantee::Export),
+            _ => None,
+        };
+        let outer = self.tested.replace(guarantee);
+        let result = self.dispatch(step).await;
+        self.tested.set(outer);
+        result
+    }
+
+    async fn dispatch(&self, step: &Step) -> Option<()> {
         match *step {
             Step::CreateTable {
                 target,

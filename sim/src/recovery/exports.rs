@@ -25,6 +25,7 @@ use super::client::{Client, Reply, Role, epoch_seconds, merged, string_at, times
 use super::coverage::CoveragePoint;
 use super::imports::BAD_ITEMS_FAILURE;
 use super::writers::sent_us;
+use crate::Guarantee;
 use crate::runtime::{now_us, sleep_us};
 
 pub(super) const BUCKET: &str = "simulation";
@@ -185,7 +186,7 @@ impl Client {
         new_image_only: bool,
     ) -> Option<Export> {
         // The role of this client applies to the incremental export alone.
-        let base = Client::new(&self.driver)
+        let base = Client::testing(&self.driver, Guarantee::Export)
             .export_full(table, format, Some(from_us))
             .await?;
         let period = json!({

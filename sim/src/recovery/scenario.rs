@@ -6,6 +6,7 @@ use lookback_protocol::time::{DAY_US, SECOND_US};
 use lookback_traffic::recovery::{Burst, Format, Id, Program, Programs, Scope, Step};
 use serde::{Deserialize, Serialize};
 
+use super::tour::with_tour;
 use crate::plan::{Plan, Profile, Rates};
 use crate::rng::{SeededRng, Stream};
 
@@ -27,6 +28,9 @@ pub struct Scenario {
     pub(super) clock_skew_ms_max: u32,
     /// Whether the remaining USER backups are restored at the end.
     pub(super) final_restores: bool,
+    /// Whether the remaining tables are restored to their oldest restorable time at the end.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) oldest_restores: bool,
     /// The `Limit` of scans and listings.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) page_size: Option<NonZeroU8>,
@@ -143,7 +147,8 @@ impl Scenario {
             duplicated_per_mille: pick(&[0, 0, 10, 40]),
             clock_skew_ms_max: pick(&[0, 500, 90_000]),
             final_restores: true,
-            steps: with_burst(&program, &rng),
+            oldest_restores: true,
+            steps: with_tour(with_burst(&program, &rng), seed),
             expiry: rng.chance(EXPIRY_PER_MILLE),
             bad_items: rng.chance(BAD_ITEMS_PER_MILLE),
             page_size: NonZeroU8::new(pick(&[0, 0, 7, 20]) as u8),

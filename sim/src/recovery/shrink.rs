@@ -22,7 +22,7 @@ pub struct ShrunkScenario {
     pub finished: bool,
 }
 
-const SIMPLIFICATIONS: [fn(&mut Scenario); 10] = [
+const SIMPLIFICATIONS: [fn(&mut Scenario); 11] = [
     |it| it.expiry = false,
     |it| it.bad_items = false,
     |it| it.lost_per_mille = 0,
@@ -32,6 +32,7 @@ const SIMPLIFICATIONS: [fn(&mut Scenario); 10] = [
     |it| it.writers = 0,
     |it| it.writers = it.writers.min(1),
     |it| it.final_restores = false,
+    |it| it.oldest_restores = false,
     |it| it.page_size = None,
 ];
 
@@ -78,7 +79,7 @@ pub fn shrink(
 }
 
 fn run_and_measure(system: &dyn System, scenario: &Scenario) -> (Size, Vec<Finding>) {
-    let result = run(system, scenario, RunOptions::default());
+    let result = run(system, scenario, RunOptions::for_shrinking());
     let size = Size {
         steps: scenario.steps.len(),
         faults: result.as_ref().map_or(0, |report| report.fault_count()),

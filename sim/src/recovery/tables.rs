@@ -15,6 +15,7 @@ use lookback_traffic::recovery::{Change, Id, NewTable, Place};
 use serde_json::{Map, Value, json};
 
 use super::client::{Client, merged, string_at};
+use crate::Guarantee;
 use crate::runtime::{now_us, sleep_us};
 
 #[derive(Clone)]
@@ -25,7 +26,9 @@ pub(super) struct Table {
     pub data: Dataset,
     /// Whether point-in-time recovery is enabled.
     pub has_recovery: bool,
-    /// When that, or its period, was last set.
+    /// The recovery period that was last set.
+    pub period_days: Option<u8>,
+    /// When recovery, or its period, was last set.
     pub recovery_changed_us: i64,
     pub is_deleted: bool,
     has_changed_index: bool,
@@ -102,6 +105,7 @@ impl Client {
                 .to_owned(),
             data: data.clone(),
             has_recovery: false,
+            period_days: None,
             recovery_changed_us: 0,
             is_deleted: false,
             has_changed_index: false,
@@ -186,9 +190,8 @@ impl Client {
         sleep_us(SECOND_US).await;
         self.state().used_names.remove(&table.name);
         if table.has_recovery {
-            let backup = self
-                .find_system_backup(id, string_at(&description, "/TableId"))
-                .await?;
+            let search = self.find_system_backup(id, string_at(&description, "/TableId"));
+            let backup = self.test(Guarantee::SystemBackup, search).await?;
             self.state().backups.extend(system_backup.zip(Some(backup)));
         } else {
             // Shows the checker that no SYSTEM backup appears.
@@ -297,6 +300,7 @@ impl Client {
     pub async fn set_recovery(&self, id: Id, period_days: Option<u8>) -> Option<()> {
         let mut table = Table {
             has_recovery: period_days.is_some(),
+            period_days,
             ..self.table(id)?
         };
         let specification = json!({ "PointInTimeRecoveryEnabled": table.has_recovery, "RecoveryPeriodInDays": period_days });

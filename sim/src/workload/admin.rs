@@ -1,6 +1,6 @@
 //! Runs admin operations (backups, restores, exports, deletions), each with its own client.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use lookback_protocol::error::ErrorCode;
@@ -9,9 +9,9 @@ use lookback_traffic::artefact::back_up;
 
 use super::Workload;
 use super::attempts::OperationKind;
-use crate::BrokenPromise;
 use crate::plan::{Action, AdminStep, Lane};
 use crate::runtime;
+use crate::{BrokenPromise, Guarantee};
 
 /// Polling interval while a table is locked.
 const POLL_INTERVAL_US: i64 = 50_000;
@@ -49,10 +49,19 @@ pub struct AdminStats {
     pub broken: BTreeMap<BrokenPromise, u32>,
     /// Descriptions of the running operations, by number.
     pub open: BTreeMap<u32, String>,
+    /// The guarantees whose tests the workload itself saw fail.
+    #[doc(hidden)]
+    pub failed_guarantees: BTreeSet<Guarantee>,
 }
 
 impl AdminStats {
-    pub(crate) fn add_violation(&mut self, promise: &'static str, subject: String) {
+    pub(crate) fn add_violation(
+        &mut self,
+        guarantee: Option<Guarantee>,
+        promise: &'static str,
+        subject: String,
+    ) {
+        self.failed_guarantees.extend(guarantee);
         let violation = BrokenPromise { promise, subject };
         *self.broken.entry(violation).or_default() += 1;
     }
@@ -162,9 +171,14 @@ impl Workload {
     }
 
     /// Records a violation that the workload itself detected on this table.
-    pub(super) fn report_violation(&self, table: &str, violation_message: &'static str) {
+    pub(super) fn report_violation(
+        &self,
+        guarantee: Option<Guarantee>,
+        table: &str,
+        violation_message: &'static str,
+    ) {
         let mut admin_stats = self.admin_stats.borrow_mut();
-        admin_stats.add_violation(violation_message, table.to_owned());
+        admin_stats.add_violation(guarantee, violation_message, table.to_owned());
     }
 
     /// Locks the table: exclusively for a deletion, shared otherwise.

@@ -24,6 +24,7 @@ use super::Caller;
 use super::admin::AdminError;
 use super::attempts::OperationKind;
 use super::backoff::Backoff;
+use crate::Guarantee;
 use crate::plan::{AdminStep, Plan};
 use crate::runtime;
 use crate::system::CallResult;
@@ -161,7 +162,8 @@ impl Admin for Caller {
     }
 
     fn contradicted(&self, table: &str, message: &'static str) {
-        self.workload.report_violation(table, message);
+        self.workload
+            .report_violation(Some(Guarantee::Export), table, message);
     }
 }
 
@@ -247,6 +249,7 @@ impl Caller {
             && earliest_us < disabled_us - self.workload.context.plan.skew_us()
         {
             self.workload.report_violation(
+                Some(Guarantee::PointInTime),
                 name,
                 "can be restored to before its recovery was switched off (PITR-CFG-008)",
             );
@@ -305,7 +308,8 @@ impl Caller {
         {
             let violation_message =
                 "its backup cannot be restored after its deletion (SURVIVAL-001)";
-            self.workload.report_violation(name, violation_message);
+            self.workload
+                .report_violation(Some(Guarantee::Survival), name, violation_message);
         }
         result
     }
@@ -368,6 +372,7 @@ impl Caller {
             }
             if is_late {
                 workload.report_violation(
+                    Some(Guarantee::SystemBackup),
                     name,
                     "was deleted with recovery on, but has no SYSTEM backup (SYSTEM-BACKUP-001)",
                 );

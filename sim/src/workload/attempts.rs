@@ -6,6 +6,7 @@ use lookback_protocol::error::ErrorCode;
 
 use super::Workload;
 use super::admin::AdminError;
+use crate::Guarantee;
 use crate::system::CallResult;
 
 /// The failures of a client operation that make a finding. A correct store may fail an occasional call, and a run may make
@@ -38,6 +39,17 @@ impl OperationKind {
             "system-backup" => Some(Self::SystemBackup),
             "point-in-time-restore" => Some(Self::PointInTimeRestore),
             "export" | "export-at" => Some(Self::Export),
+            _ => None,
+        }
+    }
+
+    fn guarantee(self) -> Option<Guarantee> {
+        match self {
+            Self::Backup => Some(Guarantee::Backup),
+            Self::SystemBackup => Some(Guarantee::SystemBackup),
+            Self::PointInTimeRestore | Self::EnableRecovery => Some(Guarantee::PointInTime),
+            Self::Export | Self::IncrementalExport => Some(Guarantee::Export),
+            Self::ClientCall(_) => Some(Guarantee::Items),
             _ => None,
         }
     }
@@ -172,7 +184,11 @@ impl Workload {
             if *count >= operation_kind.failures_min()
                 && !attempts.succeeded.contains(operation_kind)
             {
-                self.report_violation(subject, operation_kind.violation_message());
+                self.report_violation(
+                    operation_kind.guarantee(),
+                    subject,
+                    operation_kind.violation_message(),
+                );
             }
         }
     }

@@ -10,6 +10,7 @@ use lookback_traffic::artefact;
 use super::Caller;
 use super::admin::AdminError;
 use super::attempts::OperationKind;
+use crate::Guarantee;
 use crate::archive::{self, Manifest};
 use crate::object_store::checksum;
 use crate::plan::AdminStep;
@@ -73,7 +74,8 @@ impl Caller {
             {
                 let violation_message =
                     "a data file is not as its export lists it (EXPORT-FORMAT-017)";
-                self.workload.report_violation(table, violation_message);
+                self.workload
+                    .report_violation(Some(Guarantee::Export), table, violation_message);
             }
         }
         Some(records)

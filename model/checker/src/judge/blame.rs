@@ -10,7 +10,7 @@ use crate::contract::{Grade, Joint};
 use crate::register::{Op, Order, Solver};
 use crate::trace::{ItemChanges, OpSource, TracedItem};
 use crate::verdict::{Rule, Violation};
-use crate::witness::{Candidate, build_witness, is_read, minimise};
+use crate::witness::{Candidate, Effort, build_witness, is_read, minimise};
 
 /// The source of a contradiction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -27,15 +27,17 @@ enum Cause {
 }
 
 /// Finds the causes for each failing item. The first few violations per cause get a witness; the others are
-/// counted.
+/// counted. Only the first `minimal_count` witnesses are minimised with full effort.
 pub(super) fn report_violations(
     context: &CheckContext<'_>,
     non_linearizable: &[u32],
+    minimal_count: usize,
     findings: &mut Findings,
 ) {
     let mut solver = context.solver();
     let mut problem = ItemProblem::default();
     let mut violations_by_cause: BTreeMap<Cause, Vec<usize>> = BTreeMap::new();
+    let mut witness_count = 0;
     for item_index in non_linearizable {
         let Some(item) = context.trace.items.get(*item_index as usize) else {
             continue;
@@ -51,7 +53,15 @@ pub(super) fn report_violations(
                     last.also += 1;
                 }
             } else {
-                let violation = violation(context, &mut solver, item, cause, &candidates);
+                // With several artefacts, the minimal witness decides which clauses are broken.
+                let effort = match cause {
+                    Cause::Calls | Cause::Artefact(_) if witness_count >= minimal_count => {
+                        Effort::Brief
+                    }
+                    _ => Effort::Full,
+                };
+                witness_count += 1;
+                let violation = violation(context, &mut solver, item, cause, &candidates, effort);
                 if context.trace.unknown_write_may_explain(&violation) {
                     continue;
                 }
@@ -160,9 +170,10 @@ fn violation(
     item: &TracedItem,
     cause: Cause,
     candidates: &[Candidate],
+    effort: Effort,
 ) -> Violation {
     let mut changes = ItemChanges::new(context.trace, item);
-    let minimal = minimise(solver, &mut changes, item.initial, candidates);
+    let minimal = minimise(solver, &mut changes, item.initial, candidates, effort);
     let ops = context.trace.ops_of(item);
     let read_intervals = minimal.candidates.iter().filter_map(|candidate| {
         match ops

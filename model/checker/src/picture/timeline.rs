@@ -156,7 +156,7 @@ impl Timeline {
             @for lane in lanes { (lane) }
             (plot.gaps())
             @for (at_us, tooltip) in &self.markers { g { title { (tooltip) } (plot.marker(*at_us, "anchor-behind")) } }
-            (plot.axis(TimeFormat::of(&ticks_us), &ticks_us, ticks_us.iter().copied()))
+            (plot.axis(TimeFormat::of_run(&ticks_us), &ticks_us, ticks_us.iter().copied()))
             (plot.legend(styles.into_iter().map(Style::class_and_legend)))
         };
         plot.image(

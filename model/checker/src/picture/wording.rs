@@ -2,6 +2,7 @@
 
 use crate::contract::Grade;
 use lookback_files::is_hidden;
+use lookback_protocol::time::DAY_US;
 
 /// Timestamps in the years 2000 to 2099 are treated as Unix times.
 const UNIX_TIME_RANGE_US: std::ops::Range<i64> = 946_684_800_000_000..4_102_444_800_000_000;
@@ -14,6 +15,8 @@ pub(crate) struct TimeFormat {
     pub unix: bool,
     /// Whether microseconds are shown instead of milliseconds.
     micros: bool,
+    /// Whether times are shown as days and times of day since the start.
+    days: bool,
 }
 
 impl TimeFormat {
@@ -26,6 +29,16 @@ impl TimeFormat {
                 && UNIX_TIME_RANGE_US.contains(&first)
                 && UNIX_TIME_RANGE_US.contains(&last),
             micros: last.abs_diff(first) < SHORT_TIMELINE_US,
+            days: false,
+        }
+    }
+
+    /// Chooses a format for the times since the start of a run, which may last for weeks.
+    pub fn of_run(times: &[i64]) -> Self {
+        let format = Self::of(times);
+        Self {
+            days: !format.unix && times.iter().any(|us| *us >= DAY_US),
+            ..format
         }
     }
 
@@ -34,10 +47,11 @@ impl TimeFormat {
         Self {
             unix: UNIX_TIME_RANGE_US.contains(&us),
             micros: false,
+            days: false,
         }
     }
 
-    /// A time: `12:00:03.120`, or `+3.120 s`.
+    /// A time: `12:00:03.120`, `+3.120 s` or `day 2 01:07:08`.
     pub fn time(self, us: i64) -> String {
         let fraction = if self.micros {
             format!("{:06}", us.unsigned_abs() % 1_000_000)
@@ -45,8 +59,14 @@ impl TimeFormat {
             format!("{:03}", us.unsigned_abs() % 1_000_000 / 1_000)
         };
         let seconds = us.unsigned_abs() / 1_000_000;
-        if self.unix {
-            let (hours, minutes) = (seconds / 3_600 % 24, seconds / 60 % 60);
+        let (hours, minutes) = (seconds / 3_600 % 24, seconds / 60 % 60);
+        if self.days {
+            format!(
+                "day {} {hours:02}:{minutes:02}:{:02}",
+                us / DAY_US,
+                seconds % 60
+            )
+        } else if self.unix {
             format!("{hours:02}:{minutes:02}:{:02}.{fraction}", seconds % 60)
         } else {
             let sign = if us < 0 { '-' } else { '+' };
@@ -55,7 +75,9 @@ impl TimeFormat {
     }
 
     pub fn axis_title(self) -> &'static str {
-        if self.unix {
+        if self.days {
+            "time since the start"
+        } else if self.unix {
             "UTC"
         } else {
             "seconds of the recorder's clock"

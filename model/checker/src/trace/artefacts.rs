@@ -72,6 +72,8 @@ pub(super) struct UnresolvedArtefact {
     pub is_complete: bool,
     /// By key id: when the item's value had been read from the restored table.
     pub read_us: BTreeMap<u32, i64>,
+    /// Whether the items were read from a restore that began after the source table's deletion.
+    pub is_restored_after_deletion: bool,
 }
 
 impl UnresolvedArtefact {
@@ -124,6 +126,7 @@ impl Builder {
             call: artefact.call,
             is_complete: true,
             read_us: BTreeMap::new(),
+            is_restored_after_deletion: false,
             metadata: TracedArtefact {
                 id: artefact.id,
                 kind: artefact.kind.clone(),

@@ -87,6 +87,12 @@ pub(super) fn finish(mut builder: Builder) -> Trace {
     }
     let items_with_unknown_initial_value = resolver.derive_restored_contents(&mut builder);
     let artefact_origins = builder.artefacts.iter().map(|it| it.call).collect();
+    let restores_after_deletion = builder
+        .artefacts
+        .iter()
+        .filter(|it| it.is_restored_after_deletion)
+        .map(|it| it.metadata.id)
+        .collect();
     let artefacts = resolver.add_artefact_reads(&mut builder);
     let duplicate_items = resolver.confirm_duplicates(&mut builder, &artefacts);
     for range_read in std::mem::take(&mut builder.range_reads) {
@@ -118,6 +124,7 @@ pub(super) fn finish(mut builder: Builder) -> Trace {
         ties: builder.atomic_groups,
         artefacts,
         artefact_origins,
+        restores_after_deletion,
         clock: builder.clock,
         faults: builder.faults,
         clock_moves: builder.clock_moves,

@@ -26,6 +26,8 @@ pub(crate) struct Origin {
     pub rules: Option<ItemRules>,
     /// The point in time that the backup or restore represents, in microseconds on the tested service's clock.
     pub point_in_time_us: Option<i64>,
+    /// Whether the source table has been deleted since the call. The origin of a restore has the value of that time.
+    pub is_source_deleted: bool,
 }
 
 /// The identity and timing of a completed call, for reports.
@@ -188,6 +190,10 @@ impl Builder {
                     None,
                 );
                 let id = string_at(&output(body), "/TableDescription/TableId").map(str::to_owned);
+                for backup in self.restores.backups.values_mut() {
+                    backup.origin.is_source_deleted |=
+                        backup.origin.source_name_id == origin.source_name_id;
+                }
                 self.restores.deleted_tables.push((origin, id));
             }
             ("ListBackups", Outcome::Answered(body)) => {
@@ -282,6 +288,7 @@ impl Builder {
             source_name_id,
             rules: self.newest_key_rules(source_name_id).cloned(),
             point_in_time_us,
+            is_source_deleted: false,
         }
     }
 

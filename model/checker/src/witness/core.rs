@@ -6,8 +6,21 @@ use crate::trace::ItemChanges;
 /// The step limit for deciding whether one operation can be omitted.
 const STEPS_PER_CHECK_MAX: u64 = 200_000;
 
-/// The step limit for the whole minimisation. Operations whose necessity remains undecided are kept.
-const STEPS_MAX: u64 = 4_000_000;
+/// How long a minimisation may search. Operations whose necessity remains undecided are kept.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Effort {
+    Brief,
+    Full,
+}
+
+impl Effort {
+    fn steps_max(self) -> u64 {
+        match self {
+            Self::Brief => 500,
+            Self::Full => 4_000_000,
+        }
+    }
+}
 
 /// A core with more operations is truncated.
 const CORE_OPS_MAX: usize = 30;
@@ -37,6 +50,7 @@ pub(crate) struct Core {
 /// The state of the minimisation.
 struct Minimiser<'a, 'c, 't> {
     solver: Solver,
+    effort: Effort,
     changes: &'a mut ItemChanges<'t>,
     initial: ValueId,
     candidates: &'c [Candidate],
@@ -54,6 +68,7 @@ pub(crate) fn minimise(
     changes: &mut ItemChanges<'_>,
     initial: ValueId,
     candidates: &[Candidate],
+    effort: Effort,
 ) -> Core {
     let (reads, mut writes): (Vec<usize>, Vec<usize>) = (0..candidates.len()).partition(|index| {
         let candidate = candidates.get(*index);
@@ -61,6 +76,7 @@ pub(crate) fn minimise(
     });
     let mut minimiser = Minimiser {
         solver: Solver::new(solver.steps_max),
+        effort,
         changes,
         initial,
         candidates,
@@ -206,7 +222,7 @@ impl Minimiser<'_, '_, '_> {
 
     /// Whether the remaining operations are linearizable.
     fn order(&mut self) -> Order {
-        let steps_left = STEPS_MAX.saturating_sub(self.solver.steps);
+        let steps_left = self.effort.steps_max().saturating_sub(self.solver.steps);
         self.solver.steps_max = STEPS_PER_CHECK_MAX.min(steps_left);
         let ops = self.ops();
         let may_expire = self.changes.may_expire();

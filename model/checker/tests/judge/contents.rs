@@ -101,7 +101,7 @@ fn a_backup_of_which_nothing_was_decided_is_unknown() {
     script.backup(100_000, &[]);
     let verdict = script.judge("dynamodb");
     assert_eq!(Conclusion::of(&verdict).outcome(), Outcome::Unknown);
-    assert!(verdict.nonempty_artefacts.is_empty());
+    assert!(verdict.readings.values().all(|it| !it.must_hold_item));
 }
 
 #[test]
@@ -120,7 +120,8 @@ fn items_are_counted_by_what_the_writes_decide() {
     let verdict = script.judge("dynamodb");
     let it = verdict.decided;
     assert_eq!([it.one_value, it.present, it.absent, it.open], [2, 1, 1, 1]);
-    assert_eq!(verdict.nonempty_artefacts["on-demand-backup"], 1);
+    let nonempty = verdict.readings.values().filter(|it| it.must_hold_item);
+    assert_eq!(nonempty.count(), 1);
     assert_eq!(Conclusion::of(&verdict).outcome(), Outcome::Pass);
 }
 

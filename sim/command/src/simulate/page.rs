@@ -1,4 +1,4 @@
-//! The HTML report of a run: a timeline of nodes, faults and operations, followed by the violations.
+//! The HTML report of a run: its promises, a timeline of nodes, faults and operations, and the violations.
 
 mod timeline;
 
@@ -7,8 +7,10 @@ use lookback_command::counted;
 use lookback_sim::Report;
 use maud::{PreEscaped, html};
 
+use super::promises::Table;
+
 /// Renders a self-contained page. The report must include the text of the event log (`RunOptions::keep_log`).
-pub fn render(report: &Report, reproduce_command: &str) -> String {
+pub fn render(report: &Report, table: &Table, reproduce_command: &str) -> String {
     let (plan, stats) = (&report.plan, &report.stats);
     let title = format!("Seed {} of {}", plan.seed, plan.profile.name);
     let violations = &report.verdict.violations;
@@ -35,6 +37,11 @@ pub fn render(report: &Report, reproduce_command: &str) -> String {
             @if let Some(bug) = plan.bug { " with the planted bug " (bug.name()) }
         }
         h1 { (headline) }
+        table {
+            @for (promise, verdict) in &table.rows {
+                tr { td { (promise) } td { (verdict) } }
+            }
+        }
         p { (statistics) }
         figure { (timeline::render(report)) }
         p { "A dashed line marks the time of a backup, restore or export. Hover over a bar for its details." }

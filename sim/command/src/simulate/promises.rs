@@ -1,60 +1,149 @@
-//! Says which promises a campaign has seen kept or broken, in the words of `lookback check --profile promises`.
+//! The table of a campaign. For the reference model it has the promises, in the words of `lookback check --profile promises`.
+//! Runs of the specimen are too short for most of those, so their table has the guarantees of its contract that they did judge.
 
+use lookback_checker::Contract;
 use lookback_command::counted;
-use lookback_sim::campaign::PROMISES;
-use lookback_sim::{Campaign, Finding};
+use lookback_sim::campaign::{PROMISES, SeedResult};
+use lookback_sim::{Campaign, Finding, Guarantee, Profile, Specimen, System, recovery};
 use serde::Deserialize;
 
 const FILE: &str = include_str!("../../../../corpus/promises.json");
 
 #[derive(Default, Deserialize)]
 struct File {
-    promises: Vec<Promise>,
+    promises: Vec<Wording>,
 }
 
 #[derive(Deserialize)]
-struct Promise {
+struct Wording {
     id: String,
     text: String,
     clauses: Vec<String>,
 }
 
-/// The table of promises.
+/// The rows of the specimen: each guarantee in the words of DynamoDB's contract, and in those of `snapshot`.
+const SPECIMEN_ROWS: [(Guarantee, &str, &str); 5] = [
+    (
+        Guarantee::Backup,
+        "a backup holds the table as it was, to within a minute",
+        "a backup is a snapshot of its table",
+    ),
+    (
+        Guarantee::Survival,
+        "a backup survives the deletion of its table",
+        "a backup survives the deletion of its table",
+    ),
+    (
+        Guarantee::SystemBackup,
+        "a SYSTEM backup holds the table as it was deleted",
+        "a SYSTEM backup holds the table as it was deleted",
+    ),
+    (
+        Guarantee::PointInTime,
+        "a restore brings back a recent time",
+        "a restore is a snapshot of a recent time",
+    ),
+    (
+        Guarantee::Export,
+        "an export holds the table as it was, to within a minute",
+        "an export is a snapshot of its table",
+    ),
+];
+
 #[derive(Default)]
 pub struct Table {
-    /// Each promise with its verdict.
+    /// Each promise or guarantee with its verdict.
     pub rows: Vec<(String, String)>,
     pub kept_count: usize,
 }
 
 impl Table {
-    /// A finding may break more promises than it cites, so a campaign with one has rows only for those that it cites.
     pub fn of(campaign: &Campaign) -> Self {
+        if campaign.kind.profile.starts_with(recovery::PROFILE) {
+            Self::of_promises(campaign)
+        } else {
+            Self::of_specimen(campaign)
+        }
+    }
+
+    fn of_promises(campaign: &Campaign) -> Self {
         let mut table = Self::default();
         let file: File = serde_json::from_str(FILE).unwrap_or_default();
-        for promise in file.promises {
-            let cites = |it: &Finding| matches!(it, Finding::Violation { rule, .. } if promise.clauses.contains(rule));
-            let broken_seeds = campaign
-                .failing()
-                .filter(|it| it.1.findings.iter().any(cites));
-            let rule = PROMISES.iter().find(|it| it.name == promise.id);
-            let verdict = match (
-                broken_seeds.count(),
-                rule.map(|it| (it, it.checks(campaign))),
-            ) {
-                (count @ 1.., _) => format!("broken in {}", counted(count, "seed")),
-                _ if campaign.failing().next().is_some() => continue,
-                (_, Some((rule, Some(count)))) => {
-                    table.kept_count += 1;
-                    format!("kept ({})", counted(count, rule.check))
-                }
-                (_, Some((rule, None))) => format!("not judged: needs {}", rule.needs),
-                (_, None) => "not judged".to_owned(),
+        for wording in file.promises {
+            let Some(promise) = PROMISES.iter().find(|it| it.name == wording.id) else {
+                continue;
             };
-            table.rows.push((promise.text, verdict));
+            let broken_count = broken_count(campaign, promise.guarantee, &wording.clauses);
+            let verdict = table.verdict(broken_count, promise.checks(campaign), promise.check);
+            let verdict = verdict.unwrap_or_else(|| format!("not judged: needs {}", promise.needs));
+            table.rows.push((wording.text, verdict));
         }
         table
     }
+
+    fn of_specimen(campaign: &Campaign) -> Self {
+        let mut table = Self::default();
+        let decided_seeds = campaign.seeds.values().filter(|seed| {
+            seed.unknowns == 0 && (seed.findings.is_empty() || seed.broken_guarantees.is_some())
+        });
+        table.add_if_judged(
+            "the reads and writes of each item are linearizable",
+            broken_count(campaign, Guarantee::Items, &[]),
+            decided_seeds.map(|seed| seed.calls).sum(),
+            "call",
+        );
+        let profile = Profile::named(&campaign.kind.profile, 0);
+        let is_exact =
+            profile.is_some_and(|it| Specimen.contract(&it).name == Contract::snapshot().name);
+        for (guarantee, dynamodb_text, snapshot_text) in SPECIMEN_ROWS {
+            let promise = PROMISES.iter().find(|it| it.guarantee == guarantee);
+            if let Some(promise) = promise {
+                table.add_if_judged(
+                    if is_exact {
+                        snapshot_text
+                    } else {
+                        dynamodb_text
+                    },
+                    broken_count(campaign, guarantee, &[]),
+                    promise.check_count(campaign),
+                    promise.check,
+                );
+            }
+        }
+        table
+    }
+
+    fn add_if_judged(&mut self, text: &str, broken_count: usize, check_count: u64, check: &str) {
+        let check_count = Some(check_count).filter(|count| *count > 0);
+        if let Some(verdict) = self.verdict(broken_count, check_count, check) {
+            self.rows.push((text.to_owned(), verdict));
+        }
+    }
+
+    /// The verdict of a row, which is counted if it is `kept`. `None` if the row was not judged.
+    fn verdict(
+        &mut self,
+        broken_count: usize,
+        check_count: Option<u64>,
+        check: &str,
+    ) -> Option<String> {
+        if broken_count > 0 {
+            return Some(format!("broken in {}", counted(broken_count, "seed")));
+        }
+        let check_count = check_count?;
+        self.kept_count += 1;
+        Some(format!("kept ({})", counted(check_count, check)))
+    }
+}
+
+/// The number of seeds that break a guarantee. The results of earlier releases only cite a clause, which has to be among `clauses`.
+fn broken_count(campaign: &Campaign, guarantee: Guarantee, clauses: &[String]) -> usize {
+    let is_cited = |finding: &Finding| matches!(finding, Finding::Violation { rule, .. } if clauses.contains(rule));
+    let is_broken = |seed: &&SeedResult| match &seed.broken_guarantees {
+        Some(broken) => broken.contains(&guarantee),
+        None => seed.findings.iter().any(is_cited),
+    };
+    campaign.seeds.values().filter(is_broken).count()
 }
 
 #[cfg(test)]
@@ -92,17 +181,15 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_kept_beside_a_finding() {
-        let rows_with = |finding| {
-            let mut campaign = campaign("exports", &[]);
-            campaign.seeds.entry(2).or_default().findings.push(finding);
-            Vec::from_iter(Table::of(&campaign).rows.into_iter().map(|it| it.1))
+    fn a_failing_seed_of_an_earlier_release_breaks_what_it_cites_and_keeps_nothing() {
+        let mut campaign = campaign("exports", &[]);
+        let finding = Finding::Violation {
+            rule: "RATE-004".to_owned(),
+            grade: Grade::Documented,
         };
-        let (rule, grade) = ("RATE-004".to_owned(), Grade::Documented);
-        assert_eq!(
-            rows_with(Finding::Violation { rule, grade }),
-            ["broken in 1 seed"]
-        );
-        assert_eq!(rows_with(Finding::Panic), [""; 0]);
+        campaign.seeds.entry(1).or_default().findings.push(finding);
+        let table = Table::of(&campaign);
+        assert_eq!(table.rows[3].1, "broken in 1 seed");
+        assert_eq!((table.rows.len(), table.kept_count), (6, 0));
     }
 }

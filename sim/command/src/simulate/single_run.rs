@@ -11,6 +11,7 @@ use lookback_sim::{Finding, Level, Report, RunOptions};
 use super::args::SimulateArgs;
 use super::failing::FailingPlan;
 use super::interrupt::Interrupt;
+use super::promises::Table;
 use super::systems::AnyPlan;
 use super::{EXIT_FINDING, campaign, command, page};
 use lookback_command::{CommandError, counted, print, write};
@@ -50,13 +51,16 @@ pub fn run(args: &SimulateArgs, plan: AnyPlan) -> Result<u8, CommandError> {
         }
         _ => print(&text),
     }
+    let mut campaign = lookback_sim::Campaign::new(plan.campaign_config());
+    campaign.add(plan.seed(), &result);
     if let (Some(path), Ok(report)) = (&args.html, &result) {
-        write(path, &page::render(report, &reproduce_command))?;
+        write(
+            path,
+            &page::render(report, &Table::of(&campaign), &reproduce_command),
+        )?;
         eprintln!("drawn in {}", path.display());
     }
     if let Some(path) = &args.json {
-        let mut campaign = lookback_sim::Campaign::new(plan.campaign_config());
-        campaign.add(plan.seed(), &result);
         write(path, &campaign.to_json())?;
     }
     let Some(finding) = Finding::all(&result).into_iter().next() else {

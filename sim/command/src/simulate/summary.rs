@@ -142,9 +142,9 @@ pub fn text(campaign: &Campaign, elapsed: Option<Duration>, is_verbose: bool) ->
         _ if !campaign.never_reached().is_empty() => format!(
             "a campaign of {REACHES_ALL_FROM} seeds must reach every rare situation, so this campaign fails"
         ),
+        _ if !is_reference => "nothing was found; --system reference judges DynamoDB's six promises".to_owned(),
         (_, kept, all) if kept == all => format!("nothing was found, and all {all} promises are kept"),
-        _ if is_reference => "nothing was found; more --seeds judge more promises".to_owned(),
-        _ => "nothing was found; --system reference judges all promises".to_owned(),
+        _ => "nothing was found; more --seeds judge more promises".to_owned(),
     };
     let time = elapsed.map(|it| format!(" ({:.1} s)", it.as_secs_f64()));
     lines.line(

@@ -11,5 +11,6 @@
 #[path = "../../../../conformance/tests/product/guarded.rs"]
 mod guarded;
 mod reference;
+mod rows;
 mod saved_case;
 mod simulate;

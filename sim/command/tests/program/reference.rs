@@ -11,7 +11,7 @@ const FOLDER: &str = env!("CARGO_TARGET_TMPDIR");
 
 /// Runs `lookback simulate`, asserts its exit status (0: no findings, 1: findings, 2: usage error), and returns stdout
 /// followed by stderr.
-fn simulate(arguments: &str, status: i32) -> String {
+pub fn simulate(arguments: &str, status: i32) -> String {
     let mut command = Command::new(env!("CARGO_BIN_EXE_lookback-simulate"));
     command
         .current_dir(FOLDER)
@@ -23,7 +23,7 @@ fn simulate(arguments: &str, status: i32) -> String {
     text
 }
 
-fn read(name: &str) -> Vec<u8> {
+pub fn read(name: &str) -> Vec<u8> {
     std::fs::read(Path::new(FOLDER).join(name)).unwrap()
 }
 
@@ -39,7 +39,15 @@ fn seeds_have_no_findings_and_cover_forty_virtual_days() {
         let count = total("checks_by_promise", promise.name);
         let row = format!("  kept ({count} {}", promise.check);
         assert!(printed.contains(&row), "{row}: {printed}");
+        assert!(count >= 10, "{printed}");
     }
+    let reached = |situation: &str| results["reached"][situation].as_u64().unwrap();
+    assert!(reached("restore-just-before-expiry") >= 10);
+    assert!(reached("gone-just-after-expiry") >= 10);
+    assert!(reached("oldest-time-restored") >= 10);
+    // Both lawful expiries after a short recovery period have passed.
+    assert!(reached("system-backup-follows-a-short-period") > 0);
+    assert!(reached("system-backup-outlasts-a-short-period") > 0);
     assert!(printed.contains("all 6 promises are kept"), "{printed}");
     assert!(printed.lines().count() <= 15, "{printed}");
     let fired = format!(" {} delayed", total("faults_by_kind", "delayed"));
@@ -68,7 +76,7 @@ fn saved_plan_and_history_reproduce_a_shrunk_bug() {
     let printed = simulate("--bug system-backup-expires-early --save found", 1);
     assert!(printed.contains(r#"    {"DeleteTable":"#), "{printed}");
     assert!(
-        printed.contains("35 days   broken in 1 seed\n"),
+        printed.contains("35 days        broken in 1 seed\n"),
         "{printed}"
     );
     let name = printed
@@ -78,7 +86,10 @@ fn saved_plan_and_history_reproduce_a_shrunk_bug() {
     let history = history::read(&read(&format!("{name}.jsonl"))).unwrap();
     let contract = Contract::builtin(history.header.contract.as_ref().unwrap()).unwrap();
     let verdict = judge(&history, &contract, &Options::default());
-    assert_eq!(verdict.violations[0].clauses, ["SYSTEM-BACKUP-004"]);
+    // The clause depends on the table's recovery period, and the file is named after it.
+    let clause = &verdict.violations[0].clauses[0];
+    assert!(["SYSTEM-BACKUP-004", "SYSTEM-BACKUP-005"].contains(&clause.as_str()));
+    assert!(name.ends_with(&clause.to_lowercase()), "{name}");
     simulate(
         &format!("--plan {name}.plan.json --html found/page.html"),
         1,

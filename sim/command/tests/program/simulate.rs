@@ -76,7 +76,7 @@ fn four_merged_shards_equal_an_unsharded_run() {
     );
     // These runs last less than the minute by which a backup may be off, so an empty backup would pass.
     let summary = text(&unsharded.stdout);
-    assert!(summary.contains("a minute   not judged"), "{summary}");
+    assert!(!summary.contains("to within a minute"), "{summary}");
     assert!(summary.lines().count() < 15, "{summary}");
     let shard_files: Vec<String> = (0..4)
         .map(|k| folder.file(&format!("part-{k}.json")))

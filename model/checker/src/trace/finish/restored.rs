@@ -298,6 +298,7 @@ impl Resolver {
             call: Some(origin.call.id),
             is_complete: false,
             read_us,
+            is_restored_after_deletion: origin.is_source_deleted,
         });
         if !unknown_items.is_empty() {
             builder.skip_unchecked(&format!(

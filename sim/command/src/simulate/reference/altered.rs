@@ -1,8 +1,11 @@
 //! The planted bugs that need no memory: each alters a request on its way to the model, or the response.
 
+use std::sync::Arc;
+
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::export::{ExportRecord, ExportRecords};
 use lookback_protocol::time::{DAY_US, MILLISECOND_US, MINUTE_US, SECOND_US};
+use lookback_protocol::value::AttributeValue;
 use lookback_protocol::wire::backup::{DeleteBackupOutput, DescribeBackupInput};
 use lookback_protocol::wire::continuous_backups::UpdateContinuousBackupsOutput;
 use lookback_protocol::wire::ttl::UpdateTimeToLiveOutput;
@@ -53,12 +56,19 @@ pub(super) fn apply_altered(
                 _ => Err(error),
             });
         }
-        (Bug::RestoreInexact, Request::RestoreTableToPointInTime(input)) => {
+        (
+            Bug::RestoreInexact | Bug::RestoreMinuteEarly,
+            Request::RestoreTableToPointInTime(input),
+        ) => {
+            let error_us = match bug {
+                Bug::RestoreInexact => TIME_ERROR_US,
+                _ => MINUTE_US,
+            };
             let requested = input.restore_date_time;
             input
                 .restore_date_time
                 .iter_mut()
-                .for_each(|it| it.0 -= TIME_ERROR_US);
+                .for_each(|it| it.0 -= error_us);
             let mut response = apply(service, request)?;
             if let (Response::RestoreTableToPointInTime(output), Some(requested)) =
                 (&mut response, requested)
@@ -152,17 +162,50 @@ pub(super) fn apply_altered(
     Ok(response)
 }
 
-/// The records of an export under [`Bug::RecordTimeEarly`].
-pub(super) fn with_early_times(export: &DueExport) -> Vec<ExportRecord> {
+/// The records that an export has under a bug. `None` if the bug does not change them.
+pub(super) fn altered_records(bug: Bug, export: &DueExport) -> Option<Vec<ExportRecord>> {
+    if !matches!(
+        bug,
+        Bug::RecordTimeEarly | Bug::ExportLosesItem | Bug::ExportChangesNumbers
+    ) {
+        return None;
+    }
     let period = export.description.incremental_export_specification.as_ref();
     let from = period.and_then(|it| it.export_from_time);
-    let mut records = Vec::from_iter(export.within(0..export.count()));
+    let skipped_count = usize::from(bug == Bug::ExportLosesItem && period.is_none());
+    let mut records = Vec::from_iter(export.within(0..export.count()).skip(skipped_count));
     for record in &mut records {
-        if let (ExportRecord::Change(change), Some(from)) = (record, from)
-            && change.old_image.is_some()
-        {
-            change.write_timestamp_us = from.0;
+        match (bug, record, from) {
+            (Bug::RecordTimeEarly, ExportRecord::Change(change), Some(from))
+                if change.old_image.is_some() =>
+            {
+                change.write_timestamp_us = from.0;
+            }
+            (Bug::ExportChangesNumbers, ExportRecord::Item(item), _) => {
+                let attributes = item.iter().map(|(name, value)| match value {
+                    AttributeValue::N(_) => (name.clone(), value.clone()),
+                    _ => (name.clone(), with_numbers_as_strings(value)),
+                });
+                *item = Arc::new(attributes.collect());
+            }
+            _ => {}
         }
     }
-    records
+    Some(records)
+}
+
+fn with_numbers_as_strings(value: &AttributeValue) -> AttributeValue {
+    match value {
+        AttributeValue::N(number) => AttributeValue::S(number.to_string()),
+        AttributeValue::L(values) => {
+            AttributeValue::L(values.iter().map(with_numbers_as_strings).collect())
+        }
+        AttributeValue::M(members) => {
+            let members = members
+                .iter()
+                .map(|(name, value)| (name.clone(), with_numbers_as_strings(value)));
+            AttributeValue::M(members.collect())
+        }
+        _ => value.clone(),
+    }
 }

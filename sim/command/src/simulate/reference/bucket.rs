@@ -13,7 +13,7 @@ use lookback_sim::{RunContext, time};
 use oorandom::Rand32;
 
 use super::ReferenceBug;
-use super::altered::with_early_times;
+use super::altered::altered_records;
 
 pub struct Bucket {
     objects: BTreeMap<String, Rc<[u8]>>,
@@ -72,7 +72,7 @@ impl Bucket {
         self.partial_exports.extend(begun);
         let mut pending = std::mem::take(&mut self.partial_exports);
         while let Some(partial) = pending.pop() {
-            let export = match service.gather_export(partial, self.items_per_step) {
+            let mut export = match service.gather_export(partial, self.items_per_step) {
                 ExportProgress::Whole(export) => *export,
                 // Now and then a request comes between two steps.
                 ExportProgress::Part(partial) if self.rng.rand_range(0..20) == 0 => {
@@ -85,12 +85,14 @@ impl Bucket {
                 }
                 ExportProgress::Gone => continue,
             };
+            let altered = self.bug.and_then(|bug| altered_records(bug, &export));
+            if let Some(records) = &altered {
+                export.description.item_count = records.len().try_into().ok();
+            }
             let plan = ExportPlan::new(&export.description, &export.key).map_err(io::Error::other);
-            let written = plan.and_then(|plan| match self.bug {
-                Some(ReferenceBug::RecordTimeEarly) => {
-                    write_export(&plan, &*with_early_times(&export), self)
-                }
-                _ => write_export(&plan, &export, self),
+            let written = plan.and_then(|plan| match altered {
+                Some(records) => write_export(&plan, &*records, self),
+                None => write_export(&plan, &export, self),
             });
             let arn = export.description.export_arn.unwrap_or_default();
             service.export_written(&arn, written.map_err(to_failure));

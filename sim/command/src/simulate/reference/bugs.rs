@@ -38,11 +38,11 @@ bugs! {
     BackupTooOld "backup-before-the-band" "CONSISTENCY-001";
     /// A backup holds the items of 62 seconds after its request.
     BackupTooNew "backup-after-the-band" "CONSISTENCY-001";
-    /// A SYSTEM backup disappears ten seconds before its 35 days are over.
+    /// A SYSTEM backup disappears ten seconds before its expiry.
     ExpiresEarly "system-backup-expires-early" "SYSTEM-BACKUP-004";
-    /// A SYSTEM backup is still described ten seconds after its 35 days.
+    /// A SYSTEM backup is still described ten seconds after its expiry.
     ExpiresLate "system-backup-expires-late" "SYSTEM-BACKUP-006";
-    /// A SYSTEM backup is listed with an expiry time after 34 days.
+    /// A SYSTEM backup is listed with an expiry time that is a day early.
     WrongExpiryTime "system-backup-reports-34-days" "SYSTEM-BACKUP-004";
     /// ListBackups allows four calls per second instead of five.
     LimitTooLow "rate-limit-off-by-one" "RATE-004";
@@ -100,4 +100,14 @@ bugs! {
     RecordTimeEarly "record-time-before-the-last-write" "EXPORT-INCR-017";
     /// A restore counts against the quota for an hour, even if it has finished.
     FinishedRestoreCounts "finished-restore-counts" "RESTORE-028";
+    /// A full export lacks its first item, and its manifests count only the others.
+    ExportLosesItem "export-loses-an-item" "CONSISTENCY-001";
+    /// A full export holds the numbers inside maps and lists as strings.
+    ExportChangesNumbers "export-turns-numbers-into-strings" "CONSISTENCY-001";
+    /// A restore holds the items of a minute before the requested time.
+    RestoreMinuteEarly "restore-a-minute-early" "PITR-RESTORE-011";
+    /// A SYSTEM backup that reports 35 days disappears after its table's shorter recovery period.
+    ExpiresUnannounced "system-backup-gone-after-the-period" "SYSTEM-BACKUP-005";
+    /// With a shorter recovery period, a SYSTEM backup is listed with half of its lifetime.
+    HalfPeriodReported "system-backup-reports-half-the-period" "SYSTEM-BACKUP-005";
 }

@@ -20,6 +20,10 @@ const EXPIRY_ERROR_US: i64 = 10 * SECOND_US;
 pub struct FaultyProxy {
     bug: Bug,
     backups_by_arn: BTreeMap<String, Backup>,
+    /// The recovery period that was last set, by the table's name. A deletion moves it to `deleted_periods_us`.
+    periods_us: BTreeMap<String, i64>,
+    /// The recovery periods of deleted tables, by their id.
+    deleted_periods_us: BTreeMap<String, i64>,
     /// By table: the time of each write, and the items just before it.
     snapshots: BTreeMap<String, Vec<(i64, Vec<Value>)>>,
     /// By restored table: the wrong items that replace its contents before its first scan.
@@ -40,6 +44,8 @@ struct Backup {
     created_us: i64,
     /// Set for SYSTEM backups, and `None` for on-demand ones.
     expires_us: Option<i64>,
+    /// The recovery period of a SYSTEM backup's table.
+    period_us: Option<i64>,
     table_deleted: bool,
     is_of_backfilling_table: bool,
     restore_count: u32,
@@ -52,6 +58,8 @@ impl FaultyProxy {
         Self {
             bug,
             backups_by_arn: BTreeMap::new(),
+            periods_us: BTreeMap::new(),
+            deleted_periods_us: BTreeMap::new(),
             snapshots: BTreeMap::new(),
             replacements: BTreeMap::new(),
             rate_limited_calls_us: Vec::new(),
@@ -143,6 +151,9 @@ impl FaultyProxy {
             .get(arn)
             .is_some_and(|backup| match (self.bug, backup.expires_us) {
                 (Bug::ExpiresEarly, Some(expires_us)) => now_us() > expires_us - EXPIRY_ERROR_US,
+                (Bug::ExpiresUnannounced, Some(_)) => backup
+                    .period_us
+                    .is_some_and(|it| now_us() > backup.created_us + it),
                 (Bug::BackupsDeletedWithTable, None) => backup.table_deleted,
                 _ => false,
             })
@@ -243,7 +254,20 @@ impl FaultyProxy {
                     backup.description = Some(DescribeBackupOutput::clone(output));
                 }
             }
-            (Request::DeleteTable(input), _) => {
+            (Request::UpdateContinuousBackups(input), _) => {
+                let recovery = &input.point_in_time_recovery_specification;
+                if let Some(days) = recovery.recovery_period_in_days {
+                    self.periods_us
+                        .insert(input.table_name.clone(), i64::from(days) * DAY_US);
+                }
+            }
+            (Request::DeleteTable(input), Response::DeleteTable(output)) => {
+                let table_id = output
+                    .table_description
+                    .as_ref()
+                    .and_then(|it| it.table_id.clone());
+                let period_us = self.periods_us.remove(&input.table_name);
+                self.deleted_periods_us.extend(table_id.zip(period_us));
                 for backup in self.backups_by_arn.values_mut() {
                     backup.table_deleted |= backup.table == input.table_name;
                 }
@@ -268,14 +292,21 @@ impl FaultyProxy {
             summary.backup_creation_date_time,
             &mut summary.backup_expiry_date_time,
         ) {
+            let table_id = summary.table_id.as_deref().unwrap_or_default();
+            let period_us = self.deleted_periods_us.get(table_id).copied();
             self.backups_by_arn.entry(arn.clone()).or_insert(Backup {
                 table: summary.table_name.clone().unwrap_or_default(),
                 created_us: created.0,
                 expires_us: Some(expires.0),
+                period_us,
                 ..Backup::default()
             });
-            if self.bug == Bug::WrongExpiryTime {
-                expires.0 -= DAY_US;
+            match self.bug {
+                Bug::WrongExpiryTime => expires.0 -= DAY_US,
+                Bug::HalfPeriodReported if period_us.is_some_and(|it| it < 35 * DAY_US) => {
+                    expires.0 = i64::midpoint(created.0, expires.0);
+                }
+                _ => {}
             }
         }
         !self.hides(&arn)
