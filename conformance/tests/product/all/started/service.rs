@@ -187,7 +187,6 @@ async fn answer(front: Arc<Front>, mut head: Parts, mut body: Bytes) -> Response
     if let Ok(mut output) = serde_json::from_slice(&body)
         && (front.hold_back_job(&mut output)
             || front.fail_interrupted_exports(&operation, &mut output)
-            || front.keep_restore_creating(&mut output)
             || front.lose_clock(&mut output)
             || front.hold_back_backup(request, input, &mut output))
     {
@@ -288,18 +287,6 @@ impl Front {
             }
         }
         has_changed
-    }
-
-    /// With `stuck-restores`, a restored table with a sort key stays CREATING. Returns whether this is one.
-    fn keep_restore_creating(&self, output: &mut Value) -> bool {
-        let table = output.get_mut("Table").filter(|it| {
-            self.traits.contains("stuck-restores")
-                && it["TableName"].to_string().contains("-restored")
-                && it["KeySchema"][1].is_object()
-        });
-        table
-            .map(|it| it["TableStatus"] = json!("CREATING"))
-            .is_some()
     }
 
     /// New tables get the real time with `no-clock`, and with `loses-clock` once a day has passed. Returns whether this one did.
@@ -484,7 +471,7 @@ impl Front {
     async fn reap(self: Arc<Self>, head: Parts, table: Value, attribute: Value) {
         let call = async |operation: &str, input: Value| self.call(&head, operation, input).await;
         if self.traits.contains("asleep") {
-            tokio::time::sleep(Duration::from_secs(55)).await;
+            return;
         }
         loop {
             tokio::time::sleep(WORK).await;

@@ -92,11 +92,11 @@ impl<'a> Env<'a> {
         if self.options.has_to_stop() {
             return Err(Stop::Indeterminate("interrupted".to_owned()));
         }
-        self.check_wait(tokio::time::Instant::now())
+        self.check_wait(Instant::now())
     }
 
     /// Ends the case if the time limit of the run allows no more of a wait that began at this time.
-    pub fn check_wait(&self, began_at: tokio::time::Instant) -> Result<(), Stop> {
+    pub fn check_wait(&self, began_at: Instant) -> Result<(), Stop> {
         if self.shared().time_limit.ends_wait(began_at) {
             return Err(Stop::Indeterminate(GIVEN_UP.to_owned()));
         }

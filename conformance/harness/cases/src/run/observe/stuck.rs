@@ -5,11 +5,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures::future::BoxFuture;
 use lookback_client::ledger::created_table_pointer;
 use lookback_protocol::wire::Operation;
+use tokio::time::Instant;
 
 use super::faults::job_arn;
 use super::overtime::work_in_progress;

@@ -138,7 +138,7 @@ async fn false_failures_and_leftovers(
         .collect()
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn latency_fails_no_case() {
     let mut problems = Vec::new();
     for latency_ms in [30, 70, 300, 700, 2_500] {
@@ -167,7 +167,7 @@ async fn latency_fails_no_case() {
     assert!(problems.is_empty(), "{problems:#?}");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn occasional_500s_fail_no_case_and_leave_nothing_behind() {
     let mut problems = Vec::new();
     for case in selected_cases(&["backup-", "rate/", "import/", "lifecycle/"]) {
@@ -187,7 +187,7 @@ async fn occasional_500s_fail_no_case_and_leave_nothing_behind() {
     assert!(problems.is_empty(), "{problems:#?}");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn throttling_on_a_manual_clock_fails_no_case() {
     let settings = Settings {
         throttling: Throttling::Documented,
@@ -205,7 +205,7 @@ async fn throttling_on_a_manual_clock_fails_no_case() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_write_that_is_always_applied_but_returns_500_fails() {
     let applied_requests = Mutex::new(std::collections::BTreeSet::new());
     let network = faulty_network(move |request| {
@@ -226,7 +226,7 @@ async fn a_write_that_is_always_applied_but_returns_500_fails() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_http_500_during_a_backup_does_not_hide_lost_items() {
     let backup_calls = AtomicU32::new(0);
     let network = faulty_network(move |request| match request.operation.as_str() {
@@ -243,7 +243,7 @@ async fn an_http_500_during_a_backup_does_not_hide_lost_items() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_wrong_answer_during_a_transient_status_still_fails() {
     for (operation, id) in [
         ("PutItem", "table/items-of-a-creating-table-are-not-found"),
@@ -259,7 +259,7 @@ async fn a_wrong_answer_during_a_transient_status_still_fails() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_step_that_waits_can_be_named_until_its_case_ends() {
     let (options, named) = (options(), Arc::new(std::sync::OnceLock::new()));
     let (shared, seen) = (options.shared.clone(), named.clone());
@@ -279,7 +279,7 @@ async fn a_step_that_waits_can_be_named_until_its_case_ends() {
     assert_eq!(options.shared.longest_step(), None);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_case_that_breaks_the_target_runs_last_and_is_reported_as_the_cause() {
     let restores = AtomicU32::new(0);
     let target: Arc<dyn Target> = Arc::new(faulty_network(move |request| {
@@ -309,7 +309,7 @@ async fn a_case_that_breaks_the_target_runs_last_and_is_reported_as_the_cause() 
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_poll_cut_short_by_the_run_limit_fails_only_if_waiting_longer_cannot_help() {
     let table = |status| Ok((200, json!({ "Table": { "TableStatus": status } })));
     for (operation, within_s, answer, verdict) in [
@@ -344,7 +344,7 @@ async fn a_poll_cut_short_by_the_run_limit_fails_only_if_waiting_longer_cannot_h
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn pagination_stops_at_a_repeated_cursor() {
     let steps = r#"[{"pages": "ListBackups", "collect": "/S", "cursor": "/C", "as_input": "E"}]"#;
     let scripted =
