@@ -266,7 +266,7 @@ fn no_process_outlives_a_killed_lookback() {
     let file = folder.path().join("process");
     // The service never answers, so Lookback is still waiting when it is killed.
     let command = format!(
-        "echo $$ {{port}} > '{0}.new'; mv '{0}.new' '{0}'; exec sleep 600",
+        "echo $$ {{port}} > '{0}.new'; mv '{0}.new' '{0}'; exec sleep 3600",
         file.display()
     );
     let running = crate::guarded::Guarded::spawn(crate::program::program().args([
@@ -274,15 +274,13 @@ fn no_process_outlives_a_killed_lookback() {
         "--start-cmd",
         &command,
     ]));
-    let until = |holds: &dyn Fn() -> bool| {
-        let pause = || std::thread::sleep(std::time::Duration::from_millis(20));
-        assert!((0..6000).any(|_| holds() || (pause(), false).1));
-    };
-    until(&|| file.exists());
+    crate::hang::wait_until(|| file.exists());
     let text = std::fs::read_to_string(&file).unwrap();
     let status = format!("/proc/{}/status", text.split(' ').next().unwrap());
     drop(running);
-    until(&|| std::fs::read_to_string(&status).map_or(true, |it| it.contains("zombie")));
+    crate::hang::wait_until(|| {
+        std::fs::read_to_string(&status).map_or(true, |it| it.contains("zombie"))
+    });
 }
 
 #[test]
@@ -420,7 +418,7 @@ fn a_service_that_outlives_its_command_is_not_taken_for_restarted() {
     let folder = tempfile::tempdir().unwrap();
     let script = folder.path().join("start.sh");
     let (port, dir) = (folder.path().join("port"), folder.path().display());
-    let text = format!("echo $1 > {dir}/new && mv {dir}/new {dir}/port; exec sleep 600");
+    let text = format!("echo $1 > {dir}/new && mv {dir}/new {dir}/port; exec sleep 3600");
     std::fs::write(&script, text).unwrap();
     let command = format!("sh {} {{port}}", script.display());
     let check = std::thread::spawn(move || {
