@@ -40,7 +40,3 @@ pub(crate) enum Comparison {
 
 /// The differences of one comparison, or why it was not made.
 type Differences = Result<Vec<Finding>, NotCompared>;
-
-fn table_name(name_or_arn: &str) -> &str {
-    name_or_arn.rsplit('/').next().unwrap_or(name_or_arn)
-}

@@ -23,6 +23,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use lookback_client::Caller;
+use lookback_client::body::table_name;
 use lookback_traffic::dataset::Dataset;
 use serde_json::Value;
 
@@ -174,7 +175,7 @@ impl Transcript {
             caller => caller,
         };
         let mut tables = self.tables();
-        let found = tables.rfind(|(_, it)| it.caller == caller && it.name == plain_name(name));
+        let found = tables.rfind(|(_, it)| it.caller == caller && it.name == table_name(name));
         Some(found?.0)
     }
 
@@ -259,9 +260,4 @@ impl Table {
     pub fn key_names(&self) -> Vec<String> {
         self.definition.as_ref().map(key_names).unwrap_or_default()
     }
-}
-
-/// The name of a table, also from its ARN.
-fn plain_name(table: &str) -> &str {
-    table.split_once(":table/").map_or(table, |(_, it)| it)
 }

@@ -17,8 +17,10 @@ use std::fmt;
 
 use serde_json::Value;
 
+use crate::body::table_name;
 use crate::{Answer, Caller, Request};
 
+pub use crate::body::created_table_pointer;
 pub use guard::GuardedTarget;
 pub use removal::{Cleanup, Outcome};
 
@@ -89,25 +91,6 @@ pub struct Ledger {
 pub fn has_prefix(name: &str, prefix: &str) -> bool {
     let rest = name.strip_prefix(prefix).filter(|_| !prefix.is_empty());
     rest.is_some_and(|rest| !rest.starts_with(|letter: char| letter.is_ascii_alphanumeric()))
-}
-
-/// The JSON pointer to the name of the table that an operation creates.
-pub fn created_table_pointer(operation: &str) -> Option<&'static str> {
-    match operation {
-        "CreateTable" => Some("/TableName"),
-        "RestoreTableFromBackup" | "RestoreTableToPointInTime" => Some("/TargetTableName"),
-        "ImportTable" => Some("/TableCreationParameters/TableName"),
-        "StartRestoreJob" => Some("/Metadata/targetTableName"),
-        _ => None,
-    }
-}
-
-/// The table's name in a name, or in the ARN of a table or of its backup.
-fn table_name(name_or_arn: &str) -> &str {
-    let in_arn = name_or_arn.split_once(":table/");
-    in_arn
-        .and_then(|(_, rest)| rest.split('/').next())
-        .unwrap_or(name_or_arn)
 }
 
 impl Ledger {

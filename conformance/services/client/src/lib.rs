@@ -15,6 +15,8 @@ mod answer;
 #[doc(hidden)]
 pub mod aws_backup;
 #[doc(hidden)]
+pub mod body;
+#[doc(hidden)]
 pub mod capability;
 pub mod clock;
 mod compat;

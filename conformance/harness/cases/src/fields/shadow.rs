@@ -7,13 +7,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use lookback_client::access::Access;
+use lookback_client::body::table_name;
 use serde_json::{Value, json};
 
 use super::classes::{Section, sections_of};
 use super::compare::{Call, Part, Walk, arn_of, is_pending, status_of};
 use super::values::Memory;
 use super::writes::Writes;
-use super::{Comparison, Differences, table_name};
+use super::{Comparison, Differences};
 use crate::finding::{Finding, Got};
 use crate::json::{Json, body_of};
 use crate::run::Answer;

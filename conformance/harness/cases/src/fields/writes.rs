@@ -3,14 +3,16 @@
 //! Only plain puts and deletes are understood. Any other write widens the bounds.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::OnceLock;
 
 use lookback_client::access::Access;
+use lookback_client::body::{ItemWrite, WriteKind, item_writes, table_name};
 use serde_json::{Value, json};
 
 use super::classes::sections_of;
 use super::compare::finding;
 use super::values::clock_before;
-use super::{Assertion, Differences, table_name};
+use super::{Assertion, Differences};
 use crate::finding::Got;
 use crate::json::{Json, body_of};
 use crate::pattern::item::{are_equal, canonical_key};
@@ -30,8 +32,9 @@ struct Write {
     is_accepted: bool,
     /// Whether other writes may have overtaken it.
     is_racing: bool,
-    /// Parsed when the first record is checked.
-    request: Result<Vec<Action>, Request>,
+    request: Request,
+    /// Parsed when a record or a count is first checked.
+    actions: OnceLock<Vec<Action>>,
     is_statement: bool,
 }
 
@@ -57,40 +60,28 @@ pub(super) struct Writes {
     list: Vec<Write>,
 }
 
-fn actions(request: &Request) -> Vec<Action> {
-    let mut input = body_of(request);
-    let action = |table: &str, fields: &mut Value, is_plain: bool| {
-        let has_item = fields.get("Item").is_some();
-        Some(Action {
-            table: table_name(table).to_owned(),
-            may_delete: !has_item
-                && ["UpdateExpression", "AttributeUpdates"]
-                    .iter()
-                    .all(|it| fields.get(it).is_none()),
-            item_or_key: fields
-                .get_mut(if has_item { "Item" } else { "Key" })?
-                .take(),
-            leaves_item: is_plain.then_some(has_item),
+impl Write {
+    fn actions(&self) -> &[Action] {
+        self.actions.get_or_init(|| {
+            let input = body_of(&self.request);
+            let writes = item_writes(&self.request.operation, &input);
+            writes.iter().map(Action::of).collect()
         })
-    };
-    let named = |fields: &mut Value, is_plain| {
-        let table = fields.text("TableName")?.to_owned();
-        action(&table, fields, is_plain)
-    };
-    fn inner(list: &mut Value) -> impl Iterator<Item = &mut Value> {
-        let elements = list.as_array_mut().into_iter().flatten();
-        elements.filter_map(|it| it.as_object_mut()?.values_mut().next())
     }
-    if let Some(Value::Object(tables)) = input.get_mut("RequestItems") {
-        let of_tables = tables.iter_mut();
-        return Vec::from_iter(
-            of_tables
-                .flat_map(|(table, list)| inner(list).filter_map(|it| action(table, it, true))),
-        );
-    }
-    match input.get_mut("TransactItems") {
-        Some(list) => Vec::from_iter(inner(list).filter_map(|it| named(it, false))),
-        None => Vec::from_iter(named(&mut input, request.operation != "UpdateItem")),
+}
+
+impl Action {
+    fn of(write: &ItemWrite<'_>) -> Self {
+        let has_field = |name: &str| write.fields.get(name).is_some();
+        let is_plain = !write.is_in_transaction && write.kind != WriteKind::Update;
+        let leaves_item = has_field("Item");
+        let sets_attributes = has_field("UpdateExpression") || has_field("AttributeUpdates");
+        Self {
+            table: table_name(write.table).to_owned(),
+            item_or_key: write.item_or_key.clone(),
+            leaves_item: is_plain.then_some(leaves_item),
+            may_delete: !leaves_item && !sets_attributes,
+        }
     }
 }
 
@@ -116,17 +107,10 @@ impl Writes {
             reading: self.readings_s.len().saturating_sub(1),
             is_accepted,
             is_racing: self.racing_steps.contains(&step),
-            request: Err(request.clone()),
+            request: request.clone(),
+            actions: OnceLock::new(),
             is_statement: Access::of(&request.operation) == Access::Statement,
         });
-    }
-
-    fn parse(&mut self) {
-        for write in &mut self.list {
-            if let Err(request) = &write.request {
-                write.request = Ok(actions(request));
-            }
-        }
     }
 
     fn reading_s(&self, index: usize) -> f64 {
@@ -147,7 +131,6 @@ impl Writes {
         if count == 0 && created_s > from_s {
             return Ok(Vec::new());
         }
-        self.parse();
         let names = source
             .list("KeySchema")
             .iter()
@@ -167,9 +150,8 @@ impl Writes {
             statement_count += u64::from(write.is_statement);
             let is_early = write.is_accepted && !write.is_racing && done_s < from_s;
             let own = write
-                .request
+                .actions()
                 .iter()
-                .flatten()
                 .filter(|it| source.is("TableName", &it.table));
             for action in own.filter(|_| done_s + BAND_S >= created_s) {
                 let key = keys
@@ -225,7 +207,6 @@ impl Writes {
         let table = table_name(export.text("TableArn").ok_or(UnknownToModel)?);
         let end_s = export.at("/IncrementalExportSpecification/ExportToTime");
         let end_s = end_s.as_f64().ok_or(UnknownToModel)?;
-        self.parse();
         let reading_s = |index| self.reading_s(index);
         let (mut by_key, mut statements, slack_s) =
             (BTreeMap::<_, Vec<_>>::new(), Vec::new(), BAND_S + latency_s);
@@ -235,12 +216,7 @@ impl Writes {
             .take_while(|it| reading_s(it.reading) <= end_s + slack_s)
         {
             statements.extend(write.is_statement.then_some(write));
-            for action in write
-                .request
-                .iter()
-                .flatten()
-                .filter(|it| it.table == table)
-            {
+            for action in write.actions().iter().filter(|it| it.table == table) {
                 by_key
                     .entry(canonical_key(&names, &action.item_or_key))
                     .or_default()

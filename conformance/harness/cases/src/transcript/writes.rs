@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
 use lookback_client::Request;
+use lookback_client::body::{ItemWrite, WriteKind, item_writes, table_name};
 use lookback_traffic::story::without_statements;
 use serde_json::Value;
 
-use super::{Items, State, Table, Transcript, key_of, plain_name};
+use super::{Items, State, Table, Transcript, key_of};
 use crate::finding::RecoveryPath;
-use crate::json::{Json, elements};
 use crate::pattern::item::{Canonical, canonical_item, canonical_key};
 
 pub fn writes_items(operation: &str) -> bool {
@@ -101,16 +101,16 @@ impl ByKey {
         }
         let input = serde_json::from_slice(&write.request.body).unwrap_or_default();
         let input = without_statements(&input).unwrap_or(input);
-        let actions = actions(&write.request.operation, &input);
+        let parts = item_writes(&write.request.operation, &input);
         let unless_misanswered = |effect| match write.is_misanswered {
             true => Effect::Misanswered,
             false => effect,
         };
-        if actions.is_empty() {
+        if parts.is_empty() {
             self.add(None, number, unless_misanswered(Effect::Unknown));
         }
-        for it in actions.iter().filter(|it| plain_name(it.table) == table) {
-            if let Some((key, effect)) = key_of(names, it.item).zip(it.effect()) {
+        for part in parts.iter().filter(|it| table_name(it.table) == table) {
+            if let Some((key, effect)) = key_of(names, part.item_or_key).zip(effect_of(part)) {
                 self.add(Some(key), number, unless_misanswered(effect));
             }
         }
@@ -223,45 +223,12 @@ impl Transcript {
     }
 }
 
-/// The part of a write that concerns one item.
-pub struct Action<'v> {
-    /// Such as `PutItem`, `DeleteRequest` or `ConditionCheck`.
-    kind: &'v str,
-    pub table: &'v str,
-    /// The item, or its key.
-    pub item: &'v Value,
-}
-
-impl Action<'_> {
-    fn effect(&self) -> Option<Effect> {
-        match self.kind {
-            kind if kind.starts_with("Put") => Some(Effect::Item(self.item.clone())),
-            kind if kind.starts_with("Update") => Some(Effect::SomeItem),
-            kind => kind.starts_with("Delete").then_some(Effect::Absent),
-        }
+/// What a write that succeeds leaves under its key. `None` if it only checks a condition.
+fn effect_of(write: &ItemWrite<'_>) -> Option<Effect> {
+    match write.kind {
+        WriteKind::Put => Some(Effect::Item(write.item_or_key.clone())),
+        WriteKind::Update => Some(Effect::SomeItem),
+        WriteKind::Delete => Some(Effect::Absent),
+        WriteKind::Check => None,
     }
-}
-
-/// The actions of a write. A statement of PartiQL has none.
-pub fn actions<'v>(operation: &'v str, input: &'v Value) -> Vec<Action<'v>> {
-    let unwrapped = |list: &'v Value| {
-        let wrappers = elements(list).iter();
-        let actions = wrappers.filter_map(|it| it.as_object()?.iter().next());
-        actions.map(|(kind, fields)| (kind.as_str(), fields))
-    };
-    let action = |table: Option<&'v str>, (kind, fields): (&'v str, &'v Value)| {
-        let item = fields.get("Item").or(fields.get("Key"))?;
-        let table = table.or_else(|| fields.text("TableName"))?;
-        Some(Action { kind, table, item })
-    };
-    let batches = input.get("RequestItems").and_then(Value::as_object);
-    let batched = batches
-        .into_iter()
-        .flatten()
-        .flat_map(|(table, list)| unwrapped(list).filter_map(move |it| action(Some(table), it)));
-    let named = input.get("TransactItems").into_iter().flat_map(unwrapped);
-    let named = named.chain([(operation, input)]);
-    batched
-        .chain(named.filter_map(|it| action(None, it)))
-        .collect()
 }

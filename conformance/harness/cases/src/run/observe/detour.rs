@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 
+use lookback_client::body::item_writes;
 use serde_json::Value;
 
 use super::poll::{Poll, is_item_operation};
@@ -24,7 +25,7 @@ use crate::run::observe::reads::{delete_item, get_item, put_item};
 use crate::target::{RawAnswer, Request};
 use crate::transcript::evidence::Evidence;
 use crate::transcript::key_of;
-use crate::transcript::writes::{actions, writes_items};
+use crate::transcript::writes::writes_items;
 
 /// The errors of a write that has no effect because of what it says, and not because of its table's status.
 const ERRORS_OF_THE_WRITE: [&str; 4] = [
@@ -155,9 +156,9 @@ async fn write_plainly(session: &mut Session<'_>, call: &CallStep) -> Result<Opt
         Some(transaction) => ("TransactWriteItems", transaction),
         None => (call.call.as_str(), input),
     };
-    let keys = actions(operation, &input).into_iter().map(|action| {
+    let keys = item_writes(operation, &input).into_iter().map(|action| {
         let (table, definition) = definition_of(session, action.table)?;
-        let key = key_of(&key_names(&definition), action.item)?;
+        let key = key_of(&key_names(&definition), action.item_or_key)?;
         Some(Keyed {
             table,
             definition,
