@@ -3,10 +3,25 @@
 //! The driver only appends to it. Everything else is a function of it: the [`mismatches`], the [`result`] with its verdict, the
 //! [`trail`] by which two builds are compared, the [transcript](crate::transcript) that blame rests on, the
 //! [`events`] of a failure's story, and a recording.
+#![warn(
+    clippy::too_many_lines,
+    clippy::many_single_char_names,
+    clippy::fn_params_excessive_bools,
+    clippy::option_option,
+    clippy::manual_let_else,
+    clippy::semicolon_if_nothing_returned,
+    clippy::needless_for_each,
+    clippy::map_unwrap_or,
+    clippy::redundant_closure_for_method_calls,
+    clippy::items_after_statements,
+    clippy::if_not_else,
+    clippy::match_bool
+)]
 
 mod events;
 pub mod mismatches;
 mod result;
+mod timeline;
 mod trail;
 pub mod wire;
 
@@ -29,13 +44,16 @@ pub struct Journal(Vec<(StepId, Fact)>);
 #[derive(Debug)]
 pub enum Fact {
     Call(Call),
-    /// A step is about to send this, as often as it takes.
+    /// A step is about to send this request. Its retries are noted only as calls.
     Requested(std::sync::Arc<lookback_client::Request>),
-    /// The error type of its last response, or the ARN of the job that it has started.
+    /// The last response to that request.
     Responded {
+        /// The type of its error.
         error: Option<String>,
+        /// The ARN of the job that the request has started.
         job: Option<String>,
     },
+    /// The case has waited for so many seconds.
     Waited(f64),
     /// The service's time, in seconds.
     ClockShowed(f64),
@@ -69,12 +87,18 @@ pub enum Fact {
     /// The step is about a table or the files of an export, which a job may have made.
     Used {
         name: String,
+        /// Whether the step compares their items.
         compares: bool,
     },
     /// The case has run without these kinds of index.
     Omitted(Vec<&'static str>),
-    /// What an earlier invocation has found, and by how many seconds this one is late.
-    Resumed(Mismatches, Vec<Observed>, f64),
+    /// A suspended case goes on, with what an earlier invocation has found.
+    Resumed {
+        mismatches: Mismatches,
+        observed: Vec<Observed>,
+        /// By how much this invocation has missed the deadline for resuming.
+        late_s: f64,
+    },
     Ended(Result<(), Stop>),
     /// The deletion of the case's resources begins.
     CleanUp,
@@ -90,25 +114,27 @@ pub struct Call {
     pub wire: Option<Box<(wire::Sent, Result<wire::Received, S3Error>)>>,
 }
 
+/// On whose behalf a request is sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Sender {
     Step,
-    /// What gathers evidence, and is no part of the case.
+    /// The runner, which gathers evidence for the blame. Such a request is no part of the case.
     Control,
     /// S3, a look at the clock, or the clean-up.
     Other,
 }
 
-/// What a finding counts for.
+/// Whether a finding fails its case.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Weight {
     Fails,
     /// A broken relation fails the case, and is reported unless a step reports the same.
     Relation,
-    /// It fails no case, but a change may have it where its baseline has not.
+    /// It fails no case, but counts as a regression if the baseline does not have it.
     BesideBaseline,
 }
 
+/// A comparison of items that a failure has prevented.
 #[derive(Clone, Debug, Default)]
 pub struct Gap {
     /// Why a restore, an export or an import has returned no items, if that is the reason.
@@ -130,7 +156,7 @@ pub enum Stop {
     Indeterminate(String),
     /// The target never reached the state that the case tests.
     StateNotReached(String),
-    /// The same, where that state is a transient status.
+    /// The case has missed the transient status that it tests.
     StatusMissed(String),
     /// The response differs from behaviour observed on DynamoDB, but no documentation promises that behaviour.
     NotPromised(String),
@@ -182,36 +208,43 @@ impl Journal {
     pub fn failures(&self) -> impl Iterator<Item = &Findings> {
         self.facts().flat_map(|fact| match fact {
             Fact::Wrong(Weight::Fails, findings) => std::slice::from_ref(findings),
-            Fact::Resumed(earlier, ..) => &earlier.failures,
+            Fact::Resumed { mismatches, .. } => &mismatches.failures,
             _ => &[],
         })
     }
 
+    /// Whether a variable has no value because the step that should have set it has failed.
     pub fn is_unbound(&self, name: &String) -> bool {
         self.facts().any(|fact| match fact {
-            Fact::Unbound(it) => it == name,
-            Fact::Resumed(earlier, ..) => earlier.unbound.contains(name),
+            Fact::Unbound(unbound) => unbound == name,
+            Fact::Resumed { mismatches, .. } => mismatches.unbound.contains(name),
             _ => false,
         })
     }
 
+    /// The responses that are not judged, because the right ones are not known.
     pub fn observed(&self) -> Vec<Observed> {
-        let observed = self.0.iter().flat_map(|(step, fact)| match fact {
-            Fact::Observed(answer) => vec![Observed {
-                step: step.name(),
-                answer: answer.clone(),
-            }],
-            Fact::Resumed(_, earlier, _) => earlier.clone(),
-            _ => Vec::new(),
-        });
-        observed.collect()
+        let mut all = Vec::new();
+        for (step, fact) in &self.0 {
+            match fact {
+                Fact::Observed(answer) => all.push(Observed {
+                    step: step.name(),
+                    answer: answer.clone(),
+                }),
+                Fact::Resumed { observed, .. } => all.extend_from_slice(observed),
+                _ => {}
+            }
+        }
+        all
     }
 
+    /// By how much a suspended case has missed the deadline for resuming, or 0.
     pub fn late_s(&self) -> f64 {
-        match self.facts().find(|it| matches!(it, Fact::Resumed(..))) {
-            Some(Fact::Resumed(.., late_s)) => *late_s,
-            _ => 0.0,
-        }
+        let late_s = self.facts().find_map(|fact| match fact {
+            Fact::Resumed { late_s, .. } => Some(*late_s),
+            _ => None,
+        });
+        late_s.unwrap_or(0.0)
     }
 }
 

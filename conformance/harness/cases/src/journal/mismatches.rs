@@ -2,6 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use lookback_protocol::wire::Operation::{
+    self, CreateBackup, CreateTable, DescribeBackup, DescribeExport, DescribeImport, DescribeTable,
+    UpdateTable, UpdateTimeToLive,
+};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -15,9 +19,9 @@ use crate::verdict::{CaseResult, Verdict};
 use crate::words;
 
 /// The operations that set up a table, and are no part of any path.
-const TABLE_CHANGES: [&str; 3] = ["CreateTable", "UpdateTable", "UpdateTimeToLive"];
+const TABLE_CHANGES: [Operation; 3] = [CreateTable, UpdateTable, UpdateTimeToLive];
 
-/// The mismatches that a case has accumulated so far.
+/// The mismatches that a case has accumulated so far. The parameters serve to read the form that earlier releases have saved.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Mismatches<F = Findings, S = Finding> {
     pub failures: Vec<F>,
@@ -50,7 +54,7 @@ impl Mismatches {
         let mut all = Self::default();
         for (step, fact) in &journal.0 {
             match fact {
-                Fact::Resumed(earlier, ..) => all = earlier.clone(),
+                Fact::Resumed { mismatches, .. } => all = mismatches.clone(),
                 Fact::Wrong(Weight::Fails, findings) => all.failures.push(findings.clone()),
                 Fact::NotCompared(gap) => all.skip_comparison(program, step.index, gap.clone()),
                 Fact::Unbound(name) => all.unbound.push(name.clone()),
@@ -78,61 +82,49 @@ impl Mismatches {
         })
     }
 
-    /// Records that a comparison of items was skipped. If the case `continues`, only the current step's comparison is
-    /// considered; otherwise the first remaining one, preferably of items from a backup, export or import.
-    /// `at` is the top-level step, unless the case was being prepared.
+    /// The first finding of the latest failure.
+    fn last_finding(&self) -> Option<&Finding> {
+        self.failures.last()?.first()
+    }
+
+    /// Records that the latest failure has cost a comparison of items. `at` is the top-level step that has failed, unless the case
+    /// was being prepared.
     fn skip_comparison(&mut self, program: &Program, at: Option<usize>, gap: Gap) {
-        let (current_step_index, continues) = (at.unwrap_or(0), gap.continues);
-        let upcoming = program.steps.iter().enumerate().skip(current_step_index);
-        let upcoming = upcoming
-            .take(if continues { 1 } else { usize::MAX })
-            .filter_map(|(index, step)| {
-                let mut inner = flattened(std::slice::from_ref(step)).into_iter();
-                Some((
-                    index,
-                    inner.find(|it| compares_data(it))?,
-                    RecoveryPath::last_started(program, index),
-                ))
-            });
-        let Some((index, step, recovery_path)) =
-            upcoming.min_by_key(|(.., recovery_path)| recovery_path.is_none())
-        else {
+        let Some(lost) = LostComparison::of(program, at.unwrap_or(0), &gap) else {
             return;
         };
         let step = StepId {
-            position: format!("steps/{index}"),
-            index: Some(index),
-            label: step.label(),
-            kind: step.kind(),
+            position: format!("steps/{}", lost.index),
+            index: Some(lost.index),
+            label: lost.step.label(),
+            kind: lost.step.kind(),
         };
-        let mut skipped_check = match gap.blocking_cause.filter(|_| recovery_path.is_some()) {
-            Some(cause) => {
-                self.blocking = self.failures.len().checked_sub(1);
-                let blocking = self.failures.last().and_then(Findings::first);
-                self.blocking_steps
-                    .extend(blocking.map(|it| it.step.position.clone()));
-                Finding::unchecked(step, Kind::NotReturned, cause)
+        let skipped_check = if let Some(path) = lost.path
+            && let Some(cause) = gap.blocking_cause
+        {
+            self.blocking = self.failures.len().checked_sub(1);
+            if let Some(finding) = self.last_finding() {
+                self.blocking_steps.insert(finding.step.position.clone());
             }
-            None => Finding::unchecked(step, Kind::NotCompared, "no comparison".to_owned()),
-        };
-        let changes_live_table = |step: &Action| {
-            step.operation()
-                .is_some_and(|it| TABLE_CHANGES.contains(&it))
-                && RecoveryPath::of_compared_items(program, current_step_index, step).is_none()
-        };
-        let stopping = program.steps.get(current_step_index).filter(|_| !continues);
-        let is_stopped_by_write =
-            stopping.is_some_and(|it| it.writes_items() || changes_live_table(it));
-        let last = self.failures.last().and_then(Findings::first);
-        let is_unreadable =
-            last.is_some_and(|it| it.blamed.is_live_table() && it.step.index == Some(index));
-        skipped_check.blamed = match recovery_path {
+            let mut check = Finding::unchecked(step, Kind::NotReturned, cause);
             // The path that has failed may be an earlier one than that of the comparison.
-            Some(path) if skipped_check.kind == Kind::NotReturned => {
-                Blamed::Path(last_started(program, at).unwrap_or(path))
-            }
-            Some(_) if is_stopped_by_write || is_unreadable || at.is_none() => Blamed::LiveTable,
-            path => path.map_or(Blamed::Step, Blamed::Path),
+            check.blamed = Blamed::Path(last_started(program, at).unwrap_or(path));
+            check
+        } else {
+            let is_stopped_by_live_table = match at {
+                Some(index) => !gap.continues && changes_live_table(program, index),
+                None => true,
+            };
+            let is_unreadable = self.last_finding().is_some_and(|finding| {
+                finding.blamed.is_live_table() && finding.step.index == Some(lost.index)
+            });
+            let mut check = Finding::unchecked(step, Kind::NotCompared, "no comparison".to_owned());
+            check.blamed = match lost.path {
+                None => Blamed::Step,
+                Some(_) if is_stopped_by_live_table || is_unreadable => Blamed::LiveTable,
+                Some(path) => Blamed::Path(path),
+            };
+            check
         };
         if !self.skipped_checks.contains(&skipped_check) {
             self.skipped_checks.push(skipped_check);
@@ -167,23 +159,68 @@ impl Mismatches {
             self.skipped_checks.push(end);
             self.skip_comparison(program, step.index, Gap::default());
         }
-        let (mut failures, blocking) = (self.failures, self.blocking);
-        let indexed_failures = failures.iter().enumerate();
-        let worst = indexed_failures.min_by_key(|(index, it)| {
-            (
-                it.tier(),
-                !blames_path(it) && Some(*index) != blocking,
-                Some(*index) != blocking,
-            )
-        });
-        let Some((worst, _)) = worst else {
+        let Some(worst) = self.index_of_worst_failure() else {
             return Ok(());
         };
-        let mut failure = failures.remove(worst);
-        failure.0.extend(failures.into_iter().flat_map(|it| it.0));
-        failure.0.extend(self.skipped_checks);
-        Err(Stop::Fail(failure))
+        let mut merged = self.failures.remove(worst);
+        for failure in self.failures {
+            merged.0.extend(failure.0);
+        }
+        merged.0.extend(self.skipped_checks);
+        Err(Stop::Fail(merged))
     }
+
+    /// The first failure of the worst tier. Within a tier, the one that has blocked a recovery comes first, and then those that
+    /// blame a path.
+    fn index_of_worst_failure(&self) -> Option<usize> {
+        let failures = self.failures.iter().enumerate();
+        let (worst, _) = failures.min_by_key(|(index, failure)| {
+            let is_blocking = Some(*index) == self.blocking;
+            (failure.tier(), !is_blocking, !blames_path(failure))
+        })?;
+        Some(worst)
+    }
+}
+
+/// A comparison of items that a failure has prevented.
+struct LostComparison<'p> {
+    /// The index of the top-level step, which may be a loop around `step`.
+    index: usize,
+    step: &'p Action,
+    /// The restore, export or import whose items it would have compared.
+    path: Option<RecoveryPath>,
+}
+
+impl<'p> LostComparison<'p> {
+    /// If the case continues after the gap, only the failed step can have lost its comparison. Otherwise it is the first remaining
+    /// one, preferably of recovered items.
+    fn of(program: &'p Program, failed_index: usize, gap: &Gap) -> Option<Self> {
+        let step_count = if gap.continues { 1 } else { usize::MAX };
+        let steps = program.steps.iter().enumerate().skip(failed_index);
+        let comparisons = steps.take(step_count).filter_map(|(index, step)| {
+            let mut inner_steps = flattened(std::slice::from_ref(step)).into_iter();
+            Some(Self {
+                index,
+                step: inner_steps.find(|inner| compares_data(inner))?,
+                path: RecoveryPath::last_started(program, index),
+            })
+        });
+        comparisons.min_by_key(|comparison| comparison.path.is_none())
+    }
+}
+
+fn operation_of(step: &Action) -> Option<Operation> {
+    Operation::from_name(step.operation()?)
+}
+
+/// Whether the step with this index writes items, or sets up a table that no recovery has made.
+fn changes_live_table(program: &Program, index: usize) -> bool {
+    let Some(step) = program.steps.get(index) else {
+        return false;
+    };
+    let changes_table = operation_of(step).is_some_and(|it| TABLE_CHANGES.contains(&it));
+    step.writes_items()
+        || (changes_table && RecoveryPath::of_compared_items(program, index, step).is_none())
 }
 
 /// The kind of restore, export or import that the case has most recently started.
@@ -207,11 +244,11 @@ pub fn blocks_recovery(
             || finding.blamed == Blamed::Unjudged
             || RecoveryPath::of_compared_items(program, at.unwrap_or(0), step).is_none()
     };
-    match (step, step.operation()) {
+    match (step, operation_of(step)) {
         (Action::Table(table), _) => table.becomes == "ACTIVE" && is_unfinished,
-        (_, Some("DescribeImport" | "DescribeExport" | "DescribeTable")) => is_unfinished,
+        (_, Some(DescribeImport | DescribeExport | DescribeTable)) => is_unfinished,
         (Action::Export(_), _) => is_unfinished,
-        (_, Some("CreateBackup" | "DescribeBackup")) => finding.is_wrong_rejection(),
+        (_, Some(CreateBackup | DescribeBackup)) => finding.is_wrong_rejection(),
         _ if compares_data(step) => is_unfinished && !is_of_live_table(),
         _ => finding.is_wrong_rejection() && RecoveryPath::started_by(program, step).is_some(),
     }
@@ -225,43 +262,55 @@ pub fn failure_up_to_step(
     mut failure: Findings,
     run: &mut CaseResult,
 ) -> Findings {
-    let all = run.failure.iter().flat_map(Findings::counted);
-    let is_earlier = |it: &&Finding| it.step.index.is_some() && it.step.index < at;
-    let steps = program.steps.get(at.unwrap_or(usize::MAX));
-    let earlier = Vec::from_iter(all.filter(is_earlier).cloned());
+    let blocking_cause = match failure.0.first_mut() {
+        Some(finding) => turn_into_blocking_rejection(program, at, finding),
+        None => None,
+    };
+    if blocking_cause.is_some()
+        && let Some(finding) = failure.first()
+    {
+        let position = finding.step.position.clone();
+        run.trail.blocking_steps.insert(position);
+    }
 
-    // A server error in every attempt is a rejection like any other.
-    let cause = failure
+    let findings_of_run = run.failure.iter().flat_map(Findings::counted);
+    let is_earlier = |it: &&Finding| it.step.index.is_some() && it.step.index < at;
+    failure
         .0
-        .first_mut()
-        .filter(|it| it.is_wrong_status_or_error())
-        .and_then(|error| {
-            let mut steps = flattened(std::slice::from_ref(steps?)).into_iter();
-            let step = steps.find(|it| it.operation() == Some(error.operation()))?;
-            let rejection = Finding {
-                wanted: Wanted::HttpStatus(200),
-                ..error.clone()
-            };
-            let is_valid = matches!(step, Action::Call(it) if !it.expects_error());
-            (is_valid && blocks_recovery(program, at, step, &rejection)).then(|| {
-                *error = rejection;
-                words::cause(error)
-            })
-        });
-    let blocking = failure.first().filter(|_| cause.is_some());
-    (run.trail.blocking_steps).extend(blocking.map(|it| it.step.position.clone()));
-    failure.0.extend(earlier);
+        .extend(findings_of_run.filter(is_earlier).cloned());
+
+    let gap = Gap {
+        blocking_cause,
+        continues: false,
+    };
     let mut rest = Mismatches::default();
-    rest.skip_comparison(
-        program,
-        at,
-        Gap {
-            blocking_cause: cause,
-            continues: false,
-        },
-    );
+    rest.skip_comparison(program, at, gap);
     failure.0.append(&mut rest.skipped_checks);
     failure
+}
+
+/// A server error in every attempt is a rejection like any other. If it has blocked a recovery at the step `at`, this turns the
+/// finding into such a rejection, and returns its cause in words.
+fn turn_into_blocking_rejection(
+    program: &Program,
+    at: Option<usize>,
+    finding: &mut Finding,
+) -> Option<String> {
+    if !finding.is_wrong_status_or_error() {
+        return None;
+    }
+    let mut inner_steps = flattened(std::slice::from_ref(program.steps.get(at?)?)).into_iter();
+    let step = inner_steps.find(|it| it.operation() == Some(finding.operation()))?;
+    let is_valid_request = matches!(step, Action::Call(call) if !call.expects_error());
+    let rejection = Finding {
+        wanted: Wanted::HttpStatus(200),
+        ..finding.clone()
+    };
+    if !is_valid_request || !blocks_recovery(program, at, step, &rejection) {
+        return None;
+    }
+    *finding = rejection;
+    Some(words::cause(finding))
 }
 
 fn blames_path(findings: &Findings) -> bool {

@@ -10,14 +10,16 @@ use crate::verdict::{CaseResult, Trail, Verdict};
 use crate::words::summary;
 
 impl Journal {
+    /// The verdict is `Pending` unless the journal ends with the end of the case.
     pub fn result(&self, program: &Program) -> CaseResult {
-        let Some((step, Fact::Ended(outcome))) = self.0.last() else {
+        let Some((last_step, Fact::Ended(outcome))) = self.0.last() else {
             return CaseResult::new(&program.id, Verdict::Pending, None);
         };
-        let (mismatches, mut trail) = (Mismatches::of(self, program), self.trail());
+        let mismatches = Mismatches::of(self, program);
+        let mut trail = self.trail();
         trail.blocking_steps.clone_from(&mismatches.blocking_steps);
-        let outcome =
-            with_broken_relations(self, mismatches.merged(program, step, outcome.clone()));
+        let outcome = mismatches.merged(program, last_step, outcome.clone());
+        let outcome = with_broken_relations(self, outcome);
         if let Err(Stop::Fail(findings)) = &outcome {
             trail.note_findings(&findings.0);
         }
@@ -28,17 +30,17 @@ impl Journal {
                 ..Trail::default()
             };
         }
-        let (verdict, reason, mut failure) = verdict(program, outcome, self.late_s());
-        failure
-            .iter_mut()
-            .for_each(|it| self.tell(program, &mut it.0));
-        self.tell(program, &mut trail.further_findings);
-        CaseResult {
-            failure,
-            trail,
-            observed: self.observed(),
-            ..CaseResult::new(&program.id, verdict, reason)
+        let mut result = match outcome {
+            Ok(()) => of_completed_case(program),
+            Err(stop) => of_stopped_case(program, stop, self.late_s()),
+        };
+        if let Some(failure) = &mut result.failure {
+            self.tell(program, &mut failure.0);
         }
+        self.tell(program, &mut trail.further_findings);
+        result.trail = trail;
+        result.observed = self.observed();
+        result
     }
 }
 
@@ -64,66 +66,57 @@ fn with_broken_relations(journal: &Journal, outcome: Result<(), Stop>) -> Result
     Err(Stop::Fail(findings))
 }
 
-/// Maps the way in which a case ended to its verdict, reason and failure. `late_s` is by how many seconds a suspended case
-/// missed its deadline for resuming.
-fn verdict(
-    program: &Program,
-    outcome: Result<(), Stop>,
-    late_s: f64,
-) -> (Verdict, Option<String>, Option<Findings>) {
-    match (outcome, &program.unspecified) {
-        (Ok(()), None) => match why_a_pass_proves_nothing(program) {
-            Some(why) => (
-                Verdict::Indeterminate,
-                Some(format!("{FAULTY_CASE}{why}")),
-                None,
-            ),
-            None => (Verdict::Pass, None, None),
-        },
-        (Ok(()), Some(reason)) => (Verdict::Unspecified, Some(reason.clone()), None),
+/// The result of a case whose steps have all held.
+fn of_completed_case(program: &Program) -> CaseResult {
+    let result = |verdict, reason| CaseResult::new(&program.id, verdict, reason);
+    if let Some(reason) = &program.unspecified {
+        return result(Verdict::Unspecified, Some(reason.clone()));
+    }
+    match why_a_pass_proves_nothing(program) {
+        Some(why) => result(Verdict::Indeterminate, Some(format!("{FAULTY_CASE}{why}"))),
+        None => result(Verdict::Pass, None),
+    }
+}
+
+/// `late_s` is by how many seconds a suspended case has missed its deadline for resuming.
+fn of_stopped_case(program: &Program, stop: Stop, late_s: f64) -> CaseResult {
+    let result = |verdict, reason| CaseResult::new(&program.id, verdict, reason);
+    match stop {
         // The case was resumed late, so a time-limited guarantee may have expired.
-        (Err(Stop::Fail(failure)), _) if late_s > 0.0 => {
+        Stop::Fail(failure) if late_s > 0.0 => {
             let why = format!("{CONTINUED_LATE} by {late_s:.0} s: {}", summary(&failure));
-            (Verdict::Indeterminate, Some(why), None)
+            result(Verdict::Indeterminate, Some(why))
         }
-        (Err(Stop::Blocked), _) => (Verdict::Fail, None, None),
-        (Err(Stop::Fail(failure)), None) => (Verdict::Fail, None, Some(failure)),
-        (Err(Stop::Fail(failure)), Some(reason)) => {
-            let why = format!("{reason}; recorded at {}", summary(&failure));
-            (Verdict::Unspecified, Some(why), None)
-        }
-        (Err(Stop::Unsupported(why)), _) => (Verdict::Unsupported, Some(why), None),
+        Stop::Fail(failure) => match &program.unspecified {
+            Some(reason) => {
+                let why = format!("{reason}; recorded at {}", summary(&failure));
+                result(Verdict::Unspecified, Some(why))
+            }
+            None => CaseResult {
+                failure: Some(failure),
+                ..result(Verdict::Fail, None)
+            },
+        },
+        Stop::Blocked => result(Verdict::Fail, None),
+        Stop::Unsupported(why) => result(Verdict::Unsupported, Some(why)),
         // The target never reached the state under test. The case has a known right response, so it counts as unsupported, which
         // reduces the reported coverage.
-        (Err(Stop::StateNotReached(why) | Stop::StatusMissed(why)), None) => {
-            (Verdict::Unsupported, Some(why), None)
+        Stop::StateNotReached(why) | Stop::StatusMissed(why) if program.unspecified.is_none() => {
+            result(Verdict::Unsupported, Some(why))
         }
-        (Err(Stop::StateNotReached(why) | Stop::StatusMissed(why) | Stop::NotPromised(why)), _) => {
-            (Verdict::Unspecified, Some(why), None)
+        Stop::StateNotReached(why) | Stop::StatusMissed(why) | Stop::NotPromised(why) => {
+            result(Verdict::Unspecified, Some(why))
         }
-        (Err(Stop::Indeterminate(why) | Stop::TargetLost(why)), _) => {
-            (Verdict::Indeterminate, Some(why), None)
+        Stop::Indeterminate(why) | Stop::TargetLost(why) => {
+            result(Verdict::Indeterminate, Some(why))
         }
         // The case could not be suspended, because a write may have been applied twice. The attempt adds the reason.
-        (Err(Stop::Suspend(_)), _) => (Verdict::Indeterminate, None, None),
+        Stop::Suspend(_) => result(Verdict::Indeterminate, None),
     }
 }
 
 /// The mistake of a case that any service would pass.
 fn why_a_pass_proves_nothing(program: &Program) -> Option<String> {
-    let can_fail = |step: &Action| match step {
-        Action::Call(call) => !call.observe,
-        Action::Items(step) => {
-            step.are.is_some()
-                || step
-                    .contain
-                    .iter()
-                    .chain(&step.lack)
-                    .any(|it| !it.is_empty())
-        }
-        Action::Wait(_) | Action::Let(_) | Action::Each(_) => false,
-        _ => true,
-    };
     if !flattened(&program.steps).into_iter().any(can_fail) {
         return Some(
             "no step checks anything; add a check, or give the reason in `unspecified`".to_owned(),
@@ -131,4 +124,16 @@ fn why_a_pass_proves_nothing(program: &Program) -> Option<String> {
     }
     let name = *untyped(program).first()?;
     Some(format!("{name} has no type, so no item can match it"))
+}
+
+fn can_fail(step: &Action) -> bool {
+    match step {
+        Action::Call(call) => !call.observe,
+        Action::Items(items) => {
+            let mut partial_lists = items.contain.iter().chain(&items.lack);
+            items.are.is_some() || partial_lists.any(|list| !list.is_empty())
+        }
+        Action::Wait(_) | Action::Let(_) | Action::Each(_) => false,
+        _ => true,
+    }
 }

@@ -35,12 +35,12 @@ fn decode<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<u8>, D::Erro
 
 impl From<Vec<u8>> for Body {
     fn from(bytes: Vec<u8>) -> Self {
-        String::from_utf8(bytes).map_or_else(
-            |error| Self::Binary {
+        match String::from_utf8(bytes) {
+            Ok(text) => Self::Text(text),
+            Err(error) => Self::Binary {
                 bytes: error.into_bytes(),
             },
-            Self::Text,
-        )
+        }
     }
 }
 
@@ -67,17 +67,27 @@ pub(crate) struct Sent {
 }
 
 impl Sent {
-    pub fn of(it: &Request) -> Self {
-        let is_plain = it.target == Some(format!("DynamoDB_20120810.{}", it.operation))
-            && it.headers.is_empty()
-            && it.method.is_none()
-            && it.path.is_none();
-        let http = (!is_plain).then(|| json!({ "method": it.method, "path": it.path, "target": it.target, "headers": it.headers }));
+    pub fn of(request: &Request) -> Self {
+        let is_plain = request.target == Some(format!("DynamoDB_20120810.{}", request.operation))
+            && request.headers.is_empty()
+            && request.method.is_none()
+            && request.path.is_none();
+        let address = if is_plain {
+            String::new()
+        } else {
+            let overrides = json!({
+                "method": request.method,
+                "path": request.path,
+                "target": request.target,
+                "headers": request.headers,
+            });
+            overrides.to_string()
+        };
         Self {
-            operation: it.operation.clone(),
-            caller: it.caller,
-            address: http.map(|it| it.to_string()).unwrap_or_default(),
-            body: it.body.clone().into(),
+            operation: request.operation.clone(),
+            caller: request.caller,
+            address,
+            body: request.body.clone().into(),
         }
     }
 

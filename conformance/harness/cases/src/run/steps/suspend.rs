@@ -73,11 +73,11 @@ pub async fn resume(
     let earlier = earlier.map_err(|error| {
         Stop::Indeterminate(format!("the saved mismatches cannot be read: {error}"))
     })?;
-    session.note(Fact::Resumed(
-        earlier.unwrap_or_default(),
-        waiting.observed,
+    session.note(Fact::Resumed {
+        mismatches: earlier.unwrap_or_default(),
+        observed: waiting.observed,
         late_s,
-    ));
+    });
     session.resume_point = Some(ResumePoint {
         path: waiting.path.into(),
         left_s: (waiting.due_s - now_s).max(0.0),

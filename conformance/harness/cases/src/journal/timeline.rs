@@ -1,0 +1,186 @@
+//! The requests and restarts of a journal in order, each with its time and its outcome.
+
+use lookback_client::{Request, body, retry};
+use lookback_gate::story::plain;
+use serde_json::Value;
+
+use super::{Fact, Journal};
+use crate::case::fault::Fault;
+use crate::finding::StepId;
+use crate::json::{Json, anywhere, body_of};
+use crate::program::{Action, Program};
+use crate::transcript::writes::writes_items;
+
+/// A finding quotes at least so much of the body of its request.
+const QUOTED_BYTES_MIN: usize = 1000;
+
+#[derive(Default)]
+pub struct Timeline<'j> {
+    pub sent: Vec<Sent<'j>>,
+    clock_readings: Vec<ClockReading>,
+}
+
+/// A request or a restart.
+pub struct Sent<'j> {
+    pub step: &'j StepId,
+    /// The seconds that the case had waited by then.
+    pub at_s: f64,
+    pub fault: Option<Fault>,
+    /// `None` for a restart.
+    pub request: Option<&'j Request>,
+    /// The error type of the last response.
+    pub error: Option<&'j str>,
+    /// The ARN of the job that the request has started.
+    job_arn: Option<&'j str>,
+}
+
+struct ClockReading {
+    /// The timestamp that the service's clock has shown.
+    shown_s: f64,
+    /// The seconds that the case had waited by then.
+    at_s: f64,
+}
+
+impl<'j> Timeline<'j> {
+    pub fn of(journal: &'j Journal, program: &Program) -> Self {
+        let mut timeline = Self::default();
+        let mut at_s = 0.0;
+        for (step, fact) in &journal.0 {
+            let action = step.index.and_then(|index| program.steps.get(index));
+            let sent = |request| Sent {
+                step,
+                at_s,
+                fault: action.and_then(Action::fault),
+                request,
+                error: None,
+                job_arn: None,
+            };
+            match fact {
+                Fact::Waited(seconds) => at_s += seconds,
+                &Fact::ClockShowed(shown_s) => {
+                    timeline.clock_readings.push(ClockReading { shown_s, at_s });
+                }
+                _ if matches!(action, Some(Action::Restart(_))) => timeline.add_restart(sent(None)),
+                Fact::Requested(request) => timeline.add_request(sent(Some(request))),
+                Fact::Responded { error, job } => {
+                    if let Some(last) = timeline.sent.last_mut() {
+                        last.error = error.as_deref();
+                        last.job_arn = job.as_deref();
+                    }
+                }
+                _ => {}
+            }
+        }
+        timeline
+    }
+
+    /// A restart is one entry, however many calls its step makes around it.
+    fn add_restart(&mut self, restart: Sent<'j>) {
+        let is_known = self.sent.last().is_some_and(|it| it.step == restart.step);
+        if !is_known {
+            self.sent.push(restart);
+        }
+    }
+
+    /// A request that its step repeats after an error replaces the failed try.
+    fn add_request(&mut self, next: Sent<'j>) {
+        self.sent.pop_if(|last| last.is_retried_by(&next));
+        self.sent.push(next);
+    }
+
+    /// Converts a timestamp of the service to the seconds since the start, by the nearest reading of its clock.
+    pub fn seconds_at(&self, timestamp_s: f64) -> Option<u64> {
+        let distance_ms = |it: &&ClockReading| ((it.shown_s - timestamp_s).abs() * 1e3) as u64;
+        let nearest = self.clock_readings.iter().min_by_key(distance_ms)?;
+        let seconds = nearest.at_s + timestamp_s - nearest.shown_s;
+        u64::try_from(seconds.round() as i64).ok()
+    }
+}
+
+/// Whether a value, or any value within it, has all attributes of a key.
+pub fn has_key(value: &Value, key: &Value) -> bool {
+    anywhere(value, &|part| {
+        let mut attributes = key.fields("");
+        attributes.all(|(name, expected)| part.get(name) == Some(expected))
+    })
+}
+
+impl Sent<'_> {
+    /// The body of the request, or null.
+    pub fn input(&self) -> Value {
+        self.request.map(body_of).unwrap_or_default()
+    }
+
+    pub fn is_read(&self) -> bool {
+        self.request.is_some_and(|it| retry::is_read(&it.operation))
+    }
+
+    /// Whether it writes items.
+    pub fn is_write(&self) -> bool {
+        self.request.is_some_and(|it| writes_items(&it.operation))
+    }
+
+    /// Whether it is a restart, or a call whose fault is one.
+    pub fn restarts_service(&self) -> bool {
+        self.request.is_none() || self.fault.and_then(Fault::shutdown).is_some()
+    }
+
+    fn is_retried_by(&self, next: &Self) -> bool {
+        let Some((request, next_request)) = self.request.zip(next.request) else {
+            return false;
+        };
+        self.error.is_some()
+            && self.step == next.step
+            && request.operation == next_request.operation
+            && request.body == next_request.body
+    }
+
+    /// Whether the bytes of the body contain a text. That is much cheaper than parsing a large load.
+    pub fn mentions(&self, text: &str) -> bool {
+        let body = self.request.map_or(&[][..], |request| &request.body);
+        memchr::memmem::find(body, text.as_bytes()).is_some()
+    }
+
+    /// Whether the request has an item with this key.
+    pub fn writes(&self, key: &Value) -> bool {
+        let mut values = key.fields("").map(|(_, value)| value.to_string());
+        values.all(|value| self.mentions(&value)) && has_key(&self.input(), key)
+    }
+
+    /// `quote` is an operation, a space and a body, which may be truncated.
+    pub fn is_quoted_by(&self, quote: &str) -> bool {
+        let Some(((operation, body), request)) = quote.split_once(' ').zip(self.request) else {
+            return false;
+        };
+        let mut bytes = body.bytes().zip(&request.body).take(QUOTED_BYTES_MIN);
+        operation == request.operation && bytes.all(|(quoted, sent)| quoted == *sent)
+    }
+
+    /// The tables and ARNs that the request takes. An ARN stands for its table too.
+    pub fn sources(&self) -> Vec<String> {
+        let input = self.input();
+        let mut sources = Vec::new();
+        for name in plain::SUBJECTS.split(' ').filter_map(|it| input.text(it)) {
+            sources.push(name.to_owned());
+            let table = body::table_name(name);
+            if table != name {
+                sources.push(table.to_owned());
+            }
+        }
+        sources
+    }
+
+    /// The name of the table and the ARN of the job that the request has made.
+    pub fn products(&self) -> Vec<String> {
+        let mut products = Vec::new();
+        // Only such a request is worth parsing.
+        if let Some(request) = self.request
+            && let Some(pointer) = body::created_table_pointer(&request.operation)
+            && let Some(table) = self.input().text(pointer)
+        {
+            products.push(table.to_owned());
+        }
+        products.extend(self.job_arn.map(str::to_owned));
+        products
+    }
+}
