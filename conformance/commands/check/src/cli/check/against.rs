@@ -99,22 +99,46 @@ impl Builds<'_> {
         let spare = |spares| [&self.baseline, &self.change].map(|it| it.spares_blame.set(spares));
         spare(false);
         for (before, now) in baseline.results.iter_mut().zip(&mut change.results) {
-            let is_bulk = || {
-                self.cases
-                    .iter()
-                    .any(|it| it.id == now.id && it.has_bulk_data())
-            };
-            if (before.lacks_controls() || now.lacks_controls()) && is_bulk() && !self.change.is_interrupted.get()
-&& let differing = differing_checks([before, now]) && differing.iter().any(|it| !it.is_empty())
-&& let [Some(one), Some(other)] = self.turn(&[&now.id]).await?.map(|mut it| it.results.pop())
-// A defect that comes and goes stays a suspect.
-&& differing_checks([&one, &other]) == differing
-            {
-                (*before, *now) = (one, other);
+            if let Some([of_baseline, of_change]) = self.results_with_blame(before, now).await? {
+                *before = of_baseline;
+                *now = of_change;
             }
         }
         spare(true);
         Ok(())
+    }
+
+    /// Runs a case with bulk data again on both builds, if they differ and a result lacks its controls. `None` if the first results
+    /// stay.
+    async fn results_with_blame(
+        &self,
+        before: &CaseResult,
+        now: &CaseResult,
+    ) -> Result<Option<[CaseResult; 2]>, CommandError> {
+        if !before.lacks_controls() && !now.lacks_controls() {
+            return Ok(None);
+        }
+        let mut cases = self.cases.iter();
+        let is_bulk = cases.any(|case| case.id == now.id && case.has_bulk_data());
+        if !is_bulk || self.change.is_interrupted.get() {
+            return Ok(None);
+        }
+        let differing = differing_checks([before, now]);
+        if differing.iter().all(Vec::is_empty) {
+            return Ok(None);
+        }
+        let results = self
+            .turn(&[&now.id])
+            .await?
+            .map(|mut run| run.results.pop());
+        let [Some(of_baseline), Some(of_change)] = results else {
+            return Ok(None);
+        };
+        // A defect that comes and goes stays a suspect.
+        if differing_checks([&of_baseline, &of_change]) != differing {
+            return Ok(None);
+        }
+        Ok(Some([of_baseline, of_change]))
     }
 
     /// Rejects a baseline that cannot create a table, beside which every change would pass.

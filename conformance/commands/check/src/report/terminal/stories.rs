@@ -1,4 +1,18 @@
 //! The cases that need attention as stories: the plainest case of each cause, and the worst cause first.
+#![warn(
+    clippy::too_many_lines,
+    clippy::many_single_char_names,
+    clippy::fn_params_excessive_bools,
+    clippy::option_option,
+    clippy::manual_let_else,
+    clippy::semicolon_if_nothing_returned,
+    clippy::needless_for_each,
+    clippy::map_unwrap_or,
+    clippy::redundant_closure_for_method_calls,
+    clippy::items_after_statements,
+    clippy::if_not_else,
+    clippy::match_bool
+)]
 
 use std::collections::BTreeSet;
 
@@ -11,103 +25,165 @@ use super::case::label;
 use crate::finding::{Finding, Kind, Tier};
 use crate::report::{JudgedCase, causes};
 
-/// The most important new finding of a case. Where no items came back, the response that has prevented them says more.
-fn lead(case: &JudgedCase) -> Option<Finding> {
-    let findings = case.new_findings();
-    let worst = causes::most_important(&findings)?;
-    let main_step = &case.failure.as_ref()?.first()?.step;
-    let is_blocking = |it: &&Finding| it.step == *main_step && it.tier() > Some(Tier::Data);
-    let blocking = findings.iter().copied().find(is_blocking);
-    let blocking = blocking.filter(|_| worst.kind == Kind::NotReturned);
-    let mut finding = blocking.unwrap_or(worst).clone();
-    finding.printed = case.printed_at(&finding).to_vec();
-    Some(finding)
+/// How many findings of other steps a story names.
+const OTHER_TITLES_MAX: usize = 2;
+
+/// The place of a story in the report. The fields are in the order of their weight, and the lowest rank comes first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Rank {
+    /// An earlier story has the same cause.
+    is_repetition: bool,
+    needs_no_attention: bool,
+    has_weak_evidence: bool,
+    severity: Severity,
 }
 
-/// Whether the clause of a case is about this finding, and not about one that the case would have made later.
-fn breaks_clause(case: &JudgedCase, finding: &Finding) -> bool {
-    let statement = case.statement.to_lowercase();
-    let mentions = |word: &str| !word.is_empty() && statement.contains(&word.to_lowercase());
-    let is_about_it = match finding.pointer().and_then(|it| it.rsplit('/').next()) {
-        _ if finding.blamed.is_live_table() || !case.changes.is_empty() => false,
-        _ if let Some(own) = &finding.clause => *own == case.clause,
-        _ if finding.shows_wrong_items() => {
-            finding.recovery_path().is_some() || !case.kind().is_data_case()
+/// The stories of the failures, and then those of the cases that have no finding. `blocked_ids` are the cases that have kept a
+/// path from being judged, whose causes are among the worst.
+pub(in crate::report) fn of(cases: &[&JudgedCase], blocked_ids: &[String]) -> [Vec<Story>; 2] {
+    let tells_every_case = cases.len() <= super::FEW_CASES;
+    let mut untold = Vec::from(cases);
+    let mut ranked = Vec::new();
+    for cause in causes::group_by(cases.iter().copied(), JudgedCase::new_findings) {
+        let mut of_cause = Vec::from_iter(untold.extract_if(.., |it| cause.cases.contains(&it.id)));
+        of_cause.sort_by_cached_key(|case| causes::size(case));
+        let cases_per_story = if tells_every_case { 1 } else { of_cause.len() };
+        if !tells_every_case {
+            of_cause.truncate(1);
         }
-        // A case that `explore` has saved may cite the clause of its operation as a whole.
-        _ if case.id.starts_with(OWN) => false,
-        _ if finding.is_wrong_rejection() => mentions(finding.operation()),
-        Some(field) => mentions(field) || mentions(finding.operation()),
-        None => finding.step.is_listed() && !case.kind().is_data_case(),
+        let blocks_path = cause.cases.iter().any(|id| blocked_ids.contains(id));
+        for (index, case) in of_cause.iter().enumerate() {
+            let mut story = of_case(case, cases_per_story);
+            story.is_repetition = index > 0;
+            let rank = Rank {
+                is_repetition: story.is_repetition,
+                needs_no_attention: !case.needs_attention(),
+                has_weak_evidence: cause.is_weak,
+                severity: if blocks_path {
+                    Severity::WrongItems
+                } else {
+                    story.severity
+                },
+            };
+            ranked.push((rank, story));
+        }
+    }
+    ranked.sort_by_key(|(rank, _)| *rank);
+    let failures = ranked.into_iter().map(|(_, story)| story).collect();
+    [failures, of_cases_without_finding(untold, tells_every_case)]
+}
+
+/// One story for each verdict, unless the report `tells_every_case`.
+fn of_cases_without_finding(mut cases: Vec<&JudgedCase>, tells_every_case: bool) -> Vec<Story> {
+    cases.sort_by_key(|case| case.verdict);
+    let groups = cases.chunk_by(|one, next| !tells_every_case && one.verdict == next.verdict);
+    groups
+        .filter_map(|group| Some(of_case(group.first()?, group.len())))
+        .collect()
+}
+
+/// The story of a case that stands for `case_count` cases with the same cause, itself included.
+pub(in crate::report) fn of_case(case: &JudgedCase, case_count: usize) -> Story {
+    let mut story = match leading_finding(case) {
+        Some(finding) => of_failure(case, &finding),
+        None => Story::new(Severity::Field, &case.title),
     };
-    is_about_it && !statement.is_empty()
-}
-
-fn of_failure(case: &JudgedCase, finding: &Finding) -> Story {
-    let (mut story, mut others) = (story::of(finding), case.new_findings());
-    story.severity = causes::most_important(&others).map_or(story.severity, story::severity);
-    if !case.changes.is_empty() {
-        let counts = case.counts_of(finding);
-        let counts = counts.map_or(String::new(), |it| format!("; differences here: {it}"));
-        story.fact(
-            "changed",
-            &format!("it was known to fail otherwise{counts}"),
-        );
-    }
-    others.retain(|it| it.tier().is_some() && it.kind != Kind::NotReturned);
-    let others = others.into_iter().filter(|it| it.step != finding.step);
-    let others = BTreeSet::from_iter(others.map(story::title));
-    let others = others.into_iter().filter(|it| *it != story.title);
-    story.fact("also", &Vec::from_iter(others.take(2)).join("; "));
-    let (statement, id, strength) = (&case.statement, &case.clause, case.strength.words());
-    match breaks_clause(case, finding) {
-        true => story.fact("promise", &format!("{statement} ({id}, {strength})")),
-        false => story.fact("case", &case.title),
-    }
-    story
-}
-
-/// `count` cases have its cause.
-pub(in crate::report) fn of_case(case: &JudgedCase, count: usize) -> Story {
-    let failure = lead(case).map(|it| of_failure(case, &it));
-    let mut story = failure.unwrap_or_else(|| Story::new(Severity::Field, &case.title));
     story.fact("because", &plain::names(&case.why().unwrap_or_default()));
-    let known = case.expected.as_deref().filter(|_| case.changes.is_empty());
-    story.fact("known as", known.unwrap_or_default());
+    if case.changes.is_empty() {
+        story.fact("known as", case.expected.as_deref().unwrap_or_default());
+    }
     // Where the right response is not known, the actual one is all that a case shows.
-    if let (None, Some(last)) = (&case.failure, case.observed.last()) {
+    if case.failure.is_none()
+        && let Some(last) = case.observed.last()
+    {
         story.fact("observed", &plain::text(&last.answer));
     }
     story.command("repeat", &case.repeat);
     story.title = format!("{}  {}: {}", label(case), case.id, story.title);
-    if count > 1 {
-        story.title += &format!(" (and {})", counted(count - 1, "more case"));
+    if case_count > 1 {
+        story.title += &format!(" (and {})", counted(case_count - 1, "more case"));
     }
     story
 }
 
-/// The failures, and then the cases that have no finding. A cause that keeps a path from being judged, in one of `blocked_ids`,
-/// is among the worst.
-pub(in crate::report) fn of(cases: &[&JudgedCase], blocked_ids: &[String]) -> [Vec<Story>; 2] {
-    let (mut failures, are_few) = (Vec::new(), cases.len() <= super::FEW_CASES);
-    let mut others = Vec::from(cases);
-    for cause in causes::group_by(cases.iter().copied(), JudgedCase::new_findings) {
-        let mut own = Vec::from_iter(others.extract_if(.., |it| cause.cases.contains(&it.id)));
-        own.sort_by_cached_key(|it| causes::size(it));
-        let blocks = cause.cases.iter().any(|id| blocked_ids.contains(id));
-        let count = if are_few { 1 } else { own.len() };
-        for (index, case) in own.iter().step_by(count.max(1)).enumerate() {
-            let mut story = of_case(case, count);
-            story.is_repetition = index > 0;
-            let severity = (!blocks).then_some(story.severity);
-            let rank = (index > 0, !case.needs_attention(), cause.is_weak);
-            failures.push(((rank, severity.unwrap_or(Severity::WrongItems)), story));
+/// The most important new finding of a case. Where no items came back, the response that has prevented them says more.
+fn leading_finding(case: &JudgedCase) -> Option<Finding> {
+    let findings = case.new_findings();
+    let mut leading = causes::most_important(&findings)?;
+    let main_step = &case.failure.as_ref()?.first()?.step;
+    if leading.kind == Kind::NotReturned {
+        let is_blocking = |it: &&Finding| it.step == *main_step && it.tier() > Some(Tier::Data);
+        leading = findings
+            .iter()
+            .copied()
+            .find(is_blocking)
+            .unwrap_or(leading);
+    }
+    let mut finding = leading.clone();
+    finding.printed = case.printed_at(&finding).to_vec();
+    Some(finding)
+}
+
+fn of_failure(case: &JudgedCase, finding: &Finding) -> Story {
+    let mut story = story::of(finding);
+    let findings = case.new_findings();
+    if let Some(worst) = causes::most_important(&findings) {
+        story.severity = story::severity(worst);
+    }
+    if !case.changes.is_empty() {
+        let mut change = "it was known to fail otherwise".to_owned();
+        if let Some(counts) = case.counts_of(finding) {
+            change += &format!("; differences here: {counts}");
+        }
+        story.fact("changed", &change);
+    }
+    let other_titles = titles_of_other_steps(&findings, finding, &story.title);
+    story.fact("also", &other_titles.join("; "));
+    if breaks_clause(case, finding) {
+        let strength = case.strength.words();
+        let promise = format!("{} ({}, {strength})", case.statement, case.clause);
+        story.fact("promise", &promise);
+    } else {
+        story.fact("case", &case.title);
+    }
+    story
+}
+
+/// What else is wrong in a case, apart from the finding that is `told` under `title`.
+fn titles_of_other_steps(findings: &[&Finding], told: &Finding, title: &str) -> Vec<String> {
+    let mut titles = BTreeSet::new();
+    for finding in findings {
+        let is_judged = finding.tier().is_some() && finding.kind != Kind::NotReturned;
+        if is_judged && finding.step != told.step {
+            titles.insert(story::title(finding));
         }
     }
-    failures.sort_by_key(|it| it.0);
-    others.sort_by_key(|it| it.verdict);
-    let unjudged = others.chunk_by(|one, next| one.verdict == next.verdict && !are_few);
-    let unjudged = unjudged.filter_map(|all| Some(of_case(all.first()?, all.len())));
-    let failures = failures.into_iter().map(|it| it.1);
-    [failures.collect(), unjudged.collect()]
+    titles.remove(title);
+    titles.into_iter().take(OTHER_TITLES_MAX).collect()
+}
+
+/// Whether the clause of a case is about this finding, and not about one that the case would have made later.
+fn breaks_clause(case: &JudgedCase, finding: &Finding) -> bool {
+    if case.statement.is_empty() || finding.blamed.is_live_table() || !case.changes.is_empty() {
+        return false;
+    }
+    if let Some(own_clause) = &finding.clause {
+        return *own_clause == case.clause;
+    }
+    if finding.shows_wrong_items() {
+        return finding.recovery_path().is_some() || !case.kind().is_data_case();
+    }
+    // A case that `explore` has saved may cite the clause of its operation as a whole.
+    if case.id.starts_with(OWN) {
+        return false;
+    }
+    let statement = case.statement.to_lowercase();
+    let mentions = |word: &str| !word.is_empty() && statement.contains(&word.to_lowercase());
+    if finding.is_wrong_rejection() {
+        return mentions(finding.operation());
+    }
+    match finding.pointer().and_then(|it| it.rsplit('/').next()) {
+        Some(field) => mentions(field) || mentions(finding.operation()),
+        None => finding.step.is_listed() && !case.kind().is_data_case(),
+    }
 }
