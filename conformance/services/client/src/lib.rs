@@ -3,6 +3,7 @@
 //! - [`ConnectOptions::connect`] turns a URL into a [`Target`]; [`connect::connect_aws`] does so for real DynamoDB.
 //! - [`Target::call`] sends one [`Request`] exactly as given; [`retry::call`] also retries transient failures.
 //! - [`s3`] reads and writes objects.
+//! - `body` reads the tables and the writes of a request, for the runner and the shrinker alike.
 //! - Every command shares one `ledger` of what its run owns, one `wait`, one pager ([`pagination`]) and one [`retry`] policy.
 //!
 //! All requests go through [`transport`], which enforces the [`limits`]. Only the AWS SDK's credential providers use the

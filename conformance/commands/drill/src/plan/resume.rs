@@ -1,5 +1,6 @@
 //! Decides how a drill goes on from the file of `--resume`: with its copy, from the start, or only with its clean-up.
 
+use lookback_client::body::table_name;
 use serde_json::{Value, json};
 
 use super::{Obstacle, Plan};
@@ -151,8 +152,4 @@ impl Plan {
             _ => Ok(()),
         }
     }
-}
-
-fn table_name(name_or_arn: &str) -> &str {
-    name_or_arn.rsplit('/').next().unwrap_or_default()
 }
