@@ -1,4 +1,18 @@
 //! A finding as the story that reports tell.
+#![warn(
+    clippy::too_many_lines,
+    clippy::many_single_char_names,
+    clippy::fn_params_excessive_bools,
+    clippy::option_option,
+    clippy::manual_let_else,
+    clippy::semicolon_if_nothing_returned,
+    clippy::needless_for_each,
+    clippy::map_unwrap_or,
+    clippy::redundant_closure_for_method_calls,
+    clippy::items_after_statements,
+    clippy::if_not_else,
+    clippy::match_bool
+)]
 
 use lookback_command::counted;
 use lookback_gate::story::{Event, Severity, Story, plain};
@@ -26,8 +40,9 @@ pub fn severity(finding: &Finding) -> Severity {
 pub fn wrong_items(finding: &Finding) -> Option<String> {
     let [missing, extra, changed] = match finding.kind {
         Kind::Listed {
-            counts: Some(it), ..
-        } => [it.missing, it.extra, it.changed].map(|it| it as u64),
+            counts: Some(counts),
+            ..
+        } => [counts.missing, counts.extra, counts.changed].map(|it| it as u64),
         Kind::Generated {
             mismatch, count, ..
         } if !finding.got.is_error() => match mismatch {
@@ -47,8 +62,27 @@ pub fn wrong_items(finding: &Finding) -> Option<String> {
 
 /// What is wrong, as a sentence.
 pub fn title(finding: &Finding) -> String {
-    let operation = finding.operation();
-    let subject = match finding.blamed {
+    if words::has_no_known_cause(finding)
+        && let Some(how) = wrong_items(finding)
+    {
+        let subject = holder_of_items(finding);
+        if finding.is_of_scan() {
+            return format!("{subject} {how}");
+        }
+        return format!("{subject} {how} in a {}", words::place(finding));
+    }
+    if let Some(title) = title_of_job(finding).or_else(|| title_of_field(finding)) {
+        return title;
+    }
+    if finding.is_wrong_acceptance() {
+        return format!("{} succeeds, but has to fail", finding.operation());
+    }
+    plain::names(&words::cause(finding)).replace("HTTP 400 ", "")
+}
+
+/// The table or the export that is blamed, as the subject of a sentence.
+fn holder_of_items(finding: &Finding) -> &'static str {
+    match finding.blamed {
         Blamed::Path(RecoveryPath::PointInTime) => "a restore to a point in time",
         Blamed::Path(RecoveryPath::Backup) => "the restore of a backup",
         Blamed::Path(RecoveryPath::SystemBackup) => "the restore of a SYSTEM backup",
@@ -57,64 +91,87 @@ pub fn title(finding: &Finding) -> String {
         Blamed::Path(RecoveryPath::Import) => "an imported table",
         Blamed::Unjudged => "a table or its copy",
         _ => "a table",
-    };
-    let is_plain = finding.kind == Kind::Differs && finding.assertion.is_none();
-    let pointer = finding
-        .wildcard_pointer()
-        .filter(|_| is_plain)
-        .unwrap_or_default();
-    let field = pointer.rsplit('/').find(|it| !["", "*"].contains(it));
-    let (is_data, is_export) = (
-        finding.tier() == Some(Tier::Data),
-        finding.step.kind == StepKind::Export,
-    );
-    let is_empty = matches!(&finding.got, Got::Value(it) if it.json == "[]");
-    let start = match is_export {
-        true => "an export's files have".to_owned(),
-        false => format!("{operation} returns"),
-    };
-    match (field, &finding.insight) {
-        _ if let Some(how) =
-            wrong_items(finding).filter(|_| words::has_no_known_cause(finding)) =>
-        {
-            match finding.is_of_scan() {
-                true => format!("{subject} {how}"),
-                false => format!("{subject} {how} in a {}", words::place(finding)),
-            }
-        }
-        (_, Some(Insight::NoDataFile)) => format!("{subject} is COMPLETED without a data file"),
-        _ if let (StepKind::Table, Some(status)) = (&finding.step.kind, finding.got.string()) => {
-            format!("a table stays {status}")
-        }
-        _ if finding.got == Got::OtherFormat => "an export ignores ExportFormat".to_owned(),
-        (_, Some(Insight::FailedImport { code, .. } | Insight::Failure { code, .. }))
-            if !finding.blamed.is_live_table() =>
-        {
-            let is_export = is_export || operation == "DescribeExport";
-            let job = if is_export { "export" } else { "import" };
-            format!("an {job} ends as FAILED ({code})").replace(" ()", "")
-        }
-        (Some(field), _) if is_empty && finding.is_of_call() => format!("{start} no {field}"),
-        (Some(_), _) if is_data && finding.blamed == Blamed::Step => format!("{start} wrong items"),
-        (Some(field), None) if !is_data => match (&finding.wanted, &finding.got) {
-            (_, Got::Nothing) => format!("{start} no {field}"),
-            (Wanted::Absent | Wanted::NoSuchMember, _) => format!("{start} an extra {field}"),
-            _ => format!("{start} a wrong {field}"),
-        },
-        _ if finding.is_wrong_acceptance() => format!("{operation} succeeds, but has to fail"),
-        _ => plain::names(&words::cause(finding)).replace("HTTP 400 ", ""),
     }
+}
+
+/// The title of work that has not ended, or not as it should.
+fn title_of_job(finding: &Finding) -> Option<String> {
+    if matches!(finding.insight, Some(Insight::NoDataFile)) {
+        let export = holder_of_items(finding);
+        return Some(format!("{export} is COMPLETED without a data file"));
+    }
+    if finding.step.kind == StepKind::Table
+        && let Some(status) = finding.got.string()
+    {
+        return Some(format!("a table stays {status}"));
+    }
+    if finding.got == Got::OtherFormat {
+        return Some("an export ignores ExportFormat".to_owned());
+    }
+    let Some(Insight::FailedImport { code, .. } | Insight::Failure { code, .. }) = &finding.insight
+    else {
+        return None;
+    };
+    if finding.blamed.is_live_table() {
+        return None;
+    }
+    let is_export =
+        finding.step.kind == StepKind::Export || finding.operation() == "DescribeExport";
+    let job = if is_export { "export" } else { "import" };
+    if code.is_empty() {
+        return Some(format!("an {job} ends as FAILED"));
+    }
+    Some(format!("an {job} ends as FAILED ({code})"))
+}
+
+/// The title of a field that differs from the pattern of its case.
+fn title_of_field(finding: &Finding) -> Option<String> {
+    if finding.kind != Kind::Differs || finding.assertion.is_some() {
+        return None;
+    }
+    let pointer = finding.wildcard_pointer()?;
+    let field = pointer.rsplit('/').find(|it| !["", "*"].contains(it))?;
+    let start = if finding.step.kind == StepKind::Export {
+        "an export's files have".to_owned()
+    } else {
+        format!("{} returns", finding.operation())
+    };
+    let is_empty_list = matches!(&finding.got, Got::Value(got) if got.json == "[]");
+    if is_empty_list && finding.is_of_call() {
+        return Some(format!("{start} no {field}"));
+    }
+    if finding.tier() == Some(Tier::Data) {
+        return (finding.blamed == Blamed::Step).then(|| format!("{start} wrong items"));
+    }
+    // The cause that an insight names says more than the field.
+    if finding.insight.is_some() {
+        return None;
+    }
+    Some(match (&finding.wanted, &finding.got) {
+        (_, Got::Nothing) => format!("{start} no {field}"),
+        (Wanted::Absent | Wanted::NoSuchMember, _) => format!("{start} an extra {field}"),
+        _ => format!("{start} a wrong {field}"),
+    })
 }
 
 /// The calls that lead to a finding. If it has got another example since they were chosen, the writes of the old one are left out.
 pub fn events(finding: &Finding) -> Vec<Event> {
     let Some(told) = &finding.told else {
-        let request = finding.request.iter().filter_map(|it| it.split_once(' '));
-        return Vec::from_iter(request.map(|it| Event::new(0.0, it.0, &plain::request_text(it.1))));
+        let quoted = finding.request.as_deref().and_then(|it| it.split_once(' '));
+        let Some((operation, body)) = quoted else {
+            return Vec::new();
+        };
+        return vec![Event::new(0.0, operation, &plain::request_text(body))];
     };
-    let is_same = (&told.sides.0, &told.sides.1) == (&finding.wanted, &finding.got);
-    let events = told.events.iter().filter(|it| is_same || !it.1);
-    events.map(|it| it.0.clone()).collect()
+    let (wanted, got) = &told.sides;
+    let has_same_example = *wanted == finding.wanted && *got == finding.got;
+    let mut events = Vec::new();
+    for (event, is_only_about_example) in &told.events {
+        if has_same_example || !is_only_about_example {
+            events.push(event.clone());
+        }
+    }
+    events
 }
 
 /// Whether a log marks this line as no complaint.
@@ -137,9 +194,13 @@ pub fn of(finding: &Finding) -> Story {
     story.events = events(finding);
     let got = words::got_alone(finding);
     story.sides(&words::wanted_at_place(finding), &[("got", &got)]);
-    let is_new = words::names_cause(finding) && finding.harm().is_none();
-    let why = words::insight(finding).filter(|_| is_new);
-    story.fact("seen", &plain::text(&why.unwrap_or_default()));
+    // The title already has the words of a harm.
+    if words::names_cause(finding)
+        && finding.harm().is_none()
+        && let Some(why) = words::insight(finding)
+    {
+        story.fact("seen", &plain::text(&why));
+    }
     // Beside an ordinary response, a service prints only its log of requests.
     let has_failed = finding.got.reply().is_some_and(|it| it.status >= 500);
     if has_failed || story.severity == Severity::Crash || finding.insight.is_some() {
