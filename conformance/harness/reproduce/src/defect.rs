@@ -6,7 +6,8 @@ use std::collections::BTreeSet;
 
 use lookback_cases::case::Case;
 use lookback_cases::finding::{Got, Insight};
-use serde_json::json;
+use lookback_protocol::wire::Operation::{DeleteItem, PutItem};
+use serde_json::{Value, json};
 
 use crate::json::{Json, Strings};
 use crate::reproduction::Reproduction;
@@ -18,8 +19,9 @@ use crate::{Trigger, edit, literal};
 /// Equal for cases that probably fail for the same reason.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Defect {
+    /// A text that is only ever compared with another.
     symptom: String,
-    /// What it needs, unless the symptom says enough.
+    /// What the failure needs. Empty if the symptom says enough.
     triggers: BTreeSet<String>,
     /// The field that a response lacks.
     absent_field: Option<String>,
@@ -29,115 +31,144 @@ pub struct Defect {
 fn triggers(steps: &[Step]) -> BTreeSet<String> {
     let mut triggers = BTreeSet::new();
     for step in steps.iter().filter(|it| !it.awaits_work()) {
-        let values = edit::sent_items(step)
-            .into_iter()
-            .flat_map(|it| it.into_values());
-        triggers.extend(
-            values
-                .filter(|it| !edit::is_plain(it))
-                .map(|it| it.to_string()),
-        );
-        let mut input = match &step.action {
-            Action::Put(it) => {
-                let lines = step.sent().iter().filter(|it| it.is_string());
-                json!([Vec::from_iter(lines), it.compress])
+        for (_, value) in edit::sent_items(step).into_iter().flatten() {
+            if !edit::is_plain(&value) {
+                triggers.insert(value.to_string());
             }
-            Action::Restart(it) => json!(it),
-            _ => step.input().clone(),
-        };
-        for field in ["TableName", "Item", "Key"] {
-            input.unset(field);
         }
-
-        input.each_string(&mut |it| triggers.extend((!it.contains("${")).then(|| it.to_owned())));
-
-        let operation = step
-            .operation()
-            .filter(|it| !matches!(*it, "PutItem" | "DeleteItem"));
-        triggers.extend(operation.map(str::to_owned));
-        triggers.extend(step.fault().map(|it| it.noun().to_owned()));
+        options_of(step).each_string(&mut |text| {
+            if !text.contains("${") {
+                triggers.insert(text.to_owned());
+            }
+        });
+        if !step.calls_any(&[PutItem, DeleteItem]) {
+            triggers.extend(step.operation().map(str::to_owned));
+        }
+        triggers.extend(step.fault().map(|fault| fault.noun().to_owned()));
     }
     triggers
 }
 
-/// The operations that change something.
-fn changes(sequence: &Sequence) -> BTreeSet<String> {
-    let steps = sequence.select(Step::is_change);
-    steps.map(|it| it.1.label()).collect()
+/// What a step sends, apart from its table and its items.
+fn options_of(step: &Step) -> Value {
+    let mut options = match &step.action {
+        Action::Put(put) => {
+            let lines_of_text = Vec::from_iter(step.sent().iter().filter(|it| it.is_string()));
+            json!([lines_of_text, put.compress])
+        }
+        Action::Restart(restart) => json!(restart),
+        _ => step.input().clone(),
+    };
+    for field in ["TableName", "Item", "Key"] {
+        options.unset(field);
+    }
+    options
+}
+
+/// The field that a response lacks, without the description around it.
+fn absent_field(check: &Step, failure: &Failure) -> Option<String> {
+    let finding = failure.finding();
+    if finding.got != Got::Nothing || check.reads_items() {
+        return None;
+    }
+    let pointer = finding.wildcard_pointer()?;
+    let (_description, field) = pointer.get(1..)?.split_once('/')?;
+    Some(field.to_owned())
+}
+
+/// A symptom that identifies its defect, whichever calls lead to it.
+fn decisive_symptom(sequence: &Sequence, failure: &Failure) -> Option<String> {
+    let finding = failure.finding();
+    let requests = sequence
+        .iter()
+        .filter(|it| it.writes_items() || it.reads_items());
+    let of_requests = BTreeSet::from_iter(requests.flat_map(|it| Trigger::all_of(it.input())));
+    if finding.recovery_path().is_none()
+        && let Some(decisive) = Trigger::decisive(&of_requests)
+    {
+        return Some(format!("{decisive:?}"));
+    }
+    Some(finding.harm()?.words())
+}
+
+/// How a failure shows, and what it needs if that does not tell it from others.
+fn symptom_and_triggers(sequence: &Sequence, failure: &Failure) -> (String, BTreeSet<String>) {
+    let finding = failure.finding();
+    let check = sequence.check();
+    let alone = |symptom| (symptom, BTreeSet::new());
+    let with_triggers = |symptom| (symptom, triggers(&sequence.steps));
+    if let Some(symptom) = decisive_symptom(sequence, failure) {
+        return alone(symptom);
+    }
+    if let Some(job) = failure.job_failure() {
+        let has_ended_as_failed = matches!(
+            finding.insight,
+            Some(Insight::Failure { .. } | Insight::FailedImport { .. })
+        );
+        if !has_ended_as_failed {
+            // All kinds of export write their files alike.
+            return alone(format!("{:?}", job.kind));
+        }
+        let is_export = check.is_export() || check.input().has("ExportArn");
+        let symptom = format!("{is_export} {:?}", job.wording);
+        if job.wording.is_empty() {
+            return with_triggers(symptom);
+        }
+        return alone(symptom);
+    }
+    if finding.got == Got::OtherFormat {
+        return alone(format!("{:?}", finding.got));
+    }
+    let symptom = failure.symptom();
+    // One defect makes items missing, extra or changed, depending on the writes before it. So the kind of mismatch does not count.
+    if let Symptom::Items(_) = symptom {
+        let item_count = check.lists().all().flatten().count().max(1);
+        let is_of_index = check.index().is_some();
+        return with_triggers(format!("{:?} {is_of_index} {item_count}", finding.blamed));
+    }
+    // A table that one read fails on fails the others too. So the kind of read does not count.
+    let has_items = sequence.setup().iter().any(|step| step.writes_items());
+    if finding.got.is_error() && check.reads_items() && has_items {
+        return (format!("{symptom:?}"), triggers(sequence.setup()));
+    }
+    // The response that creates something lacks what its description lacks. So only the changes count.
+    if let Some(field) = absent_field(check, failure) {
+        let changes = sequence.iter().filter(|step| step.is_change());
+        return (
+            format!("lacks {field}"),
+            changes.map(|it| it.label()).collect(),
+        );
+    }
+    let has_message = matches!(&symptom, Symptom::Outcome { wording, .. } if !wording.is_empty());
+    let symptom = format!("{} {symptom:?}", finding.operation());
+    if has_message && !check.wants_error() {
+        return alone(symptom);
+    }
+    with_triggers(symptom)
 }
 
 impl Defect {
     fn of(sequence: &Sequence, failure: &Failure) -> Self {
-        let (finding, check) = (&failure.0, sequence.check());
-        let (all, none) = (|| triggers(&sequence.steps), BTreeSet::new);
-        let is_export = check.is_export() || check.input().has("ExportArn");
-        let has_failed = matches!(
-            finding.insight,
-            Some(Insight::Failure { .. } | Insight::FailedImport { .. })
-        );
-        let pointer = finding.wildcard_pointer();
-        let absent_field = pointer
-            .as_deref()
-            .filter(|_| finding.got == Got::Nothing && !check.reads_items())
-            .and_then(|it| Some(it.get(1..)?.split_once('/')?.1.to_owned()));
-        let calls = sequence.select(|it| it.writes_items() || it.reads_items());
-        let of_requests = BTreeSet::from_iter(calls.flat_map(|it| Trigger::all_of(it.1.input())));
-        let key = Trigger::key(&of_requests).filter(|_| finding.recovery_path().is_none());
-        let (symptom, triggers) = match (failure.job_failure(), failure.symptom()) {
-            _ if let Some(key) = key => (format!("{key:?}"), none()),
-            _ if let Some(harm) = finding.harm() => (harm.words(), none()),
-            (Some((_, words)), _) if has_failed => (
-                format!("{is_export} {words:?}"),
-                if words.is_empty() { all() } else { none() },
-            ),
-            // All kinds of export write their files alike.
-            (Some((kind, _)), _) => (format!("{kind:?}"), none()),
-            _ if finding.got == Got::OtherFormat => (format!("{:?}", finding.got), none()),
-            // One defect makes items missing, extra or changed, depending on the writes before it.
-            (_, Symptom::Items(_)) => {
-                let count = check.lists().into_iter().flatten().flatten().count();
-                (
-                    format!(
-                        "{:?} {} {}",
-                        finding.blamed,
-                        check.index().is_some(),
-                        count.max(1)
-                    ),
-                    all(),
-                )
-            }
-            // A table that one read fails on fails the others too.
-            (_, symptom)
-                if finding.got.is_error()
-                    && check.reads_items()
-                    && sequence.setup().iter().any(|it| it.writes_items()) =>
-            {
-                (format!("{symptom:?}"), triggers(sequence.setup()))
-            }
-            // The response that creates something lacks what its description lacks.
-            _ if let Some(field) = &absent_field => (format!("lacks {field}"), changes(sequence)),
-            (_, symptom) => {
-                let says_enough = matches!(&symptom, Symptom::Outcome(_, _, words) if !words.is_empty())
-                    && !check.wants_error();
-                (
-                    format!("{} {symptom:?}", finding.operation()),
-                    if says_enough { none() } else { all() },
-                )
-            }
-        };
+        let (symptom, triggers) = symptom_and_triggers(sequence, failure);
         Self {
             symptom,
             triggers,
-            absent_field,
+            absent_field: absent_field(sequence.check(), failure),
         }
     }
 
-    /// Whether a test of this defect stands for the other too. A service that ignores an option also leaves it out of its responses.
+    /// Whether a test of this defect stands for the other too.
     pub fn covers(&self, other: &Self) -> bool {
-        let is_option =
-            |field: &String| field.ends_with("Specification") && self.triggers.contains(field);
-        self == other
-            || (self.absent_field.is_none() && other.absent_field.as_ref().is_some_and(is_option))
+        if self == other {
+            return true;
+        }
+        // A service that ignores an option also leaves it out of its responses.
+        match (&self.absent_field, &other.absent_field) {
+            (None, Some(field)) => {
+                field.ends_with("Specification") && self.triggers.contains(field)
+            }
+            _ => false,
+        }
     }
 
     /// The defect of a saved case that has failed again.

@@ -7,68 +7,57 @@ use std::collections::BTreeSet;
 
 use lookback_cases::case::OneOrMany;
 use lookback_cases::program::build;
+use lookback_protocol::wire::Operation::{
+    self, ExportTableToPointInTime, ImportTable, RestoreTableFromBackup, RestoreTableToPointInTime,
+};
 use serde_json::{Value, json};
 
 use crate::json::Json;
 use crate::oracle;
 use crate::sequence::Sequence;
 
-/// For each operation, its description and the fields of the request which that repeats.
-const ECHOES: [(&str, &str, &[&str]); 2] = [
-    (
-        "ExportTableToPointInTime",
-        "ExportDescription",
-        &["ExportFormat", "ExportType", "S3Prefix"],
-    ),
-    (
-        "ImportTable",
-        "ImportTableDescription",
-        &["InputFormat", "InputCompressionType", "InputFormatOptions"],
-    ),
+/// The fields of a request that its response repeats.
+struct Echo {
+    operation: Operation,
+    /// The field of the response that holds them.
+    description: &'static str,
+    fields: &'static [&'static str],
+}
+
+const ECHOES: [Echo; 2] = [
+    Echo {
+        operation: ExportTableToPointInTime,
+        description: "ExportDescription",
+        fields: &["ExportFormat", "ExportType", "S3Prefix"],
+    },
+    Echo {
+        operation: ImportTable,
+        description: "ImportTableDescription",
+        fields: &["InputFormat", "InputCompressionType", "InputFormatOptions"],
+    },
 ];
 
-fn expecting(sequence: &Sequence, description: &str, pattern: &Value) -> Sequence {
-    sequence.with_check(|it| it.set_expectation(Some(build::body(json!({ description: pattern })))))
-}
-
-/// The names of the indexes that a value defines under fields which begin with `kind`.
-fn index_names<'v>(value: &'v Value, kind: &str, names: &mut BTreeSet<&'v str>) {
-    for (name, inner) in value.fields("") {
-        if name.starts_with(kind) {
-            let indexes = inner
-                .list("")
-                .iter()
-                .map(|it| it.get("Create").unwrap_or(it));
-            names.extend(indexes.filter_map(|it| it.text("IndexName")));
-        }
-        index_names(inner, kind, names);
+/// Makes the check expect the echo of its options or indexes, if the model meets that.
+pub async fn expect(sequence: &mut Sequence) {
+    let check = sequence.check();
+    if !check.wants_only_success() || check.polls() || check.observes() || check.fault().is_some() {
+        return;
     }
-}
-
-/// Which of the sequence's indexes the restored table has on the model.
-async fn indexes(sequence: &Sequence) -> Value {
-    let mut pattern = json!({});
-    for kind in ["GlobalSecondaryIndex", "LocalSecondaryIndex"] {
-        let (field, mut names, mut present) = (format!("{kind}es"), BTreeSet::new(), Vec::new());
-        sequence
-            .iter()
-            .for_each(|it| index_names(it.input(), kind, &mut names));
-        for index in names.iter().map(|it| json!({ "IndexName": it })) {
-            let has_it = json!({ &field: { "$contains": [index] } });
-            if oracle::passes_without_lag(&expecting(sequence, "TableDescription", &has_it)).await {
-                present.push(index);
-            }
-        }
-        match (names.is_empty(), present.is_empty()) {
-            (true, _) => {}
-            (_, true) => pattern.set(
-                &field,
-                json!({ "$not": { "$contains": [{ "$any": true }] } }),
-            ),
-            _ => pattern.set(&field, json!({ "$unordered": present })),
-        }
+    let (description, pattern) =
+        if let Some(echo) = ECHOES.iter().find(|it| check.calls(it.operation)) {
+            let fields = check.input().fields("");
+            let echoed = fields.filter(|(name, _)| echo.fields.contains(&name.as_str()));
+            let pattern = echoed.map(|(name, value)| (name, value.clone())).collect();
+            (echo.description, pattern)
+        } else if check.calls_any(&[RestoreTableFromBackup, RestoreTableToPointInTime]) {
+            ("TableDescription", restored_indexes(sequence).await)
+        } else {
+            return;
+        };
+    let stricter = expecting(sequence, description, &pattern);
+    if pattern != json!({}) && oracle::passes_without_lag(&stricter).await {
+        *sequence = stricter;
     }
-    pattern
 }
 
 /// Names the error of a write that only has to be rejected.
@@ -79,7 +68,7 @@ pub async fn expect_error(sequence: &mut Sequence) {
     }
     for error in ["ValidationException", "ConditionalCheckFailedException"] {
         let error = build::error(OneOrMany::One(error.to_owned()));
-        let stricter = sequence.with_check(|it| it.set_expectation(Some(error)));
+        let stricter = sequence.with_check(|check| check.set_expectation(Some(error)));
         if oracle::passes_without_lag(&stricter).await {
             *sequence = stricter;
             return;
@@ -87,30 +76,54 @@ pub async fn expect_error(sequence: &mut Sequence) {
     }
 }
 
-/// Adds the expectation, if the model meets it.
-pub async fn expect(sequence: &mut Sequence) {
-    let check = sequence.check();
-    if !check.wants_only_success() || check.polls() || check.observes() || check.fault().is_some() {
-        return;
+/// The sequence with a check that demands a pattern of one field of its response.
+fn expecting(sequence: &Sequence, description: &str, pattern: &Value) -> Sequence {
+    let expectation = build::body(json!({ description: pattern }));
+    sequence.with_check(|check| check.set_expectation(Some(expectation)))
+}
+
+/// The pattern that says which of the sequence's indexes the restored table has. The model is asked about each.
+async fn restored_indexes(sequence: &Sequence) -> Value {
+    let mut pattern = json!({});
+    for (kind, field) in [
+        ("GlobalSecondaryIndex", "GlobalSecondaryIndexes"),
+        ("LocalSecondaryIndex", "LocalSecondaryIndexes"),
+    ] {
+        let mut names = BTreeSet::new();
+        for step in &sequence.steps {
+            collect_index_names(step.input(), kind, &mut names);
+        }
+        if names.is_empty() {
+            continue;
+        }
+        let mut restored = Vec::new();
+        for index in names.iter().map(|name| json!({ "IndexName": name })) {
+            let has_it = json!({ field: { "$contains": [index] } });
+            if oracle::passes_without_lag(&expecting(sequence, "TableDescription", &has_it)).await {
+                restored.push(index);
+            }
+        }
+        if restored.is_empty() {
+            pattern.set(
+                field,
+                json!({ "$not": { "$contains": [{ "$any": true }] } }),
+            );
+        } else {
+            pattern.set(field, json!({ "$unordered": restored }));
+        }
     }
-    let (description, pattern) = match ECHOES.iter().find(|it| check.calls(it.0)) {
-        Some((_, description, fields)) => {
-            let echoed = check
-                .input()
-                .fields("")
-                .filter(|it| fields.contains(&it.0.as_str()));
-            (
-                *description,
-                echoed.map(|(name, it)| (name, it.clone())).collect(),
-            )
+    pattern
+}
+
+/// Adds the names of the indexes that a value defines, creates or overrides under fields which begin with `kind`.
+fn collect_index_names<'v>(value: &'v Value, kind: &str, names: &mut BTreeSet<&'v str>) {
+    for (field, inner) in value.fields("") {
+        if field.starts_with(kind) {
+            for entry in inner.list("") {
+                let index = entry.get("Create").unwrap_or(entry);
+                names.extend(index.text("IndexName"));
+            }
         }
-        None if check.calls_any(&["RestoreTableFromBackup", "RestoreTableToPointInTime"]) => {
-            ("TableDescription", indexes(sequence).await)
-        }
-        None => return,
-    };
-    let stricter = expecting(sequence, description, &pattern);
-    if pattern != json!({}) && oracle::passes_without_lag(&stricter).await {
-        *sequence = stricter;
+        collect_index_names(inner, kind, names);
     }
 }

@@ -4,9 +4,14 @@ mod attributes;
 mod calls;
 mod expressions;
 mod faults;
+mod guesses;
+mod items;
+mod keys;
 mod names;
+mod options;
 mod quantity;
 mod requests;
+mod slice;
 mod statements;
 mod tables;
 mod values;
@@ -14,16 +19,17 @@ mod waits;
 
 use std::collections::BTreeSet;
 
+use lookback_protocol::wire::Operation::ImportTable;
 use serde_json::Value;
 
-use crate::json::Json;
+use crate::json::{Json, children};
 use crate::sequence::Sequence;
-use crate::step::{self, Action, Step};
-use crate::symptom::Failure;
+use crate::step::{Action, Step};
 use crate::tidy::tidied;
 
-pub use attributes::{Item, sent_items};
 pub use faults::{feeds_interrupted_job, without_faults};
+pub use guesses::guesses;
+pub use items::{Item, sent_attributes, sent_items};
 pub use statements::as_transaction;
 pub use values::{is_plain, plainest};
 
@@ -35,17 +41,17 @@ pub type Edit = Box<dyn Fn(&mut Sequence, &mut BTreeSet<usize>) + Send + Sync>;
 pub enum Pass {
     /// Edits that can be combined, in the order of their places.
     Chunks(fn(&Sequence) -> Vec<Edit>),
-    /// Like `Chunks`, but only in large ones.
+    /// Like `Chunks`, but never tried in small chunks, because a later pass does that better.
     Halves(fn(&Sequence) -> Vec<Edit>),
     /// Alternatives, the best first.
     Each(fn(&Sequence) -> Vec<Edit>),
 }
 
-/// Those that make a try cheaper come first.
+/// All passes in their order. Those that make a try cheaper come first.
 pub const PASSES: [Pass; 30] = [
     Pass::Chunks(faults::without_faults),
     Pass::Chunks(calls::without_overlap),
-    Pass::Each(calls::sliced),
+    Pass::Each(slice::sliced),
     Pass::Chunks(requests::decoded_sources),
     Pass::Each(quantity::numbered),
     Pass::Halves(calls::without_calls),
@@ -60,12 +66,12 @@ pub const PASSES: [Pass; 30] = [
     Pass::Chunks(tables::without_indexes),
     Pass::Chunks(requests::without_statements),
     Pass::Chunks(requests::single_writes),
-    Pass::Chunks(requests::without_options),
+    Pass::Chunks(options::without_options),
     Pass::Chunks(attributes::without_attributes),
     Pass::Chunks(requests::plain_puts),
     Pass::Each(expressions::shorter),
     Pass::Each(statements::shorter),
-    Pass::Each(attributes::plain_keys),
+    Pass::Each(keys::plain_keys),
     Pass::Each(tables::plainer),
     Pass::Chunks(values::plain),
     Pass::Each(values::smaller),
@@ -76,7 +82,7 @@ pub const PASSES: [Pass; 30] = [
 ];
 
 impl Pass {
-    /// The shrinker begins with the last.
+    /// The edits in the reverse of the order in which they are to be tried, because the shrinker works from the end.
     pub fn edits(self, sequence: &Sequence) -> Vec<Edit> {
         match self {
             Self::Chunks(edits) | Self::Halves(edits) => edits(sequence),
@@ -84,86 +90,69 @@ impl Pass {
         }
     }
 
-    /// How many of so many edits are applied at once: at first, and at the least.
-    pub fn chunk_sizes(self, count: usize) -> [usize; 2] {
-        const HALVES_MIN: usize = 4;
+    /// How many of `edit_count` edits are applied at once in the first round.
+    pub fn first_chunk_size(self, edit_count: usize) -> usize {
         match self {
-            Self::Chunks(_) => [count, 1],
-            Self::Halves(_) => [count.div_ceil(2), HALVES_MIN.max(count / 8)],
-            Self::Each(_) => [1, 1],
+            Self::Chunks(_) => edit_count,
+            Self::Halves(_) => edit_count.div_ceil(2),
+            Self::Each(_) => 1,
+        }
+    }
+
+    /// The size of chunks below which the pass ends.
+    pub fn chunk_size_min(self, edit_count: usize) -> usize {
+        match self {
+            Self::Halves(_) => (edit_count / 8).max(4),
+            Self::Chunks(_) | Self::Each(_) => 1,
         }
     }
 }
 
-/// Applies the last edit first, so that the places of the others stay where they are.
+/// The tidy result of some edits. `None` if they remove the check, or the source of an import.
 pub fn applied(sequence: &Sequence, edits: &[Edit]) -> Option<Sequence> {
-    let (mut edited, mut removed) = (sequence.clone(), BTreeSet::new());
+    let mut edited = sequence.clone();
+    let mut removed = BTreeSet::new();
+    // The last edit comes first, so that the places of the others stay where they are.
     for edit in edits.iter().rev() {
         edit(&mut edited, &mut removed);
     }
     let mut edited = edited.without(&removed)?;
     mirror_repetitions(sequence, &mut edited);
+    let edited = tidied(edited, &sequence.tables());
     // What an import of nothing does is another question, and one with weaker evidence.
-    let lacks_source =
-        |it: &Sequence| it.calls("ImportTable") && !it.any(|it| it.is_put() || it.is_export());
-    Some(tidied(edited, &sequence.tables()))
-        .filter(|it| !lacks_source(it) || lacks_source(sequence))
+    if imports_nothing(&edited) && !imports_nothing(sequence) {
+        return None;
+    }
+    Some(edited)
 }
 
-/// A request that is repeated with its token has to stay the same, so an edit of one applies to all.
+fn imports_nothing(sequence: &Sequence) -> bool {
+    sequence.calls(ImportTable) && !sequence.any(|step| step.is_put() || step.is_export())
+}
+
+fn token_of(step: &Step) -> Option<&Value> {
+    let input = step.input();
+    input.get("ClientRequestToken").or(input.get("ClientToken"))
+}
+
+/// A request that is repeated with its token has to stay the same, so an edit of one copy is applied to all.
 fn mirror_repetitions(original: &Sequence, edited: &mut Sequence) {
-    fn token(step: &Step) -> Option<&Value> {
-        (step.input().get("ClientRequestToken")).or(step.input().get("ClientToken"))
-    }
-    for first in original.iter().filter(|it| token(it).is_some()) {
-        let differs = |step: &&Step| token(step) == token(first) && step.input() != first.input();
-        if let [None, Some(changed)] = [original, edited].map(|it| it.iter().find(differs).cloned())
-        {
-            let related = edited.iter_mut().filter(|it| token(it) == token(first));
-            let inputs = related.filter_map(|it| it.input_mut(""));
-            inputs.for_each(|it| it.clone_from(changed.input()));
+    for first in original.iter().filter(|step| token_of(step).is_some()) {
+        let has_same_token = |step: &Step| token_of(step) == token_of(first);
+        let differs = |step: &Step| has_same_token(step) && step.input() != first.input();
+        // The case may reuse a token for another request on purpose.
+        if original.any(differs) {
+            continue;
+        }
+        let Some(changed) = edited.iter().find(|step| differs(step)).cloned() else {
+            continue;
+        };
+        for step in edited.iter_mut().filter(|step| has_same_token(step)) {
+            if let Some(input) = step.input_mut("") {
+                input.clone_from(changed.input());
+            }
         }
     }
-}
-
-/// Small parts of a sequence that most bugs need no more than: what its check depends on, at first for the wrong item alone, or
-/// with its control.
-pub fn guesses(sequence: &Sequence, failure: &Failure) -> Vec<Sequence> {
-    let sliced = applied(sequence, &calls::sliced(sequence));
-    let keys = |control_count| match &sequence.subject {
-        Some(subject) => {
-            let count = if subject.needs_control {
-                control_count
-            } else {
-                0
-            };
-            let controls = subject.controls(sequence, failure, count);
-            Some([vec![subject.key.clone().into()], controls].concat())
-        }
-        None => Some(vec![first_key(sliced.as_ref()?)?]),
-    };
-    let of_keys = |it: Option<&Sequence>, control_count| {
-        let plain = without_statements(&applied(it?, &requests::decoded_sources(it?))?)?;
-        applied(
-            &plain,
-            &calls::without_other_keys(&plain, &keys(control_count)?),
-        )
-    };
-    let few = [
-        (sliced.as_ref(), 1),
-        (sliced.as_ref(), 8),
-        (Some(sequence), 1),
-    ];
-    let few = few.map(|(it, control_count)| of_keys(it, control_count));
-    let light = [1 << 10, 32 << 10].map(|bytes_max| {
-        let sliced = sliced.as_ref()?;
-        applied(sliced, &calls::without_large_writes(sliced, bytes_max))
-    });
-    few.into_iter()
-        .chain(light)
-        .flatten()
-        .chain(sliced)
-        .collect()
 }
 
 /// The same steps, one after the other.
@@ -176,39 +165,24 @@ pub fn without_statements(sequence: &Sequence) -> Option<Sequence> {
     applied(sequence, &requests::without_statements(sequence))
 }
 
-/// The key that the check asks for, or that of the first item which it expects.
-fn first_key(sequence: &Sequence) -> Option<Value> {
-    fn first_item(pattern: &Value) -> Option<&Value> {
-        let mut inner = pattern.fields("").map(|it| it.1).chain(pattern.list(""));
-        pattern.get("$item").or_else(|| inner.find_map(first_item))
-    }
-    let check = sequence.check();
-    let [are, contain, ..] = check.lists().map(|it| it?.first());
-    let listed = check.input().get("Key").or(are).or(contain);
-    let item = listed.or_else(|| first_item(check.expected_body()))?;
-    let names = step::key_names(sequence.definitions().next()?).into_iter();
-    names
-        .map(|name| Some((name, item.get(name)?.clone())))
-        .collect()
-}
-
+/// An edit that marks no step for removal.
 fn edit(change: impl Fn(&mut Sequence) + Send + Sync + 'static) -> Edit {
-    Box::new(move |it, _| change(it))
+    Box::new(move |sequence, _| change(sequence))
 }
 
 fn edit_step(position: usize, change: impl Fn(&mut Step) + Send + Sync + 'static) -> Edit {
-    edit(move |it| it.change(position, &change))
+    edit(move |sequence| sequence.change(position, &change))
 }
 
 fn both(first: Edit, second: Edit) -> Edit {
-    Box::new(move |it, removed| {
-        first(it, removed);
-        second(it, removed);
+    Box::new(move |sequence, removed| {
+        first(sequence, removed);
+        second(sequence, removed);
     })
 }
 
-fn replace(position: usize, step: Step) -> Edit {
-    edit_step(position, move |it| it.clone_from(&step))
+fn replace(position: usize, new: Step) -> Edit {
+    edit_step(position, move |step| step.clone_from(&new))
 }
 
 fn delete(position: usize) -> Edit {
@@ -221,9 +195,11 @@ fn edit_or_delete(
     change: impl Fn(&mut Step) -> bool + Send + Sync + 'static,
 ) -> Edit {
     Box::new(move |sequence, removed| {
-        sequence.change(position, |it| {
-            removed.extend((!change(it)).then_some(position))
-        })
+        if let Some(step) = sequence.steps.get_mut(position)
+            && !change(step)
+        {
+            removed.insert(position);
+        }
     })
 }
 
@@ -234,23 +210,31 @@ fn remove(position: usize, pointer: &str) -> Edit {
         if let Action::Put(put) = &mut step.action
             && let Some(lines) = &mut put.lines
         {
-            let index = pointer.trim_start_matches('/').parse().ok();
-            index
-                .filter(|it| *it < lines.len())
-                .map(|it| lines.remove(it));
+            remove_line(lines, &pointer);
             return !lines.is_empty();
         }
-        let mut pointer = pointer.as_str();
-        while let Some((parent, _)) = pointer.rsplit_once('/') {
-            step.unset(pointer);
-            let rest = step.input().at(parent);
-            if rest.get(0).is_some() || rest.fields("").next().is_some() {
-                return true;
-            }
-            pointer = parent;
-        }
-        false
+        remove_from_input(step, &pointer)
     })
+}
+
+fn remove_line(lines: &mut Vec<Value>, pointer: &str) {
+    if let Ok(index) = pointer.trim_start_matches('/').parse::<usize>()
+        && index < lines.len()
+    {
+        lines.remove(index);
+    }
+}
+
+/// Also removes the lists and objects that become empty. Returns whether anything of the input is left.
+fn remove_from_input(step: &mut Step, mut pointer: &str) -> bool {
+    while let Some((parent, _)) = pointer.rsplit_once('/') {
+        step.unset(pointer);
+        if children(step.input().at(parent)).next().is_some() {
+            return true;
+        }
+        pointer = parent;
+    }
+    false
 }
 
 #[cfg(test)]

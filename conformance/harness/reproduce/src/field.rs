@@ -8,32 +8,87 @@ use lookback_cases::finding::{Assertion, FROM_MODEL, Source};
 use lookback_cases::program::build;
 use serde_json::{Value, json};
 
-use crate::json::{Json, map_strings};
-use crate::literal::{self, substituted};
+use crate::json::{Json, map_strings, substituted, template};
+use crate::literal;
 use crate::sequence::Sequence;
 use crate::start::{Ending, poll_of};
-use crate::step::{self, Action, Step};
+use crate::step::{self, Action, FieldCheck, Step};
 use crate::symptom::Failure;
 
-fn position(steps: &[Step], origin: usize) -> Option<usize> {
+/// The position of the first literal step that comes from this step of the original case, or from a later one.
+fn position_of(steps: &[Step], origin: usize) -> Option<usize> {
     steps.iter().position(|it| it.marks.origin >= Some(origin))
 }
 
 /// The call that a step makes of an operation, without its checks.
 fn plain_call(step: &Step, operation: &str) -> Step {
-    let input = match step.scanned() {
-        Some((table, _)) => json!({ "TableName": table }),
+    if let Some(poll) = poll_of(step, operation) {
+        return poll;
+    }
+    let input = match step.scanned_table() {
+        Some(table) => json!({ "TableName": table }),
         None => step.input().clone(),
     };
-    poll_of(step, operation).unwrap_or_else(|| step::call(operation, input))
+    step::call_by_name(operation, input)
 }
 
 /// Inserts a step that belongs to the one before it.
 fn insert(steps: &mut Vec<Step>, position: usize, mut step: Step) {
     if let Some(neighbour) = steps.get(position.saturating_sub(1)) {
-        (step.marks.at_s, step.marks.origin) = (neighbour.marks.at_s, neighbour.marks.origin);
+        step.marks.at_s = neighbour.marks.at_s;
+        step.marks.origin = neighbour.marks.origin;
     }
     steps.insert(position, step);
+}
+
+/// Makes the steps bind the variables that an assertion takes from responses. Returns what has to replace its other variables:
+/// parts of requests, and variables that the case already has.
+fn bind_variables(steps: &mut Vec<Step>, assertion: &Assertion) -> Option<BTreeMap<String, Value>> {
+    let mut replacements = BTreeMap::new();
+    for (name, source) in &assertion.variables {
+        match source {
+            Source::Request(origin, pointer) => {
+                let step = steps.get(position_of(steps, *origin)?)?;
+                replacements.insert(name.clone(), step.input().at(pointer).clone());
+            }
+            Source::Response(origin, operation, pointer) => {
+                let position = position_of(steps, *origin)?;
+                let step = steps.get_mut(position)?;
+                let existing = step.bound().find(|(_, bound)| *bound == pointer);
+                let existing = existing.map(|(variable, _)| template(variable));
+                if step.call().is_none_or(|call| call.call != *operation) {
+                    // The step makes that call only on its way to something else.
+                    let call = plain_call(step, operation).binding(name, pointer);
+                    insert(steps, position + 1, call);
+                } else if let Some(existing) = existing {
+                    replacements.insert(name.clone(), existing.into());
+                } else {
+                    step.change_bindings(|bindings| {
+                        bindings.insert(name.clone(), pointer.clone());
+                    });
+                }
+            }
+            Source::Before(..) => {}
+        }
+    }
+    Some(replacements)
+}
+
+/// Where the check goes: in place of the step that has got the wrong field, or after it if that waits for a job.
+fn position_of_check(steps: &[Step], assertion: &Assertion, failed: &Step) -> Option<usize> {
+    let first = position_of(steps, assertion.step)?;
+    let is_own = |step: &&Step| step.marks.origin == Some(assertion.step);
+    let own_count = steps.iter().skip(first).take_while(is_own).count();
+    let waits_for_job = if assertion.is_of_files {
+        own_count > 1
+    } else {
+        failed.awaits_work() || (failed.polls() && failed.is_read())
+    };
+    Some(if waits_for_job {
+        first + own_count
+    } else {
+        first
+    })
 }
 
 /// The sequence with the variables that an assertion needs, and the check with which it has to end.
@@ -42,96 +97,61 @@ pub fn ending(
     assertion: &Assertion,
     operation: &str,
 ) -> Option<(Sequence, Ending)> {
-    let (mut steps, mut values) = (whole.steps.clone(), BTreeMap::new());
-    let failed = steps.get(position(&steps, assertion.step)?)?.clone();
+    let mut steps = whole.steps.clone();
+    let failed = steps.get(position_of(&steps, assertion.step)?)?.clone();
+    let replacements = bind_variables(&mut steps, assertion)?;
+    let value_of = |name: &str| replacements.get(name).cloned();
+    let resolved = |value| map_strings(value, &|text| substituted(text, &value_of));
+
+    let mut just_before_check = Vec::new();
     for (name, source) in &assertion.variables {
-        match source {
-            Source::Request(origin, pointer) => {
-                let step = steps.get(position(&steps, *origin)?)?;
-                values.insert(name, step.input().at(pointer).clone());
-            }
-            Source::Response(origin, operation, pointer) => {
-                let position = position(&steps, *origin)?;
-                let step = steps.get_mut(position)?;
-                let bound = step
-                    .bound()
-                    .find(|it| it.1 == pointer)
-                    .map(|it| it.0.clone());
-                if step.call().is_none() || !step.calls(operation) {
-                    let call = plain_call(step, operation).binding(name, pointer);
-                    insert(&mut steps, position + 1, call);
-                } else if let Some(bound) = bound {
-                    values.insert(name, format!("${{{bound}}}").into());
-                } else {
-                    step.change_bindings(|it| drop(it.insert(name.clone(), pointer.clone())));
-                }
-            }
-            Source::Before(..) => {}
+        let Source::Before(origin, expression) = source else {
+            continue;
+        };
+        let definition = Step::from(build::define(name, resolved(expression)));
+        if *origin == assertion.step {
+            just_before_check.push(definition);
+        } else {
+            let position = position_of(&steps, *origin)?;
+            insert(&mut steps, position, definition);
         }
     }
-    let value_of = |name: &str| values.get(&name.to_owned()).cloned();
-    let resolved = |value| map_strings(value, &|it| substituted(it, &value_of));
-    let mut last_steps = Vec::new();
-    for (name, source) in &assertion.variables {
-        if let Source::Before(origin, expression) = source {
-            let step = build::define(name, resolved(expression)).into();
-            // A step that waits for a job is followed by the check, and so is what has to precede that.
-            match *origin == assertion.step {
-                true => last_steps.push(step),
-                false => {
-                    let position = position(&steps, *origin)?;
-                    insert(&mut steps, position, step)
-                }
-            }
-        }
-    }
-    let first = position(&steps, assertion.step)?;
-    let own = steps
-        .iter()
-        .skip(first)
-        .take_while(|it| it.marks.origin == Some(assertion.step));
-    let own_count = own.count();
-    let is_poll = match assertion.is_of_files {
-        true => own_count > 1,
-        false => failed.awaits_work() || (failed.polls() && failed.is_read()),
-    };
-    let mut position = first + if is_poll { own_count } else { 0 };
-    for step in last_steps {
-        insert(&mut steps, position, step);
+    let mut position = position_of_check(&steps, assertion, &failed)?;
+    for definition in just_before_check {
+        insert(&mut steps, position, definition);
         position += 1;
     }
-    let check = match &failed.action {
+
+    let read = match &failed.action {
         Action::Export(it) if assertion.is_of_files => step::export(&it.export, None),
         _ => plain_call(&failed, operation),
     };
     let pattern = resolved(&assertion.pattern);
-    let mut check = check.expecting(pattern.clone());
-    check.marks.field = Some((assertion.title.clone(), pattern));
-    let ending = Ending {
-        position,
-        check,
-        is_original: false,
-    };
-    Some((whole.with_steps(steps), ending))
+    let mut check = read.expecting(pattern.clone());
+    let title = assertion.title.clone();
+    check.marks.field = Some(FieldCheck { title, pattern });
+    Some((
+        whole.with_steps(steps),
+        Ending::with_new_check(position, check),
+    ))
 }
 
 /// For the failure of a field: the calls of a case file that ends with its check, and the failure in terms of that file.
 pub fn with_check(case: &Case, failure: &Failure) -> Option<(Value, Failure)> {
-    let (assertion, mut failure) = (failure.0.assertion.as_ref()?, failure.clone());
-    let (whole, ending) = ending(
-        &literal::sequence(case, None)?,
-        assertion,
-        failure.0.operation(),
-    )?;
-    let mut sequence = ending.of(&whole, &failure.0);
-    let (_, pattern) = sequence.check().marks.field.clone()?;
+    let finding = failure.finding();
+    let assertion = finding.assertion.as_ref()?;
+    let whole = literal::sequence(case, None)?;
+    let (whole, ending) = ending(&whole, assertion, finding.operation())?;
+    let mut sequence = ending.of(&whole, finding);
+    let FieldCheck { pattern, .. } = sequence.check().marks.field.clone()?;
     let body = map_strings(&pattern, &|text| match text {
         FROM_MODEL => assertion.value.clone(),
         _ => text.into(),
     });
     sequence.steps.last_mut()?.expect_only(build::body(body));
+    let mut failure = failure.clone();
     failure.0.assertion = Some(Arc::new(Assertion {
-        step: sequence.setup().len(),
+        step: sequence.check_position(),
         pattern,
         variables: Vec::new(),
         ..Assertion::clone(assertion)

@@ -19,11 +19,12 @@ const UNASKED: &str = "trace";
 #[derive(Clone, Debug)]
 pub struct Folder {
     pub path: PathBuf,
+    /// How the names of its tests begin.
     prefix: &'static str,
 }
 
 impl Folder {
-    /// One that the user has named.
+    /// A folder that the user has named, whose tests pytest collects.
     pub fn of_tests(path: PathBuf) -> Self {
         Self {
             path,
@@ -31,7 +32,7 @@ impl Folder {
         }
     }
 
-    /// One that the user has not asked for, and whose tests must not join theirs.
+    /// A folder that the user has not asked for, and whose tests must not join theirs.
     pub fn of_traces(path: PathBuf) -> Self {
         Self {
             path,
@@ -39,12 +40,17 @@ impl Folder {
         }
     }
 
+    /// Its subfolder for differences that no clause decides.
     #[must_use]
     pub fn unconfirmed(&self) -> Self {
         Self {
             path: self.path.join(UNCONFIRMED),
             prefix: "unconfirmed",
         }
+    }
+
+    fn file_name(&self, test_name: &str) -> String {
+        format!("{}_{test_name}.py", self.prefix)
     }
 
     /// Whether only a neighbouring folder of the working directory has this file. pytest cannot collect two of one name.
@@ -65,20 +71,19 @@ impl Folder {
         reproduction: &Reproduction,
         text: impl Fn(&str) -> String,
     ) -> Result<(PathBuf, String), CommandError> {
-        let (mut name, body) = (reproduction.name(), reproduction.body());
+        let mut name = reproduction.name();
+        let body = reproduction.body();
         // pytest collects this ending too.
         if name.ends_with("_test") {
             name += "_fails";
         }
-        if self.has_namesake(&format!("{}_{name}.py", self.prefix)) {
+        if self.has_namesake(&self.file_name(&name)) {
             name += &format!("_in_{}", snake_case(&self.path.to_string_lossy()));
         }
         let version = |number| {
             let name = numbered(&name, '_', number);
-            (
-                self.path.join(format!("{}_{name}.py", self.prefix)),
-                text(&name),
-            )
+            let path = self.path.join(self.file_name(&name));
+            (path, text(&name))
         };
         write_first_free(version, |existing, _| existing.contains(&body))
     }
@@ -89,7 +94,7 @@ pub fn accompanies_cases(path: &Path) -> bool {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let is_test = name
         .split_once('_')
-        .is_some_and(|it| [COLLECTED, UNASKED].contains(&it.0));
+        .is_some_and(|(prefix, _)| [COLLECTED, UNASKED].contains(&prefix));
     (is_test && name.ends_with(".py"))
         || [UNCONFIRMED, ".pytest_cache"].contains(&&*name)
         || path.parent().is_some_and(|it| it.ends_with("__pycache__"))
@@ -102,12 +107,11 @@ pub fn accompanies_cases(path: &Path) -> bool {
 pub fn write_new(path: &Path, text: &str) -> Result<PathBuf, CommandError> {
     let stem = path.file_stem().unwrap_or_default().to_string_lossy();
     let version = |number| {
-        (
-            path.with_file_name(numbered(&stem, '-', number) + ".json"),
-            text.to_owned(),
-        )
+        let name = numbered(&stem, '-', number) + ".json";
+        (path.with_file_name(name), text.to_owned())
     };
-    Ok(write_first_free(version, |existing, new| existing == new)?.0)
+    let (path, _) = write_first_free(version, |existing, new| existing == new)?;
+    Ok(path)
 }
 
 fn numbered(name: &str, joint: char, number: u32) -> String {
@@ -117,7 +121,8 @@ fn numbered(name: &str, joint: char, number: u32) -> String {
     }
 }
 
-/// Writes the first `version` whose path is free, unless an earlier path holds what `is_same`.
+/// `version` gives the path and the text for the numbers 1, 2 and so on. This writes the first whose path is free, unless an earlier
+/// path already has a text that `is_same` as its new one. Returns the path, and what is there.
 fn write_first_free(
     version: impl Fn(u32) -> (PathBuf, String),
     is_same: impl Fn(&str, &str) -> bool,
@@ -139,8 +144,10 @@ fn write_first_free(
         if created.map_err(unwritable)? {
             return Ok((path, text));
         }
-        let existing = path.is_file().then(|| lookback_command::read(&path).ok());
-        if let Some(existing) = existing.flatten().filter(|it| is_same(it, &text)) {
+        if path.is_file()
+            && let Ok(existing) = lookback_command::read(&path)
+            && is_same(&existing, &text)
+        {
             return Ok((path, existing));
         }
     }

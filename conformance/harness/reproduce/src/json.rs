@@ -1,9 +1,11 @@
 //! The JSON in steps: its pointers, operators and strings.
 
+use lookback_cases::bind::text::{Piece, pieces};
 use lookback_cases::json::unescaped;
 pub use lookback_cases::json::{Json, child, is_operator, only_field, operator, repetition};
 use serde_json::{Map, Value};
 
+/// The names of the fields, or the indexes, along a JSON pointer.
 pub fn segments(pointer: &str) -> Vec<String> {
     pointer.split('/').skip(1).map(unescaped).collect()
 }
@@ -18,7 +20,11 @@ impl Strings for Value {
     fn each_string<'s>(&'s self, visit: &mut dyn FnMut(&'s str)) {
         match self {
             Value::String(text) => visit(text),
-            Value::Array(list) => list.iter().for_each(|it| it.each_string(visit)),
+            Value::Array(list) => {
+                for element in list {
+                    element.each_string(visit);
+                }
+            }
             Value::Object(fields) => {
                 for (name, inner) in fields {
                     visit(name);
@@ -37,6 +43,17 @@ pub fn any_string(value: &impl Strings, holds: impl Fn(&str) -> bool) -> bool {
     is_found
 }
 
+/// Whether any string or name of a field is exactly this text.
+pub fn has_string(value: &impl Strings, text: &str) -> bool {
+    any_string(value, |it| it == text)
+}
+
+/// The fields of an object, or the elements of a list.
+pub fn children(value: &Value) -> impl Iterator<Item = &Value> {
+    let fields = value.fields("").map(|(_, inner)| inner);
+    fields.chain(value.list(""))
+}
+
 /// Replaces every string, and the name of every field.
 pub fn map_strings(value: &Value, map: &dyn Fn(&str) -> Value) -> Value {
     match value {
@@ -52,13 +69,34 @@ pub fn map_strings(value: &Value, map: &dyn Fn(&str) -> Value) -> Value {
     }
 }
 
+/// A string without its quotes, or the JSON of any other value.
 pub fn as_text(value: &Value) -> String {
     value
         .as_str()
         .map_or_else(|| value.to_string(), str::to_owned)
 }
 
-/// A text in which a case sees no variable.
+/// The text by which a case refers to a variable: `${name}`.
+pub fn template(name: &str) -> String {
+    format!("${{{name}}}")
+}
+
+/// Replaces the variables of a text for which `value_of` has a value. A text that is only a variable takes the type of that value.
+pub fn substituted(text: &str, value_of: &dyn Fn(&str) -> Option<Value>) -> Value {
+    if !text.contains('$') {
+        return text.into();
+    }
+    let parts = pieces(text).into_iter().map(|piece| match piece {
+        Piece::Text(text) => text.into(),
+        Piece::Name(name) => value_of(name).unwrap_or_else(|| template(name).into()),
+    });
+    match <[Value; 1]>::try_from(Vec::from_iter(parts)) {
+        Ok([whole]) => whole,
+        Err(parts) => String::from_iter(parts.iter().map(as_text)).into(),
+    }
+}
+
+/// Escapes a text, so that a case sees no variable in it.
 pub fn escaped(text: &str) -> String {
     text.replace("${", "${repeat:$:1}{")
 }

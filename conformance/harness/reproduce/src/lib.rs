@@ -1,6 +1,9 @@
 //! Turns a failure of `check` or `explore` into a short test.
 //!
-//! It edits the program while the service fails in the same way, for the same item. After each edit, the model computes the expected
+//! A *sequence* is a case as a flat list of literal steps. Its last step is the *check*, which fails, and the others are its *setup*.
+//! A *scenario* is a case that somebody has written for one clause. It keeps the calls and options that its author has chosen.
+//!
+//! The shrinker edits the sequence while the service fails in the same way, for the same item. After each edit, the model computes the expected
 //! items anew, and has to pass under adversarial choices too. The Python is a second interpreter of programs, so
 //! `conformance/tests/mutants/written.rs` runs it on mutants and on correct services.
 //!
@@ -14,6 +17,20 @@
 //! | `title`, `promise`, `pytest` | name what is broken, and write the test |
 //! | `defect`, `files` | give each defect one file, and leave the user's files alone |
 //! | `replay` | says which known failures remain |
+#![warn(
+    clippy::too_many_lines,
+    clippy::many_single_char_names,
+    clippy::fn_params_excessive_bools,
+    clippy::option_option,
+    clippy::manual_let_else,
+    clippy::semicolon_if_nothing_returned,
+    clippy::needless_for_each,
+    clippy::map_unwrap_or,
+    clippy::redundant_closure_for_method_calls,
+    clippy::items_after_statements,
+    clippy::if_not_else,
+    clippy::match_bool
+)]
 
 mod defect;
 mod echo;

@@ -1,31 +1,48 @@
 //! Spells a case out: its prepared tables, loops, constants and generated data become plain steps.
 
 mod data;
-pub mod reads;
+mod reads;
 
 use std::collections::BTreeMap;
 
 use lookback_cases::bind::Bindings;
-use lookback_cases::bind::text::{Piece, pieces};
 use lookback_cases::case::{Case, LetStep, TableSpec};
 use lookback_cases::program::{Each, Program, build};
+use lookback_protocol::wire::Operation::{
+    CreateBackup, CreateTable, DescribeTable, GetItem, PutItem, UpdateContinuousBackups,
+};
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 
-use crate::json::{Json, any_string, as_text, is_operator, map_strings};
+use crate::json::{Json, any_string, is_operator, map_strings, substituted};
 use crate::sequence::Sequence;
 use crate::source;
-use crate::step::{self, Action, Group, OWN, Step};
+use crate::step::{self, Action, Group, Lists, OWN, Step};
 
 /// How long a new table may reject backups (PITR-CFG-020), and with which errors.
-const NOT_READY: (i64, [&str; 2]) = (
-    120,
-    [
-        "TableNotFoundException",
-        "ContinuousBackupsUnavailableException",
-    ],
-);
+const NOT_READY_S: i64 = 120;
+const NOT_READY_ERRORS: [&str; 2] = [
+    "TableNotFoundException",
+    "ContinuousBackupsUnavailableException",
+];
+const ACTIVE_WITHIN_S: i64 = 300;
+/// The variables that a prepared table `t` has, such as `t.arn`, each with its field in the table's description.
+const TABLE_VARIABLES: [(&str, &str); 3] = [
+    ("arn", "TableArn"),
+    ("id", "TableId"),
+    ("created", "CreationDateTime"),
+];
 
+/// What becomes of a step's comparison with generated items.
+#[derive(Clone, Copy, PartialEq)]
+enum Comparison {
+    /// The step lists the items.
+    SpelledOut,
+    /// The step only reads, because computing its items is costly, and it is not the one that has failed.
+    Dropped,
+}
+
+/// Collects the literal steps of a program.
 struct Speller<'c> {
     program: &'c Program,
     /// The variables whose values are known without a service.
@@ -33,8 +50,6 @@ struct Speller<'c> {
     /// The templates that stand for the times in generated items.
     times: BTreeMap<String, String>,
     steps: Vec<Step>,
-    /// Whether the generated items that the current step expects are worth computing.
-    lists_items: bool,
 }
 
 /// An equivalent case without generated data, with the reads by key, by Query and through indexes that the runner would add.
@@ -56,33 +71,38 @@ pub fn sequence(case: &Case, last: Option<usize>) -> Option<Sequence> {
     of_program(&program, last, !is_generated && !case.clauses.is_empty())
 }
 
+/// The same for a program. `None` if it has no step, or one that cannot be spelled out.
 pub fn of_program(program: &Program, last: Option<usize>, is_scenario: bool) -> Option<Sequence> {
-    let names = program.tables.keys();
-    let names = names.map(|it| (it.clone(), json!(format!("{OWN}{it}"))));
+    let table_names = program.tables.keys();
     let mut speller = Speller {
         program,
-        constants: names.collect(),
+        constants: table_names
+            .map(|name| (name.clone(), json!(format!("{OWN}{name}"))))
+            .collect(),
         times: BTreeMap::new(),
         steps: Vec::new(),
-        lists_items: false,
     };
     for (name, spec) in &program.tables {
         speller.prepare(name, spec);
     }
-    for (origin, step) in (0..=last.unwrap_or(usize::MAX)).zip(&program.steps) {
-        let first = speller.steps.len();
-        speller.lists_items = last.is_none_or(|it| it == origin);
-        speller.add(step)?;
-        let added = speller.steps.iter_mut().skip(first);
-        added.for_each(|it| it.marks.origin = Some(origin));
+    for (origin, action) in (0..=last.unwrap_or(usize::MAX)).zip(&program.steps) {
+        let comparison = match last {
+            Some(last) if origin < last => Comparison::Dropped,
+            _ => Comparison::SpelledOut,
+        };
+        let first_new = speller.steps.len();
+        speller.add(action, comparison)?;
+        for step in speller.steps.iter_mut().skip(first_new) {
+            step.marks.origin = Some(origin);
+        }
     }
-    let (mut steps, mut at_s) = (speller.steps, 0.0);
-    for step in &mut steps {
-        at_s += step.length_s();
-        step.marks.at_s = Some(at_s);
+    let mut steps = speller.steps;
+    if steps.is_empty() {
+        return None;
     }
+    mark_times(&mut steps);
     mark_groups(program, &mut steps);
-    (!steps.is_empty()).then(|| Sequence {
+    Some(Sequence {
         steps,
         buckets: program.buckets.clone(),
         is_scenario,
@@ -90,41 +110,49 @@ pub fn of_program(program: &Program, last: Option<usize>, is_scenario: bool) -> 
     })
 }
 
+fn mark_times(steps: &mut [Step]) {
+    let mut at_s = 0.0;
+    for step in steps {
+        at_s += step.length_s();
+        step.marks.at_s = Some(at_s);
+    }
+}
+
+/// Marks the calls that overlap. If a GetItem follows them, they are a race, and its variable gets the winner's value.
 fn mark_groups(program: &Program, steps: &mut [Step]) {
     for (first, overlap, calls) in program.groups() {
-        let end = first + calls.len();
-        let is_lookup = |it: &&Step| it.marks.origin == Some(end) && it.calls("GetItem");
+        let origins = first..first + calls.len();
+        let is_lookup =
+            |step: &&Step| step.marks.origin == Some(origins.end) && step.calls(GetItem);
         let lookup = steps.iter().find(is_lookup);
-        let winner = lookup.and_then(|it| it.defined_variables().next().cloned());
+        let winner = lookup.and_then(|step| step.defined_variables().next().cloned());
         for step in steps.iter_mut() {
-            if step
-                .marks
-                .origin
-                .is_some_and(|it| (first..end).contains(&it))
-            {
-                step.change_call(|it| it.group = Some(Group { overlap, first }));
+            if step.marks.origin.is_some_and(|it| origins.contains(&it)) {
+                step.change_call(|call| call.group = Some(Group { overlap, first }));
                 step.marks.winner.clone_from(&winner);
             }
         }
     }
 }
 
-/// Replaces the variables of a text for which `value_of` has a value.
-pub fn substituted(text: &str, value_of: &dyn Fn(&str) -> Option<Value>) -> Value {
-    if !text.contains('$') {
-        return text.into();
-    }
-    let parts = pieces(text).into_iter().map(|piece| match piece {
-        Piece::Text(text) => text.into(),
-        Piece::Name(name) => value_of(name).unwrap_or_else(|| format!("${{{name}}}").into()),
-    });
-    match <[Value; 1]>::try_from(Vec::from_iter(parts)) {
-        Ok([whole]) => whole,
-        Err(parts) => String::from_iter(parts.iter().map(as_text)).into(),
+/// Turns the text of a `put` into lines, which can be removed one by one.
+fn split_into_lines(step: &mut Step) {
+    if let Action::Put(put) = &mut step.action
+        && let Some(text) = put.text.take_if(|it| !it.is_empty() && !it.ends_with('\n'))
+    {
+        let is_csv = !text.starts_with(['{', '$']);
+        put.lines = Some(
+            source::rows(&text, is_csv)
+                .into_iter()
+                .map(Value::from)
+                .collect(),
+        );
+        step.marks.has_open_end = true;
     }
 }
 
 impl Speller<'_> {
+    /// A value with the constants in place of their variables.
     fn resolved(&self, value: &Value) -> Value {
         let value_of = |name: &str| match name.split_once(':') {
             Some(("unique", name)) => Some(format!("{OWN}{}", name.replace(':', "-")).into()),
@@ -134,59 +162,59 @@ impl Speller<'_> {
         map_strings(value, &|it| substituted(it, &value_of))
     }
 
+    /// Adds the steps by which the runner prepares a table of the case.
     fn prepare(&mut self, name: &str, spec: &TableSpec) {
         let table = format!("{OWN}{name}");
-        let create = step::call("CreateTable", self.resolved(&spec.create_body(&table)));
-        let active = build::table(&table, "ACTIVE", 300);
+        let create = step::call(CreateTable, self.resolved(&spec.create_body(&table)));
+        let active = build::table(&table, "ACTIVE", ACTIVE_WITHIN_S);
         self.steps.extend([create, active.into()]);
-        let fields = [
-            ("arn", "TableArn"),
-            ("id", "TableId"),
-            ("created", "CreationDateTime"),
-        ];
-        let mut bind = BTreeMap::from(
-            fields.map(|(suffix, field)| (format!("{name}.{suffix}"), format!("/Table/{field}"))),
-        );
-        bind.retain(|name, _| self.program.mentions(name));
+        let mut bind = BTreeMap::new();
+        for (suffix, field) in TABLE_VARIABLES {
+            let variable = format!("{name}.{suffix}");
+            if self.program.mentions(&variable) {
+                bind.insert(variable, format!("/Table/{field}"));
+            }
+        }
         if !bind.is_empty() {
-            let mut describe = step::call("DescribeTable", json!({ "TableName": table }));
+            let mut describe = step::call(DescribeTable, json!({ "TableName": table }));
             describe.change_bindings(|it| *it = bind);
             self.steps.push(describe);
         }
         for item in &spec.items {
             let input = json!({ "TableName": table, "Item": self.resolved(&json!(item)) });
-            self.steps.push(step::call("PutItem", input));
+            self.steps.push(step::call(PutItem, input));
         }
     }
 
-    fn add(&mut self, action: &Action) -> Option<()> {
+    /// Adds the literal steps of one action. `None` if it cannot be spelled out.
+    fn add(&mut self, action: &Action, comparison: Comparison) -> Option<()> {
         if let Action::Each(each) = action {
-            return self.unroll(each);
+            return self.unroll(each, comparison);
         }
         // A constant may be a number or a list where its variable was a text, so the step is read anew.
         let mut file = self.resolved(&action.file());
-        // They would describe steps that are gone.
+        // These remarks may describe steps that shrinking removes.
         file.unset("note");
         file.unset("why");
         let mut step = Step::from(Action::deserialize(file).ok()?);
         for name in step.defined_variables() {
             self.constants.remove(name);
         }
-        let needs_backups = step.calls_any(&["CreateBackup", "UpdateContinuousBackups"]);
+        let needs_backups = step.calls_any(&[CreateBackup, UpdateContinuousBackups]);
         if needs_backups && step.expectation().is_none() && !step.observes() {
-            step.retry(&NOT_READY.1, NOT_READY.0);
+            step.retry(&NOT_READY_ERRORS, NOT_READY_S);
         }
-        // The lines of an object can be removed one by one.
-        if let Action::Put(put) = &mut step.action
-            && let Some(text) = put.text.take_if(|it| !it.is_empty() && !it.ends_with('\n'))
-        {
-            let rows = source::rows(&text, !text.starts_with(['{', '$']));
-            put.lines = Some(rows.into_iter().map(Value::from).collect());
-            step.marks.has_open_end = true;
-        }
+        split_into_lines(&mut step);
         match (&step.action, step.data_reference().cloned()) {
             (Action::Round(round), _) => self.add_writes(round)?,
             (Action::Put(put), Some(reference)) => self.add_objects(put, &reference)?,
+            (_, Some(_)) if comparison == Comparison::Dropped => {
+                step.set_lists(Lists {
+                    contain: Some(Vec::new()),
+                    ..Lists::default()
+                });
+                self.steps.push(step);
+            }
             (_, Some(reference)) => self.add_comparison(step, &reference)?,
             (Action::Let(it), _) => self.add_values(it.clone()),
             _ => self.steps.push(step),
@@ -194,26 +222,30 @@ impl Speller<'_> {
         Some(())
     }
 
-    fn unroll(&mut self, each: &Each) -> Option<()> {
+    /// Adds the steps of a loop once for each round.
+    fn unroll(&mut self, each: &Each, comparison: Comparison) -> Option<()> {
         let lists = self.resolved(&json!(each.each));
         for round in 0..each.rounds() {
             for (name, values) in lists.fields("") {
                 self.constants
                     .insert(name.clone(), values.get(round)?.clone());
             }
-            each.steps.iter().try_for_each(|it| self.add(it))?;
+            for action in &each.steps {
+                self.add(action, comparison)?;
+            }
         }
         Some(())
     }
 
+    /// Keeps the literal values of a `let` as constants, and adds a step for the others.
     fn add_values(&mut self, mut step: LetStep) {
         let is_constant =
             |it: &Value| step::variables(it).is_empty() && !any_string(it, is_operator);
         let constants = step.values.extract_if(.., |_, it| is_constant(it));
         self.constants.extend(constants);
-        step.values
-            .values_mut()
-            .for_each(|it| *it = self.resolved(it));
+        for value in step.values.values_mut() {
+            *value = self.resolved(value);
+        }
         if !step.values.is_empty() {
             self.steps.push(Action::Let(step).into());
         }

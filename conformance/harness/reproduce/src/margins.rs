@@ -3,117 +3,167 @@
 //! The model is exact where DynamoDB is not, so it would accept a sequence whose result nobody promises. No gap therefore
 //! becomes shorter than its documented margin, unless it was so in the original case.
 
-use crate::json::{Json, any_string};
+use lookback_cases::margins::{BAND_S, INSTANT_S, LAG_WAIT_S};
+use lookback_protocol::wire::Operation::{
+    CreateBackup, DeleteTable, ExportTableToPointInTime, ListBackups, RestoreTableToPointInTime,
+    UpdateTimeToLive,
+};
+
+use crate::json::{Json, has_string};
 use crate::sequence::Sequence;
-use crate::step::{self, Action, Step};
+use crate::step::{Action, Step};
 
-/// A point in time has the resolution of a second, and clocks differ.
-pub const INSTANT_S: f64 = 5.0;
-/// Backups and exports are accurate to a minute (CONSISTENCY-001).
-pub const BAND_S: f64 = 61.0;
-/// The longest lag of the latest restorable time.
-pub const LAG_S: f64 = 660.0;
+/// A margin that keeps a gap as long as it was in the original case.
+const AS_IN_ORIGINAL: f64 = f64::INFINITY;
+/// Allows for the rounding of sums of waits.
+const TOLERANCE_S: f64 = 1e-6;
 
-/// Whether a restore or an export names the time that it reads.
-pub fn names_time(step: &Step) -> bool {
-    let end = "/IncrementalExportSpecification/ExportToTime";
-    step.input().has("RestoreDateTime") || step.input().has("ExportTime") || step.input().has(end)
+/// The distances that a step needs from writes.
+#[derive(Clone, Copy, Default)]
+struct Margins {
+    from_earlier_write_s: f64,
+    to_later_write_s: f64,
 }
 
-/// Whether a step keeps an instant in a variable.
-pub fn notes_time(step: &Step) -> bool {
-    let mut variables = step.computed().flat_map(|it| step::variables(it.1));
-    variables.any(|it| it == "now") || step.bound().any(|it| it.1.ends_with("Time"))
-}
+impl Margins {
+    fn around(seconds: f64) -> Self {
+        Self {
+            from_earlier_write_s: seconds,
+            to_later_write_s: seconds,
+        }
+    }
 
-/// The seconds that a step needs after a write, and before the next one.
-fn margins(sequence: &Sequence, step: &Step) -> Option<[f64; 2]> {
-    let notes_time = notes_time(step);
-    match step.operation() {
-        Some("CreateBackup") => Some([BAND_S; 2]),
-        Some("DeleteTable") if sequence.calls("ListBackups") => Some([BAND_S, 0.0]),
-        Some("ExportTableToPointInTime") if !names_time(step) => Some([BAND_S; 2]),
-        Some("RestoreTableToPointInTime") if !names_time(step) => Some([LAG_S, BAND_S]),
-        _ if notes_time && sequence.calls("ExportTableToPointInTime") => Some([BAND_S; 2]),
-        _ => notes_time.then_some([INSTANT_S; 2]),
+    /// `None` if the step captures no state.
+    fn of(sequence: &Sequence, step: &Step) -> Option<Self> {
+        match step.known_operation() {
+            Some(CreateBackup) => Some(Self::around(BAND_S)),
+            // The deletion leaves a SYSTEM backup.
+            Some(DeleteTable) if sequence.calls(ListBackups) => Some(Self {
+                from_earlier_write_s: BAND_S,
+                to_later_write_s: 0.0,
+            }),
+            Some(ExportTableToPointInTime) if !step.names_time() => Some(Self::around(BAND_S)),
+            Some(RestoreTableToPointInTime) if !step.names_time() => Some(Self {
+                from_earlier_write_s: LAG_WAIT_S,
+                to_later_write_s: BAND_S,
+            }),
+            _ if !step.notes_time() => None,
+            _ if sequence.calls(ExportTableToPointInTime) => Some(Self::around(BAND_S)),
+            _ => Some(Self::around(INSTANT_S)),
+        }
     }
 }
 
 /// The seconds that the check needs after any change.
-fn margin_of_check(sequence: &Sequence) -> f64 {
+fn margin_of_check_s(sequence: &Sequence) -> f64 {
     let check = sequence.check();
-    match check {
-        // A description may be stale for some time before the restart.
-        _ if matches!(&check.action, Action::Restart(it) if it.input.keeps.is_some()) => BAND_S,
-        _ if check.wants_only_success()
-            || check.writes_items()
-            || check.input().at("ConsistentRead") == true =>
-        {
+    // A description may be stale for some time before the restart.
+    if matches!(&check.action, Action::Restart(restart) if restart.input.keeps.is_some()) {
+        return BAND_S;
+    }
+    let is_consistent_read = check.input().at("ConsistentRead") == true;
+    if check.wants_only_success() || check.writes_items() || is_consistent_read {
+        return 0.0;
+    }
+    // No lag takes a field out of the response to a change.
+    if !check.is_read() && !check.polls() && has_string(check.expected_body(), "$any") {
+        return 0.0;
+    }
+    // Only the author of the case knows how long a description may be stale.
+    if sequence.is_scenario && check.is_read() {
+        return AS_IN_ORIGINAL;
+    }
+    BAND_S
+}
+
+/// A step with the seconds that have been waited by then.
+struct Timed<'s> {
+    step: &'s Step,
+    position: usize,
+    at_s: f64,
+    original_at_s: f64,
+}
+
+fn timed_steps(sequence: &Sequence) -> Vec<Timed<'_>> {
+    let mut timed = Vec::new();
+    let mut at_s = 0.0;
+    for (position, step) in sequence.iter().enumerate() {
+        at_s += step.length_s();
+        timed.push(Timed {
+            step,
+            position,
+            at_s,
+            original_at_s: step.marks.at_s.unwrap_or(at_s),
+        });
+    }
+    timed
+}
+
+/// What a sequence as a whole means for its margins.
+struct Circumstances {
+    has_items: bool,
+    /// For days after its time to live, an item may or may not be there (TTL-006).
+    has_expiry: bool,
+    /// An instant that is computed from another one is at no step, so no write may move.
+    has_computed_instant: bool,
+}
+
+impl Circumstances {
+    fn of(sequence: &Sequence) -> Self {
+        let has_items = sequence.writes_items() || sequence.any(Step::is_put);
+        let adds = |step: &Step| step.computed().any(|(_, value)| value.has("$add"));
+        Self {
+            has_items,
+            has_expiry: has_items && sequence.calls(UpdateTimeToLive),
+            has_computed_instant: sequence.any(adds) && sequence.any(Step::names_time),
+        }
+    }
+
+    /// The seconds that have to lie between a change and a step with these margins.
+    fn needed_gap_s(&self, change: &Timed<'_>, capture: &Timed<'_>, margins: Margins) -> f64 {
+        let is_earlier = change.position < capture.position;
+        let fills_table = self.has_items && change.step.created_copy().is_some();
+        let is_write = change.step.writes_items() || (is_earlier && fills_table);
+        let starts_expiry = self.has_expiry && (is_write || change.step.calls(UpdateTimeToLive));
+        if (is_write && self.has_computed_instant) || (is_earlier && starts_expiry) {
+            AS_IN_ORIGINAL
+        } else if is_write && is_earlier {
+            margins.from_earlier_write_s
+        } else if is_write {
+            margins.to_later_write_s
+        } else if capture.step.is_let() || capture.step.is_read() {
+            margins.from_earlier_write_s.min(INSTANT_S)
+        } else {
             0.0
         }
-        // No lag takes a field out of the response to a change.
-        _ if !check.is_read()
-            && !check.polls()
-            && any_string(check.expected_body(), |it| it == "$any") =>
-        {
-            0.0
-        }
-        // Only the author of the case knows how long a description may be stale.
-        _ if sequence.is_scenario && check.is_read() => f64::INFINITY,
-        _ => BAND_S,
     }
 }
 
 /// Whether every margin is kept.
 pub fn are_kept(sequence: &Sequence) -> bool {
-    let mut now_s = 0.0;
-    let timed = Vec::from_iter(sequence.iter().map(|step| {
-        now_s += step.length_s();
-        (step, now_s, step.marks.at_s.unwrap_or(now_s))
-    }));
-    let has_items = sequence.any(|it| it.writes_items() || it.is_put());
-    // For days after its time, an item may or may not be there (TTL-006).
-    let has_expiry = has_items && sequence.calls("UpdateTimeToLive");
-    // An instant that is computed from another one is at no step, so nothing near it may move.
-    let has_offset =
-        sequence.any(|it| it.computed().any(|it| it.1.has("$add"))) && sequence.any(names_time);
-    let changes = timed.iter().enumerate().filter(|(_, it)| it.0.is_change());
-    let changes = Vec::from_iter(changes);
-    timed
-        .iter()
-        .enumerate()
-        .all(|(position, (step, at_s, was_at_s))| {
-            let is_check = position + 1 == timed.len();
-            let Some([before_s, after_s]) =
-                margins(sequence, step).or(is_check.then_some([0.0; 2]))
-            else {
-                return true;
-            };
-            changes
-                .iter()
-                .all(|(other, (change, changed_s, was_changed_s))| {
-                    let is_earlier = *other < position;
-                    let fills_table = has_items && change.created_copy().is_some();
-                    let is_write = change.writes_items() || (is_earlier && fills_table);
-                    let margin_s = match (is_write, is_earlier) {
-                        (true, _) if has_offset => f64::INFINITY,
-                        (_, true)
-                            if has_expiry && (is_write || change.calls("UpdateTimeToLive")) =>
-                        {
-                            f64::INFINITY
-                        }
-                        (true, true) => before_s,
-                        (true, false) => after_s,
-                        (false, _) if step.is_let() || step.is_read() => before_s.min(INSTANT_S),
-                        (false, _) => 0.0,
-                    };
-                    let margin_s = margin_s.max(if is_check {
-                        margin_of_check(sequence)
-                    } else {
-                        0.0
-                    });
-                    (at_s - changed_s).abs() + 1e-6
-                        >= margin_s.min((was_at_s - was_changed_s).abs())
-                })
-        })
+    let timed = timed_steps(sequence);
+    let circumstances = Circumstances::of(sequence);
+    let changes = Vec::from_iter(timed.iter().filter(|it| it.step.is_change()));
+    for capture in &timed {
+        let is_check = capture.position == sequence.check_position();
+        let margins = match Margins::of(sequence, capture.step) {
+            Some(margins) => margins,
+            None if is_check => Margins::default(),
+            None => continue,
+        };
+        let gap_s_min = if is_check {
+            margin_of_check_s(sequence)
+        } else {
+            0.0
+        };
+        for change in &changes {
+            let needed_s = circumstances.needed_gap_s(change, capture, margins);
+            let original_gap_s = (capture.original_at_s - change.original_at_s).abs();
+            let gap_s = (capture.at_s - change.at_s).abs();
+            if gap_s + TOLERANCE_S < needed_s.max(gap_s_min).min(original_gap_s) {
+                return false;
+            }
+        }
+    }
+    true
 }

@@ -1,5 +1,15 @@
 //! Writes a sequence as a pytest file that needs only boto3: the test first, and then the helpers that it uses.
+//!
+//! | module | job |
+//! | --- | --- |
+//! | `body`, `writer` | the body of the test, and the state of writing it |
+//! | `steps`, `calls`, `wire`, `faults` | the statements of each kind of step |
+//! | `requests`, `shapes`, `delays` | the call that sends a request, and the errors after which it is repeated |
+//! | `conditions`, `values`, `names`, `loops` | the expectations and values of a case as Python |
+//! | `guard` | keeps the test from changing what it has not created |
+//! | `helpers`, `layout` | the parts of `helpers.py` that the test uses, and the breaks of lines |
 
+mod body;
 mod calls;
 mod conditions;
 mod delays;
@@ -8,34 +18,50 @@ mod guard;
 mod helpers;
 mod layout;
 mod loops;
+mod names;
 mod requests;
 mod shapes;
 mod steps;
 mod values;
+mod wire;
+mod writer;
 
 use lookback_cases::case::Case;
 use lookback_cases::corpus::{Corpus, links};
 use lookback_cases::run::relies_on_transient_status;
 
 use crate::reproduction::Reproduction;
+use crate::step::Step;
+use body::Body;
 
+pub use body::body;
 pub use faults::RESTART_VARIABLE;
 pub use loops::is_one_loop;
-pub use steps::{body, needs_movable_clock};
+pub use steps::needs_movable_clock;
 
 pub const ENDPOINT_VARIABLE: &str = "DYNAMODB_ENDPOINT";
+/// The fixtures of `helpers.py`, each with its type.
+const FIXTURES: [(&str, &str); 5] = [
+    ("ddb", "Client"),
+    ("other_account_ddb", "Client"),
+    ("other_region_ddb", "Client"),
+    ("s3", "Client"),
+    ("prefix", "str"),
+];
 
 /// `BackupArn` and `backup-arn` become `backup_arn`.
 pub fn snake_case(text: &str) -> String {
-    let (mut spaced, mut previous) = (String::new(), ' ');
+    let mut spaced = String::new();
+    let mut previous = ' ';
     for letter in text.chars() {
-        spaced
-            .extend((letter.is_ascii_uppercase() && previous.is_ascii_lowercase()).then_some(' '));
-        spaced.push(if letter.is_ascii_alphanumeric() {
-            letter.to_ascii_lowercase()
+        if letter.is_ascii_uppercase() && previous.is_ascii_lowercase() {
+            spaced.push(' ');
+        }
+        if letter.is_ascii_alphanumeric() {
+            spaced.push(letter.to_ascii_lowercase());
         } else {
-            ' '
-        });
+            spaced.push(' ');
+        }
         previous = letter;
     }
     Vec::from_iter(spaced.split_whitespace()).join("_")
@@ -47,87 +73,91 @@ pub fn test_of_whole_case(case: &Case) -> Option<String> {
     Some(file(&case.id, std::slice::from_ref(&case.title), &body, 1))
 }
 
-fn file(name: &str, paragraphs: &[String], body: &steps::Body, runs: u16) -> String {
-    let is_flaky = runs > 1;
+/// The first lines of a test function, which takes the fixtures that its body uses, and runs so many times.
+fn head(name: &str, body: &Body, runs: u16) -> String {
     let used = helpers::identifiers(&body.text);
-    let fixtures = [
-        ("ddb", "Client"),
-        ("other_account_ddb", "Client"),
-        ("other_region_ddb", "Client"),
-        ("s3", "Client"),
-        ("prefix", "str"),
-    ]
-    .into_iter()
-    .filter(|it| used.contains(it.0));
-    let fixtures = Vec::from_iter(
-        fixtures
-            .chain(is_flaky.then_some(("run", "int")))
-            .map(|(name, kind)| format!("{name}: {kind}")),
+    let mut parameters = Vec::new();
+    for (fixture, kind) in FIXTURES {
+        if used.contains(fixture) {
+            parameters.push(format!("{fixture}: {kind}"));
+        }
+    }
+    let mut head = String::new();
+    if runs > 1 {
+        head += &format!("@pytest.mark.parametrize(\"run\", range({runs}))\n");
+        parameters.push("run: int".to_owned());
+    }
+    let signature = format!(
+        "def test_{}({}) -> None:",
+        snake_case(name),
+        parameters.join(", ")
     );
-    let repeat = if is_flaky {
-        format!("@pytest.mark.parametrize(\"run\", range({runs}))\n")
-    } else {
-        String::new()
-    };
-    let signature = layout::wrapped(
-        &format!(
-            "def test_{}({}) -> None:",
-            snake_case(name),
-            fixtures.join(", ")
-        ),
-        0,
-    );
-    let test = format!(
-        "{repeat}{signature}{}{}",
-        layout::docstring(paragraphs),
-        body.text
-    );
-    let (imports, helpers) = helpers::used_by(&test, body);
+    head + &layout::wrapped(&signature, 0)
+}
+
+/// `paragraphs` are those of the test's docstring.
+fn file(name: &str, paragraphs: &[String], body: &Body, runs: u16) -> String {
+    let test = head(name, body, runs) + &layout::docstring(paragraphs) + &body.text;
+    let helpers::Used {
+        imports,
+        definitions,
+    } = helpers::used_by(&test, body);
     format!(
         "\"\"\"A regression test that Lookback has written. It needs pytest and boto3.\n\n\
          Set {ENDPOINT_VARIABLE} to the URL of an emulator. To verify the test on DynamoDB itself, with your own\n\
          credentials and region and at your cost, set it to \"aws\". The test deletes what it creates.\n\"\"\"\n\n\
-         {imports}\n\n{test}\n\n# Helpers\n\n\n{helpers}"
+         {imports}\n\n{test}\n\n# Helpers\n\n\n{definitions}"
     )
 }
 
 impl Reproduction {
     /// The text of its pytest file. `clause` is empty if only the reference model says what is right. `origin` says what has found it.
     pub fn pytest(&self, name: &str, corpus: &Corpus, clause: &str, origin: &str) -> String {
-        let promise = match corpus.clauses.get(clause) {
-            Some(it) => {
-                let lead = if it.strength.is_weak() {
-                    "Probable behaviour"
-                } else {
-                    "Promise"
-                };
-                // The reader has no list of clauses.
-                let words = it.statement.split([' ', '.', ',', '(', ')']);
-                let cited = words
-                    .filter_map(|id| Some(format!(" {id}: {}", corpus.clauses.get(id)?.statement)));
-                format!(
-                    "{lead} ({clause}, {}): {}{}\n{}",
-                    it.strength.words(),
-                    it.statement,
-                    String::from_iter(cited),
-                    self.link(&it.sources)
-                )
-            }
-            None => format!(
-                "No documented promise is cited. Lookback's reference model passes this test.\n{}",
-                self.link(&[])
-            ),
+        let failure = format!(
+            "Failure: {}.\nObserved: {}\nFound by {origin}.",
+            self.title(),
+            self.observation()
+        );
+        let mut paragraphs = vec![self.promise(corpus, clause), failure];
+        paragraphs.extend(self.caveats());
+        let body = body(&self.test, Some(self.finding()));
+        file(name, &paragraphs, &body, self.runs)
+    }
+
+    /// The paragraph that says why the test is right, with a link.
+    fn promise(&self, corpus: &Corpus, id: &str) -> String {
+        let Some(clause) = corpus.clauses.get(id) else {
+            let link = self.link(&[]);
+            return format!(
+                "No documented promise is cited. Lookback's reference model passes this test.\n{link}"
+            );
         };
-        let mut paragraphs = vec![
-            promise,
-            format!(
-                "Failure: {}.\nObserved: {}\nFound by {origin}.",
-                self.title(),
-                self.observation()
-            ),
-        ];
-        if self.sequence.any(steps::is_statement) {
-            paragraphs.push("It needs PartiQL, and is skipped on a service without that, such as Lookback's reference server.".to_owned());
+        let lead = if clause.strength.is_weak() {
+            "Probable behaviour"
+        } else {
+            "Promise"
+        };
+        let mut text = format!(
+            "{lead} ({id}, {}): {}",
+            clause.strength.words(),
+            clause.statement
+        );
+        // The reader has no list of clauses, so those that the statement cites are quoted too.
+        for word in clause.statement.split([' ', '.', ',', '(', ')']) {
+            if let Some(cited) = corpus.clauses.get(word) {
+                text += &format!(" {word}: {}", cited.statement);
+            }
+        }
+        format!("{text}\n{}", self.link(&clause.sources))
+    }
+
+    /// A paragraph for each thing that the test needs or assumes.
+    fn caveats(&self) -> Vec<String> {
+        let mut paragraphs = Vec::new();
+        if self.sequence.any(Step::is_statement) {
+            let caveat = "It needs PartiQL, and is skipped on a service without that, \
+                such as Lookback's reference server.";
+            paragraphs.push(caveat.to_owned());
         }
         if self.sequence.restart_count() > 0 {
             paragraphs.push(format!(
@@ -145,12 +175,7 @@ impl Reproduction {
                     .to_owned(),
             );
         }
-        file(
-            name,
-            &paragraphs,
-            &body(&self.test, Some(&self.failure.0)),
-            self.runs,
-        )
+        paragraphs
     }
 
     /// AWS's page among these sources, or else its page about the last operation.

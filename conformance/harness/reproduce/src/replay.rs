@@ -37,14 +37,17 @@ impl Outcome {
         Self::New,
     ];
 
-    /// For one case, and for several.
-    fn words(self) -> [&'static str; 2] {
-        match self {
-            Self::Passes => ["now passes", "now pass"],
-            Self::StillFails => ["still fails", "still fail"],
-            Self::FailsDifferently => ["fails differently", "fail differently"],
-            Self::NotJudged => ["not judged"; 2],
-            Self::New => ["new"; 2],
+    /// What so many cases with this outcome do.
+    fn words(self, count: usize) -> &'static str {
+        match (self, count) {
+            (Self::Passes, 1) => "now passes",
+            (Self::Passes, _) => "now pass",
+            (Self::StillFails, 1) => "still fails",
+            (Self::StillFails, _) => "still fail",
+            (Self::FailsDifferently, 1) => "fails differently",
+            (Self::FailsDifferently, _) => "fail differently",
+            (Self::NotJudged, _) => "not judged",
+            (Self::New, _) => "new",
         }
     }
 }
@@ -55,34 +58,41 @@ pub struct Listing<'a> {
     pub cases: &'a [Replayed],
 }
 
+impl Listing<'_> {
+    fn with_outcome(&self, outcome: Outcome) -> Vec<&Replayed> {
+        Vec::from_iter(self.cases.iter().filter(|case| case.outcome == outcome))
+    }
+
+    fn write_heading(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut counts = Vec::new();
+        for outcome in Outcome::ALL {
+            let count = self.with_outcome(outcome).len();
+            if count > 0 {
+                counts.push(format!("{count} {}", outcome.words(count)));
+            }
+        }
+        if counts.is_empty() {
+            return writeln!(out, "{}", self.heading);
+        }
+        writeln!(out, "{}; {}", self.heading, counts.join(", "))
+    }
+}
+
 impl fmt::Display for Listing<'_> {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let groups = Outcome::ALL.map(|outcome| {
-            let cases = self.cases.iter().filter(|it| it.outcome == outcome);
-            (outcome.words(), Vec::from_iter(cases))
-        });
-        let counts = groups
-            .iter()
-            .filter_map(|([one, several], cases)| match cases.len() {
-                0 => None,
-                1 => Some(format!("1 {one}")),
-                count => Some(format!("{count} {several}")),
-            });
-        let counts = Vec::from_iter(counts).join(", ");
-        let joint = if counts.is_empty() { "" } else { "; " };
-        writeln!(out, "{}{joint}{counts}", self.heading)?;
-        for ([word, _], cases) in &groups {
-            for case in cases.iter().take(LISTED_MAX) {
-                let cause = case.cause.as_ref().map(|it| format!(": {it}"));
-                writeln!(
-                    out,
-                    "  {word:17}  {}{}",
-                    case.name,
-                    cause.as_deref().unwrap_or("")
-                )?;
+        self.write_heading(out)?;
+        for outcome in Outcome::ALL {
+            let label = outcome.words(1);
+            let cases = self.with_outcome(outcome);
+            for Replayed { name, cause, .. } in cases.iter().take(LISTED_MAX) {
+                match cause {
+                    Some(cause) => writeln!(out, "  {label:17}  {name}: {cause}")?,
+                    None => writeln!(out, "  {label:17}  {name}")?,
+                }
             }
-            if let more @ 1.. = cases.len().saturating_sub(LISTED_MAX) {
-                writeln!(out, "  {word:17}  and {more} more (--json has them all)")?;
+            if cases.len() > LISTED_MAX {
+                let more = cases.len() - LISTED_MAX;
+                writeln!(out, "  {label:17}  and {more} more (--json has them all)")?;
             }
         }
         Ok(())

@@ -2,20 +2,26 @@
 
 use lookback_cases::case::Case;
 use lookback_cases::corpus::Clause;
-use lookback_cases::finding::{Insight, mask_volatile};
+use lookback_cases::finding::{Finding, Insight, mask_volatile};
 use lookback_cases::words;
+use lookback_client::shortened;
 use lookback_gate::story::{Story, plain};
+use lookback_protocol::wire::Operation::{self, DescribeExport, DescribeTable, Scan};
 use serde_json::Value;
 
 use crate::json::Json;
 use crate::pytest;
 use crate::sequence::Sequence;
-use crate::step::Step;
+use crate::step::{Action, Step};
 use crate::symptom::Failure;
 
 /// The most lines of a test that somebody would read: if it needs them all, and if it may not.
 const MINIMAL_LINES_MAX: usize = 100;
 const UNFINISHED_LINES_MAX: usize = 40;
+/// The longest part of an observation.
+const OBSERVATION_CHARS_MAX: usize = 500;
+const OUTLINE_LINES_MAX: usize = 30;
+const OUTLINE_LINE_CHARS_MAX: usize = 160;
 
 /// Why shrinking has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -64,6 +70,32 @@ impl Reproduction {
         self.sequence.check()
     }
 
+    pub(crate) fn finding(&self) -> &Finding {
+        self.failure.finding()
+    }
+
+    /// The name of the operation whose response is wrong.
+    pub(crate) fn operation(&self) -> &str {
+        match self.check().action {
+            Action::Items(_) => Scan.name(),
+            Action::Table(_) => DescribeTable.name(),
+            Action::Export(_) => DescribeExport.name(),
+            _ => self
+                .check()
+                .operation()
+                .unwrap_or(self.finding().operation()),
+        }
+    }
+
+    pub(crate) fn known_operation(&self) -> Option<Operation> {
+        Operation::from_name(self.operation())
+    }
+
+    /// Whether a field or a value has survived every edit, so that the failure needs it.
+    pub(crate) fn needs(&self, text: &str) -> bool {
+        self.is_minimal && self.sequence.mentions(text)
+    }
+
     /// Whether it is worth a pytest file.
     pub fn deserves_test(&self) -> bool {
         let lines = || self.body().lines().count();
@@ -94,20 +126,28 @@ impl Reproduction {
 
     /// The code of the failure that has ended a job which should have completed.
     pub(crate) fn failure_code(&self) -> Option<&str> {
-        self.failure
-            .job_failure()
-            .filter(|_| !self.has_failed_job)?;
-        match self.failure.0.insight.as_ref()? {
+        if self.has_failed_job || self.failure.job_failure().is_none() {
+            return None;
+        }
+        match self.finding().insight.as_ref()? {
             Insight::Failure { code, .. } | Insight::FailedImport { code, .. } => Some(code),
             _ => None,
         }
     }
 
+    /// The message with which the model rejects a request that the service has accepted.
+    fn missed_rejection(&self) -> Option<&str> {
+        if !self.finding().is_wrong_acceptance() {
+            return None;
+        }
+        self.rejection.as_deref()
+    }
+
     /// Its story, apart from the commands. `clause` is the promise that it breaks.
     pub fn story(&self, clause: Option<&Clause>) -> Story {
-        let mut story = lookback_cases::story::of(&self.failure.0);
+        let mut story = lookback_cases::story::of(self.finding());
         story.title = self.title();
-        if let (Some(message), true) = (&self.rejection, self.failure.0.is_wrong_acceptance()) {
+        if let Some(message) = self.missed_rejection() {
             story.fact("because", &plain::names(message));
         }
         story.fact("promise", &clause.map(Clause::citation).unwrap_or_default());
@@ -116,7 +156,11 @@ impl Reproduction {
         }
         if self.sequence.restart_count() > 0 {
             let name = pytest::RESTART_VARIABLE;
-            story.fact("note", &format!("for the test, set {name} to a command that stops the emulator by `kill -$SIGNAL`, waits for its end, and starts it on the same data"));
+            let note = format!(
+                "for the test, set {name} to a command that stops the emulator by `kill -$SIGNAL`, waits for its end, \
+                 and starts it on the same data"
+            );
+            story.fact("note", &note);
         }
         story
     }
@@ -140,7 +184,7 @@ impl Reproduction {
 
     /// The statements of its test.
     pub(crate) fn body(&self) -> String {
-        pytest::body(&self.test, Some(&self.failure.0)).text
+        pytest::body(&self.test, Some(self.finding())).text
     }
 
     /// The number of its steps, apart from waits.
@@ -151,44 +195,46 @@ impl Reproduction {
 
     /// What the service has returned in place of what.
     pub fn observation(&self) -> String {
-        const CHARS_MAX: usize = 500;
-        let is_import = matches!(self.failure.0.insight, Some(Insight::FailedImport { .. }));
-        let has_failed = is_import && self.failure_code().is_some();
-        let parts = [
-            (!has_failed).then(|| words::difference(&self.failure.0)),
-            // The title has the words of a harm.
-            words::insight(&self.failure.0)
-                .filter(|_| (has_failed || !is_import) && self.failure.0.harm().is_none()),
-            (self.rejection.as_ref())
-                .filter(|it| self.failure.0.is_wrong_acceptance() && !it.is_empty())
-                .map(|it| format!("the reference model says: {}", mask_volatile(it))),
-        ];
-        let text = Vec::from_iter(
-            parts
-                .iter()
-                .flatten()
-                .map(|it| lookback_client::shortened(it, CHARS_MAX)),
-        )
-        .join("; ");
-        // A message quotes the names of this run, which would make the file of each run another one.
-        match self.failure.0.got.is_error() || self.failure.job_failure().is_some() {
-            true => mask_volatile(&text),
-            false => text,
+        let finding = self.finding();
+        let is_of_import = matches!(finding.insight, Some(Insight::FailedImport { .. }));
+        let has_import_failed = is_of_import && self.failure_code().is_some();
+        let mut parts = Vec::new();
+        // That an import has failed says more than the items which it has lost.
+        if !has_import_failed {
+            parts.push(words::difference(finding));
         }
+        // The title already has the words of a harm, and an import that is meant to fail explains nothing.
+        if finding.harm().is_none() && (has_import_failed || !is_of_import) {
+            parts.extend(words::insight(finding));
+        }
+        if let Some(message) = self.missed_rejection().filter(|it| !it.is_empty()) {
+            parts.push(format!(
+                "the reference model says: {}",
+                mask_volatile(message)
+            ));
+        }
+        let text =
+            Vec::from_iter(parts.iter().map(|it| shortened(it, OBSERVATION_CHARS_MAX))).join("; ");
+        // A message quotes the names of this run, which would make the file of each run another one.
+        if finding.got.is_error() || self.failure.job_failure().is_some() {
+            return mask_volatile(&text);
+        }
+        text
     }
 
     /// The body of its test, for a page. Of a long one, the middle is left out.
     pub fn outline(&self) -> String {
-        const LINES_MAX: usize = 30;
         let body = self.body();
         let mut lines = Vec::from_iter(
             body.lines()
-                .map(|it| lookback_client::shortened(it, 160) + "\n"),
+                .map(|it| shortened(it, OUTLINE_LINE_CHARS_MAX) + "\n"),
         );
-        if let Some(more @ 2..) = lines.len().checked_sub(LINES_MAX) {
+        let excess = lines.len().saturating_sub(OUTLINE_LINES_MAX);
+        if excess > 1 {
+            let middle = OUTLINE_LINES_MAX / 2;
             lines.splice(
-                LINES_MAX / 2..LINES_MAX / 2 + more,
-                [format!("    ({more} more lines)\n")],
+                middle..middle + excess,
+                [format!("    ({excess} more lines)\n")],
             );
         }
         lines.concat()

@@ -6,10 +6,10 @@ use lookback_cases::case::fault::Fault;
 use lookback_cases::case::step::OtherCaller;
 use lookback_cases::case::{Case, Need, load};
 use lookback_cases::program::Program;
+use lookback_protocol::wire::Operation;
 use serde_json::{Value, json};
 
-use crate::json::{Json, any_string};
-
+use crate::json::{Json, has_string};
 use crate::step::{self, Step};
 use crate::subject::Subject;
 
@@ -27,14 +27,21 @@ pub struct Sequence {
 }
 
 impl Sequence {
-    /// The last step.
+    /// The last step, which is the one that fails.
     pub fn check(&self) -> &Step {
-        (self.steps.last()).unwrap_or_else(|| unreachable!("a sequence has lost its check"))
+        let Some(check) = self.steps.last() else {
+            unreachable!("a sequence has lost its check");
+        };
+        check
+    }
+
+    pub fn check_position(&self) -> usize {
+        self.setup().len()
     }
 
     /// The steps before the check.
     pub fn setup(&self) -> &[Step] {
-        self.steps.split_last().map_or(&[], |it| it.1)
+        self.steps.split_last().map_or(&[], |(_, setup)| setup)
     }
 
     pub fn with_steps(&self, steps: Vec<Step>) -> Self {
@@ -60,7 +67,7 @@ impl Sequence {
 
     /// The steps that meet a condition, with their positions.
     pub fn select(&self, holds: impl Fn(&Step) -> bool) -> impl Iterator<Item = (usize, &Step)> {
-        self.iter().enumerate().filter(move |it| holds(it.1))
+        self.iter().enumerate().filter(move |(_, step)| holds(step))
     }
 
     /// The same, without the check.
@@ -68,12 +75,16 @@ impl Sequence {
         &self,
         holds: impl Fn(&Step) -> bool,
     ) -> impl Iterator<Item = (usize, &Step)> {
-        self.select(holds).filter(|it| it.0 < self.setup().len())
+        self.select(holds)
+            .filter(|(position, _)| *position < self.check_position())
     }
 
     /// The last step that defines one of these variables, with its position.
     pub fn definer(&self, variables: &BTreeSet<String>) -> Option<(usize, &Step)> {
-        let defines = |it: &Step| it.defined_variables().any(|it| variables.contains(it));
+        let defines = |step: &Step| {
+            step.defined_variables()
+                .any(|name| variables.contains(name))
+        };
         self.select(defines).last()
     }
 
@@ -84,33 +95,48 @@ impl Sequence {
     }
 
     pub fn change(&mut self, position: usize, change: impl FnOnce(&mut Step)) {
-        self.steps.get_mut(position).map(change);
+        if let Some(step) = self.steps.get_mut(position) {
+            change(step);
+        }
     }
 
     /// Without the steps at these positions. `None` if the check is among them.
     pub fn without(mut self, positions: &BTreeSet<usize>) -> Option<Self> {
-        let has_check = !positions.contains(&self.setup().len());
-        let mut is_removed = (0..).map(|it| positions.contains(&it));
-        self.steps.retain(|_| is_removed.next() == Some(false));
-        has_check.then_some(self)
+        if positions.contains(&self.check_position()) {
+            return None;
+        }
+        self.remove(positions);
+        Some(self)
+    }
+
+    /// Removes the steps at these positions, of which none may be that of the check.
+    pub fn remove(&mut self, positions: &BTreeSet<usize>) {
+        let steps = std::mem::take(&mut self.steps).into_iter().enumerate();
+        let kept = steps.filter(|(position, _)| !positions.contains(position));
+        self.steps = kept.map(|(_, step)| step).collect();
     }
 
     /// The same steps with another check.
     pub fn with_check(&self, change: impl FnOnce(&mut Step)) -> Self {
         let mut other = self.clone();
-        other.change(self.setup().len(), change);
+        other.change(self.check_position(), change);
         other
     }
 
-    pub fn calls(&self, operation: &str) -> bool {
-        self.any(|it| it.calls(operation))
+    pub fn calls(&self, operation: Operation) -> bool {
+        self.any(|step| step.calls(operation))
+    }
+
+    pub fn writes_items(&self) -> bool {
+        self.any(|step| step.writes_items())
     }
 
     /// Whether it has a field or a string that is exactly this.
     pub fn mentions(&self, text: &str) -> bool {
-        self.any(|step| any_string(step, |it| it == text))
+        self.any(|step| has_string(step, text))
     }
 
+    /// Whether it filters an export.
     pub fn has_filter(&self) -> bool {
         self.mentions("FilterSpecification")
     }
@@ -136,7 +162,7 @@ impl Sequence {
         self.steps.iter().map(Step::length_s).sum()
     }
 
-    /// In the order of their creation.
+    /// The tables that it creates, restores or imports, the earliest first.
     pub fn tables(&self) -> Vec<String> {
         let mut seen = BTreeSet::new();
         let created = self.steps.iter().filter_map(Step::created_table);
@@ -146,6 +172,7 @@ impl Sequence {
             .collect()
     }
 
+    /// The fields of CreateTable for each table that it creates or imports.
     pub fn definitions(&self) -> impl Iterator<Item = &Value> {
         self.steps.iter().filter_map(Step::definition)
     }
@@ -176,15 +203,19 @@ impl Sequence {
     }
 
     fn unchecked_program(&self, clause: Option<&str>) -> Program {
-        let needs = [
+        let mut needs = Vec::new();
+        for (caller, need) in [
             (OtherCaller::OtherAccount, Need::TwoAccounts),
             (OtherCaller::OtherRegion, Need::TwoRegions),
-        ];
-        let is_needed = |need: &&(_, _)| self.any(|it| it.caller() == Some(need.0));
+        ] {
+            if self.any(|step| step.caller() == Some(caller)) {
+                needs.push(need);
+            }
+        }
         Program {
             id: ID.to_owned(),
             clauses: Vec::from_iter(clause.map(str::to_owned)),
-            needs: needs.iter().filter(is_needed).map(|it| it.1).collect(),
+            needs,
             buckets: self.used_buckets().into_iter().cloned().collect(),
             steps: self
                 .iter()
@@ -194,7 +225,7 @@ impl Sequence {
         }
     }
 
-    /// `None` if an edit has made it invalid.
+    /// The program that runs it, and cites this clause. `None` if an edit has made it invalid.
     pub fn program(&self, clause: Option<&str>) -> Option<Program> {
         Some(self.unchecked_program(clause)).filter(|it| it.problems().is_empty())
     }
@@ -211,10 +242,10 @@ impl Sequence {
 pub fn case_text(file: &Value) -> String {
     let mut head = Vec::from_iter(file.fields("").filter(|(name, _)| *name != "steps"));
     head.sort_by_key(|(name, _)| *name != "title");
-    let head = String::from_iter(
-        head.iter()
-            .map(|(name, it)| format!("  {}: {it},\n", json!(name))),
-    );
+    let mut text = "{\n".to_owned();
+    for (name, value) in head {
+        text += &format!("  {}: {value},\n", json!(name));
+    }
     let steps = Vec::from_iter(file.list("steps").iter().map(Value::to_string)).join(",\n    ");
-    format!("{{\n{head}  \"steps\": [\n    {steps}\n  ]\n}}\n")
+    text + &format!("  \"steps\": [\n    {steps}\n  ]\n}}\n")
 }

@@ -1,14 +1,22 @@
-//! Delta debugging: applies each kind of edit in ever smaller chunks, while the service fails in the same way.
+//! Shrinks a failing case to the calls that its failure needs.
+//!
+//! | module | job |
+//! | --- | --- |
+//! | `first` | finds a first literal sequence that shows the failure |
+//! | `search` | edits that sequence for as long as it still shows it |
+//! | `origin` | starts again at an earlier step, if the failure is only a consequence of that |
+//! | `chance` | measures how often a case fails |
+//! | `service` | runs one candidate |
 //!
 //! Nothing here reads a clock, so a busy machine arrives at the same case.
 
 mod chance;
 mod first;
 mod origin;
+mod search;
 mod service;
 
 use std::collections::BTreeSet;
-use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
@@ -16,13 +24,14 @@ use lookback_cases::case::Case;
 use lookback_cases::program::Program;
 use lookback_cases::run::CaseResult;
 
-use crate::edit::{self, Edit, Pass};
-
-use crate::oracle::{self, Broken, Rejections};
+use crate::oracle::{self, Broken, Completed, Rejections};
 use crate::reproduction::{Ending, Reproduction};
 use crate::sequence::Sequence;
 use crate::symptom::Failure;
-use crate::{echo, literal, margins, sequel, timing};
+use crate::{echo, literal, sequel, timing};
+use chance::Rate;
+use service::Likeness;
+pub use service::Service;
 
 /// On a real clock, no try starts once the earlier ones have waited for so long in all.
 const WAITS_S_MAX: u32 = 1500;
@@ -30,11 +39,8 @@ const WAITS_S_MAX: u32 = 1500;
 const RESTARTS_MAX: u32 = 100;
 /// How many candidates run at once on a real clock, so that their waits overlap.
 const REAL_CLOCK_WIDTH: usize = 6;
-/// Among more than so many edits, a size of chunks is given up after so many failures in a row: the bug needs the quantity.
-const MANY_EDITS: usize = 40;
-const MISSES_MAX: usize = 5;
-/// How many other defects are kept of one failure.
-const OTHERS_MAX: usize = 2;
+/// The model is asked about a larger program only in two of its variants.
+const SMALL_PROGRAM_BYTES: usize = 8_000;
 
 /// How much work shrinking may take.
 #[derive(Clone, Copy)]
@@ -85,32 +91,33 @@ struct Failing {
     earlier: Vec<Failure>,
 }
 
-/// What has become of a candidate.
-enum Judged {
-    Better(Box<Failing>),
-    /// Its check fails for another reason.
-    Other(Box<Failing>),
-    Rejected,
-}
-
-struct Shrinker<'a, S> {
-    service: S,
-    limits: Limits<'a>,
-    clause: Option<&'a str>,
+/// What the tries have cost so far. Several of them may run at once.
+#[derive(Default)]
+struct Spent {
     tries: AtomicU32,
     waited_s: AtomicU32,
     restarts: AtomicU32,
+}
+
+struct Shrinker<'a, S> {
+    service: &'a S,
+    limits: Limits<'a>,
+    /// The clause of the original case.
+    clause: Option<&'a str>,
+    spent: Spent,
     /// The hashes of the candidates so far.
     tried: BTreeSet<u64>,
     /// The variants of the model that pass the first candidate, and so have to pass all.
     variants: Vec<u64>,
     /// How often a candidate may run until it fails.
     repeats: u32,
-    /// Whether candidates run with shortened waits, and whether one has.
+    /// Whether candidates run with shortened waits.
     is_hasty: bool,
+    /// Whether the waits of any candidate have been shortened.
     was_hasty: AtomicBool,
     /// The edits of the best case that show another defect.
     others: Vec<Failing>,
+    /// The first failure of the oracle, which ends shrinking.
     broken: OnceLock<Broken>,
 }
 
@@ -125,39 +132,42 @@ pub async fn reproduce<F: Future<Output = Option<CaseResult>>>(
     service: impl Fn(Program) -> F,
 ) -> Result<Reproduction, NotReproduced> {
     let whole = literal::sequence(case, first::last_step(failure)).ok_or(NotReproduced::ByModel)?;
-    let shrinker = |is_hasty| Shrinker {
-        service: &service,
-        limits,
-        clause: case.clauses.first().map(String::as_str),
-        tries: AtomicU32::new(0),
-        waited_s: AtomicU32::new(0),
-        restarts: AtomicU32::new(0),
-        tried: BTreeSet::new(),
-        variants: Vec::new(),
-        repeats: 1,
-        is_hasty,
-        was_hasty: AtomicBool::new(false),
-        others: Vec::new(),
-        broken: OnceLock::new(),
-    };
-    let mut hasty = shrinker(limits.tries_max > 0 || limits.has_movable_clock);
+    let clause = case.clauses.first().map(String::as_str);
+    let mut hasty = Shrinker::new(&service, limits, clause);
+    hasty.is_hasty = limits.tries_max > 0 || limits.has_movable_clock;
     let mut result = hasty.reproduce(&whole, failure).await;
     // Haste can hide a failure, and can make one.
     if matches!(result, Err(NotReproduced::ByService)) && hasty.was_hasty.into_inner() {
-        result = shrinker(false).reproduce(&whole, failure).await;
+        let mut patient = Shrinker::new(&service, limits, clause);
+        result = patient.reproduce(&whole, failure).await;
     }
-    // The oracle corrects a wrong expectation, which a correct service then meets.
+    // The oracle corrects a wrong expectation, which a correct service then meets. So it may be the case that is wrong.
     if matches!(result, Err(NotReproduced::ByService))
-        && oracle::on_model(case)
-            .await
-            .is_some_and(|it| it.failure.is_some())
+        && let Some(on_model) = oracle::on_model(case).await
+        && on_model.failure.is_some()
     {
         return Err(NotReproduced::ByModel);
     }
     result
 }
 
-impl<S: Fn(Program) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
+impl<'a, S: Service> Shrinker<'a, S> {
+    fn new(service: &'a S, limits: Limits<'a>, clause: Option<&'a str>) -> Self {
+        Self {
+            service,
+            limits,
+            clause,
+            spent: Spent::default(),
+            tried: BTreeSet::new(),
+            variants: Vec::new(),
+            repeats: 1,
+            is_hasty: false,
+            was_hasty: AtomicBool::new(false),
+            others: Vec::new(),
+            broken: OnceLock::new(),
+        }
+    }
+
     async fn reproduce(
         &mut self,
         whole: &Sequence,
@@ -183,22 +193,9 @@ impl<S: Fn(Program) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S
                 ..self.reproduction(best, Ending::AsFound, None)
             });
         }
-        (self.tries, self.waited_s, self.restarts) = Default::default();
-        self.repeats = self.measure(&best, chance::FIRST_RUNS).await?.repeats();
-        let mut has_origin = false;
-        let (is_minimal, rate) = loop {
-            let is_minimal = self.shrink(&mut best).await;
-            if !has_origin && let Some(origin) = Box::pin(self.origin(&best)).await {
-                (best, has_origin) = (origin, true);
-                continue;
-            }
-            let rate = self.measure(&best, chance::LAST_RUNS).await?;
-            if self.repeats > 1 || !rate.is_flaky() {
-                break (is_minimal, rate);
-            }
-            // Candidates have passed by chance.
-            (self.repeats, self.tried) = (rate.repeats(), BTreeSet::new());
-        };
+        // The runs that have confirmed the failure do not count against the limits.
+        self.spent = Spent::default();
+        let (is_minimal, rate) = self.minimise(&mut best).await?;
         let mut others = Vec::new();
         for other in std::mem::take(&mut self.others) {
             if !rate.is_flaky() && self.is_legal(&other.sequence).await {
@@ -207,10 +204,12 @@ impl<S: Fn(Program) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S
         }
         self.confirm_without_haste(&best).await?;
         let test = self.finish(&mut best).await;
-        let ending = match is_minimal {
-            _ if self.is_stopped() => Ending::Stopped,
-            true => Ending::Minimal,
-            false => Ending::OutOfTries,
+        let ending = if self.is_stopped() {
+            Ending::Stopped
+        } else if is_minimal {
+            Ending::Minimal
+        } else {
+            Ending::OutOfTries
         };
         Ok(Reproduction {
             test,
@@ -219,35 +218,58 @@ impl<S: Fn(Program) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S
         })
     }
 
+    /// Shrinks a case, and again if it turns out to have an earlier origin, or to be flaky. Returns whether no edit is left, and
+    /// how often the result fails.
+    async fn minimise(&mut self, best: &mut Failing) -> Result<(bool, Rate), NotReproduced> {
+        self.repeats = self.measure(best, chance::FIRST_RUNS).await?.repeats();
+        let mut has_origin = false;
+        loop {
+            let is_minimal = self.shrink(best).await;
+            if !has_origin && let Some(origin) = Box::pin(self.origin(best)).await {
+                *best = origin;
+                has_origin = true;
+                continue;
+            }
+            let rate = self.measure(best, chance::LAST_RUNS).await?;
+            if self.repeats > 1 || !rate.is_flaky() {
+                return Ok((is_minimal, rate));
+            }
+            // Each candidate has had only one run, which it may have passed by chance.
+            self.repeats = rate.repeats();
+            self.tried.clear();
+        }
+    }
+
     /// Adds what its test needs to be both fast and strict, and returns the steps of that test.
     async fn finish(&self, best: &mut Failing) -> Sequence {
-        let (failure, earlier) = (&best.failure, best.earlier.len());
-        let fails = |sequence: Sequence| async move {
-            let seen = self.run(&sequence, failure, true).await;
-            seen.same.is_some() && seen.earlier.len() <= earlier
+        let failure = &best.failure;
+        let earlier_count = best.earlier.len();
+        let fails_as_before = |sequence: Sequence| async move {
+            let seen = self.run(&sequence, failure, Likeness::Same).await;
+            seen.same.is_some() && seen.earlier.len() <= earlier_count
         };
-        Box::pin(timing::mark(
+        let marking = timing::mark(
             &mut best.sequence,
             self.limits,
-            &self.service,
-            fails,
-        ))
-        .await;
+            self.service,
+            fails_as_before,
+        );
+        Box::pin(marking).await;
         Box::pin(echo::expect(&mut best.sequence)).await;
+
         let mut test = best.sequence.clone();
         Box::pin(echo::expect_error(&mut test)).await;
         if !best.rejections.has_failed_job {
             sequel::demand_completion(&mut test);
         }
-        match self
-            .heard(Box::pin(sequel::extended(&test)).await)
-            .flatten()
-        {
+        let extended = Box::pin(sequel::extended(&test)).await;
+        match self.unless_oracle_failed(extended).flatten() {
             Some(longer) if self.is_legal(&longer).await => longer,
             _ => test,
         }
     }
 
+    /// `runs` is how often the test has to run, if once is not enough.
     fn reproduction(
         &self,
         mut failing: Failing,
@@ -256,7 +278,7 @@ impl<S: Fn(Program) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S
     ) -> Reproduction {
         // The run that has seen the failure may have had more waits or fewer, and a replay looks for it at its step.
         if let Some(index) = &mut failing.failure.0.step.index {
-            *index = failing.sequence.setup().len();
+            *index = failing.sequence.check_position();
         }
         // A race that is always lost here may be won on another machine.
         let is_race = failing.sequence.is_race();
@@ -266,7 +288,7 @@ impl<S: Fn(Program) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S
             sequence: failing.sequence,
             failure: failing.failure,
             rejection: failing.rejections.message_of_check,
-            tries: self.tries.load(Ordering::Relaxed),
+            tries: self.tries(),
             ending,
             has_forced_clock: self.limits.has_forced_clock,
             has_failed_job: failing.rejections.has_failed_job,
@@ -277,200 +299,60 @@ impl<S: Fn(Program) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S
         }
     }
 
+    fn tries(&self) -> u32 {
+        self.spent.tries.load(Ordering::Relaxed)
+    }
+
+    /// Whether no more runs may start at all.
     fn is_stopped(&self) -> bool {
         self.broken.get().is_some() || (self.limits.stops)()
     }
 
+    /// Whether no more edits may be tried.
     fn has_ended(&self) -> bool {
-        self.tries.load(Ordering::Relaxed) >= self.limits.tries_max
-            || self.waited_s.load(Ordering::Relaxed) >= WAITS_S_MAX
-            || self.restarts.load(Ordering::Relaxed) >= RESTARTS_MAX
+        self.tries() >= self.limits.tries_max
+            || self.spent.waited_s.load(Ordering::Relaxed) >= WAITS_S_MAX
+            || self.spent.restarts.load(Ordering::Relaxed) >= RESTARTS_MAX
             || self.is_stopped()
-    }
-
-    /// The answer of the oracle. If it has none, shrinking stops.
-    fn heard<T>(&self, answer: Result<T, Broken>) -> Option<T> {
-        answer.map_err(|it| self.broken.get_or_init(|| it)).ok()
-    }
-
-    /// Returns whether no edit is left.
-    async fn shrink(&mut self, best: &mut Failing) -> bool {
-        while !self.has_ended() {
-            let before = best.sequence.clone();
-            for pass in edit::PASSES {
-                self.apply(pass, best).await;
-            }
-            if best.sequence != before {
-                continue;
-            }
-            // Unless an edit has made another item wrong, there is no defect to slide to, and a test needs no control.
-            let has_second_loss = self.others.iter().any(|it| it.failure.key().is_some());
-            // But a filter that selects nothing would pass a test without one.
-            if has_second_loss
-                || best.sequence.has_filter()
-                || best.sequence.subject.take().is_none()
-            {
-                return !self.has_ended();
-            }
-        }
-        false
-    }
-
-    /// Whether every legal service passes a sequence that the exact model passes.
-    async fn is_legal(&self, sequence: &Sequence) -> bool {
-        let allowed = async {
-            let Some(program) = sequence.program(self.clause) else {
-                return Ok(false);
-            };
-            for &variant in &self.variants {
-                if is_worth_asking(variant, &program) && !oracle::allows(variant, &program).await? {
-                    return Ok(false);
-                }
-            }
-            oracle::allows_any_winner(sequence).await
-        };
-        self.heard(allowed.await) == Some(true)
-    }
-
-    async fn judge(&self, candidate: Sequence, best: &Failing) -> Judged {
-        let completed = self.heard(oracle::completed(candidate).await).flatten();
-        let Some((sequence, rejections)) = completed.filter(|(sequence, rejections)| {
-            rejections.are_among(&best.rejections)
-                && *sequence != best.sequence
-                && margins::are_kept(sequence)
-        }) else {
-            return Judged::Rejected;
-        };
-        let seen = self.run(&sequence, &best.failure, true).await;
-        let failing = |sequence, failure, earlier| {
-            Box::new(Failing {
-                sequence,
-                failure,
-                rejections,
-                earlier,
-            })
-        };
-        match seen.same {
-            _ if seen.earlier.len() > best.earlier.len() => Judged::Rejected,
-            Some(same)
-                if self.is_legal(&sequence).await
-                    && self.is_as_reliable(&sequence, &same).await =>
-            {
-                Judged::Better(failing(sequence, same, seen.earlier))
-            }
-            Some(_) => Judged::Rejected,
-            None => match seen
-                .unlike
-                .into_iter()
-                .find(|it| is_other_defect(it, &sequence, best))
-            {
-                Some(other) => Judged::Other(failing(sequence, other, seen.earlier)),
-                None => Judged::Rejected,
-            },
-        }
-    }
-
-    /// The result of some edits with its hash, unless it is unsound or has been tried.
-    fn candidate(&mut self, best: &Sequence, edits: &[Edit]) -> Option<(u64, Sequence)> {
-        let candidate = edit::applied(best, edits)
-            .filter(|it| it.steps != best.steps && margins::are_kept(it))?;
-        let mut hasher = DefaultHasher::new();
-        let steps = serde_json::to_vec(&candidate.steps).ok()?;
-        let groups = Vec::from_iter(candidate.iter().map(|it| it.group()));
-        (steps, groups, candidate.subject.is_some()).hash(&mut hasher);
-        let hash = hasher.finish();
-        self.tried.insert(hash).then_some((hash, candidate))
     }
 
     /// How many runs of a sequence go on at once.
     fn width(&self, sequence: &Sequence) -> usize {
-        match self.limits.has_movable_clock || sequence.waits_s() == 0.0 {
-            true => 1,
-            false => REAL_CLOCK_WIDTH,
+        if self.limits.has_movable_clock || sequence.waits_s() == 0.0 {
+            1
+        } else {
+            REAL_CLOCK_WIDTH
         }
     }
 
-    /// Tries some chunks of edits side by side. Returns whether one of them has given a new best case.
-    async fn improve(&mut self, best: &mut Failing, chunks: Vec<&[Edit]>) -> bool {
-        let candidates = chunks
-            .into_iter()
-            .filter_map(|it| self.candidate(&best.sequence, it));
-        let (hashes, candidates): (Vec<_>, Vec<_>) = candidates.unzip();
-        let judged = Vec::from_iter(candidates.into_iter().map(|it| self.judge(it, best)));
-        let judged = futures::future::join_all(judged).await;
-        let mut better = None;
-        for (hash, judged) in hashes.into_iter().zip(judged) {
-            match judged {
-                Judged::Better(it) if better.is_none() => better = Some(*it),
-                // It may come up again, as an edit of a later best case.
-                Judged::Better(_) => drop(self.tried.remove(&hash)),
-                Judged::Other(other) => {
-                    self.tried.remove(&hash);
-                    let is_known = self
-                        .others
-                        .iter()
-                        .any(|it| it.failure.is_like(&other.failure));
-                    self.others
-                        .extend((!is_known && self.others.len() < OTHERS_MAX).then_some(*other));
-                }
-                Judged::Rejected => {}
-            }
-        }
-        let Some(better) = better else {
+    /// The answer of the oracle. If it has none, that is noted, and shrinking stops.
+    fn unless_oracle_failed<T>(&self, answer: Result<T, Broken>) -> Option<T> {
+        answer.map_err(|why| self.broken.get_or_init(|| why)).ok()
+    }
+
+    /// A candidate that expects what the model returns. `None` if it is invalid, or the oracle has failed.
+    async fn completed(&self, candidate: Sequence) -> Option<Completed> {
+        self.unless_oracle_failed(oracle::completed(candidate).await)?
+    }
+
+    /// Whether every legal service passes a sequence that the exact model passes.
+    async fn is_legal(&self, sequence: &Sequence) -> bool {
+        let Some(program) = sequence.program(self.clause) else {
             return false;
         };
-        // In a case that is not minimal yet, an edit may expose the same defect in another item.
-        self.others.clear();
-        *best = better;
-        true
-    }
-
-    /// Works from the end, so that what remains of a numbered run is its beginning.
-    async fn apply(&mut self, pass: Pass, best: &mut Failing) {
-        if self.has_ended() {
-            return;
-        }
-        let (width, mut edits) = (self.width(&best.sequence), pass.edits(&best.sequence));
-        let [mut size, size_min] = pass.chunk_sizes(edits.len());
-        while size >= size_min {
-            let (mut kept, mut misses) = (0, 0);
-            while kept < edits.len()
-                && !self.has_ended()
-                && (misses < MISSES_MAX
-                    || edits.len() <= MANY_EDITS
-                    || matches!(pass, Pass::Each(_)))
+        for &variant in &self.variants {
+            if is_worth_asking(variant, &program)
+                && self.unless_oracle_failed(oracle::allows(variant, &program).await) != Some(true)
             {
-                let tries = self.tries.load(Ordering::Relaxed);
-                let chunks = edits.split_at(edits.len() - kept).0.rchunks(size);
-                if self.improve(best, chunks.take(width).collect()).await {
-                    (edits, misses) = (pass.edits(&best.sequence), 0);
-                } else {
-                    kept += size * width;
-                    let has_run = self.tries.load(Ordering::Relaxed) > tries;
-                    misses += usize::from(has_run || edits.len() > 10 * MANY_EDITS);
-                }
+                return false;
             }
-            if size <= 1 || edits.is_empty() {
-                return;
-            }
-            size = size.min(edits.len()).div_ceil(2);
         }
-    }
-}
-
-/// Whether the failure of an edit of `best` cannot be the same defect in another form.
-fn is_other_defect(failure: &Failure, edited: &Sequence, best: &Failing) -> bool {
-    match (&edited.subject, &best.sequence.subject) {
-        (Some(subject), Some(before)) if let Some(key) = failure.key() => {
-            before.is_alone_in(&best.failure) && !subject.has_key(key)
-        }
-        // An edited scenario tests no clause.
-        _ => !edited.is_scenario && failure.0.got.is_error() && !failure.is_like(&best.failure),
+        self.unless_oracle_failed(oracle::allows_any_winner(sequence).await) == Some(true)
     }
 }
 
 /// A large case is costly, and is about to shrink anyway, so only the exact variant and one adversarial one run it.
 fn is_worth_asking(variant: u64, program: &Program) -> bool {
-    const SMALL_BYTES: usize = 8_000;
-    matches!(variant, 0 | 2) || program.file().to_string().len() < SMALL_BYTES
+    matches!(variant, oracle::EXACT | oracle::FIRST_ADVERSARIAL)
+        || program.file().to_string().len() < SMALL_PROGRAM_BYTES
 }

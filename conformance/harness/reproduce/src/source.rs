@@ -1,10 +1,10 @@
 //! Reads the lines of an import's source as items, and writes them again, so that every edit of items applies to each format.
 
 pub use lookback_cases::case::files::FLUSH;
+use lookback_cases::case::ion_line;
 use lookback_formats::Format;
 use lookback_protocol::export::ExportRecord;
 use lookback_protocol::wire::AnswerItem;
-
 use serde_json::{Value, json};
 
 use crate::json::{Json, as_text};
@@ -25,101 +25,152 @@ fn cells(row: &str, delimiter: u8) -> Option<Vec<String>> {
         .has_headers(false)
         .delimiter(delimiter)
         .from_reader(row.as_bytes());
-    Some(
-        reader
-            .records()
-            .next()?
-            .ok()?
-            .iter()
-            .map(str::to_owned)
-            .collect(),
-    )
+    let record = reader.records().next()?.ok()?;
+    Some(record.iter().map(str::to_owned).collect())
 }
 
-/// A `put` with items in place of its text, if all of that is in the format that this request names.
-pub fn decoded(step: &Step, import: &Value) -> Option<Step> {
+/// A `put` with items in place of its text. `None` unless it has text, and all of that is in the format which the request `import`
+/// names.
+pub fn decoded(put: &Step, import: &Value) -> Option<Step> {
+    if !put.sent().iter().any(Value::is_string) {
+        return None;
+    }
     let format = import.text("InputFormat")?;
-    let options = import.at("/InputFormatOptions/Csv");
+    let mut decoded = put.clone();
+    decoded.marks.format = Some(format.to_owned());
+    let lines = match format {
+        "CSV" => return with_csv_decoded(decoded, import.at("/InputFormatOptions/Csv")),
+        "ION" => decoded_lines(put.sent(), from_ion)?,
+        "DYNAMODB_JSON" => decoded_lines(put.sent(), from_json)?,
+        _ => return None,
+    };
+    // The mark makes JSON pure ASCII. Without it, other characters are written as they are.
+    let is_ascii = put
+        .sent()
+        .iter()
+        .filter_map(Value::as_str)
+        .all(str::is_ascii);
+    if format == "DYNAMODB_JSON" && !is_ascii {
+        decoded.marks.format.clone_from(&put.marks.format);
+    }
+    decoded.set_lines(lines);
+    Some(decoded)
+}
+
+/// Decodes each line of text. The others, such as a [`FLUSH`], stay.
+fn decoded_lines(lines: &[Value], decode: impl Fn(&str) -> Option<Value>) -> Option<Vec<Value>> {
+    let decoded = lines.iter().map(|line| match line.as_str() {
+        Some(text) => decode(text),
+        None => Some(line.clone()),
+    });
+    decoded.collect()
+}
+
+fn with_csv_decoded(mut put: Step, options: &Value) -> Option<Step> {
     let delimiter = options.text("Delimiter").and_then(|it| it.bytes().next());
     let delimiter = delimiter.unwrap_or(b',');
-    let (mut lines, mut decoded) = (step.sent(), step.clone());
-    lines.iter().find(|it| it.is_string())?;
+    let mut rows = put.sent().to_vec();
     let mut columns = Vec::from_iter(options.list("HeaderList").iter().map(as_text));
-    if format == "CSV" && columns.is_empty() {
-        let (header, rows) = lines.split_first().filter(|it| !it.1.is_empty())?;
+    if columns.is_empty() {
+        if rows.len() < 2 {
+            return None;
+        }
+        let header = rows.remove(0);
+        // A brace belongs to a variable, or to text in another format.
         let header = header.as_str().filter(|it| !it.contains('{'))?;
-        (columns, lines) = (cells(header, delimiter)?, rows);
-        decoded.marks.columns.clone_from(&columns);
+        columns = cells(header, delimiter)?;
+        put.marks.columns.clone_from(&columns);
     }
-    let items = lines.iter().map(|line| match (line.as_str(), format) {
-        (None, _) => Some(line.clone()),
-        (Some(row), "CSV") => {
-            let cells = columns
-                .iter()
-                .zip(cells(row, delimiter).filter(|it| it.len() == columns.len())?);
-            let attributes = cells
-                .filter(|(_, it)| !it.is_empty())
-                .map(|(name, it)| (name, json!({ "S": it })));
-            Some(json!({ "Item": Value::from_iter(attributes) }))
-        }
-        (Some(text), "ION") if !text.starts_with("{\"") => {
-            match Format::Ion.read_record(text.as_bytes()).ok()? {
-                ExportRecord::Item(item) => Some(json!({ "Item": AnswerItem(item) })),
-                ExportRecord::Change(_) => None,
-            }
-        }
-        (Some(text), "DYNAMODB_JSON") => text.parse::<Value>().ok().filter(|it| it.has("Item")),
-        _ => None,
-    });
-    decoded.set_lines(items.collect::<Option<_>>()?);
-    if format != "DYNAMODB_JSON" || lines.iter().flat_map(Value::as_str).all(str::is_ascii) {
-        decoded.marks.format = Some(format.to_owned());
+    put.set_lines(decoded_lines(&rows, |row| {
+        from_csv(row, &columns, delimiter)
+    })?);
+    Some(put)
+}
+
+fn from_csv(row: &str, columns: &[String], delimiter: u8) -> Option<Value> {
+    let cells = cells(row, delimiter)?;
+    if cells.len() != columns.len() {
+        return None;
     }
-    Some(decoded)
+    let filled = columns
+        .iter()
+        .zip(cells)
+        .filter(|(_, cell)| !cell.is_empty());
+    let item = Value::from_iter(filled.map(|(name, cell)| (name, json!({ "S": cell }))));
+    Some(json!({ "Item": item }))
+}
+
+fn from_ion(line: &str) -> Option<Value> {
+    // JSON is valid Ion too, but a case that sends it as Ion is about the wrong format.
+    if line.starts_with("{\"") {
+        return None;
+    }
+    match Format::Ion.read_record(line.as_bytes()).ok()? {
+        ExportRecord::Item(item) => Some(json!({ "Item": AnswerItem(item) })),
+        ExportRecord::Change(_) => None,
+    }
+}
+
+fn from_json(line: &str) -> Option<Value> {
+    line.parse::<Value>().ok().filter(|it| it.has("Item"))
 }
 
 /// A step with the text that its marks stand for.
 pub fn encoded(step: &Step) -> Step {
-    let (mut encoded, format) = (step.clone(), step.marks.format.as_deref());
-    if format.is_none() && !step.marks.has_open_end {
-        return encoded;
-    }
-    let names = step.sent().iter().flat_map(|it| it.fields("Item"));
-    let mut columns = Vec::from_iter(names.map(|(name, _)| name.as_str()));
-    columns.sort_by_cached_key(|name| (step.marks.columns.iter().position(|it| it == name), *name));
-    columns.dedup();
-    let cell = |item, name| Value::get(item, name).and_then(|it| it.text("S"));
-    let lines = step
-        .sent()
-        .iter()
-        .map(|line| match (line.get("Item"), format) {
-            (None, _) | (_, None) => line.clone(),
-            (Some(item), Some("CSV")) => {
-                csv_row(columns.iter().map(|it| cell(item, it).unwrap_or("")))
-            }
-            (Some(item), Some("ION")) => lookback_cases::case::ion_line(item).into(),
-            _ => ascii_line(line),
-        });
-    let header = (format == Some("CSV")).then(|| csv_row(columns.iter().copied()));
-    let lines = Vec::from_iter(header.into_iter().chain(lines));
+    let mut encoded = step.clone();
+    let lines = match step.marks.format.as_deref() {
+        Some("CSV") => csv_lines(step),
+        Some("ION") => encoded_lines(step, |item, _| ion_line(item).into()),
+        Some(_) => encoded_lines(step, |_, line| ascii_line(line)),
+        None if step.marks.has_open_end => step.sent().to_vec(),
+        None => return encoded,
+    };
     match &mut encoded.action {
         Action::Put(put) if step.marks.has_open_end => {
-            let text = Vec::from_iter(lines.iter().map(as_text)).join("\n");
-            (put.lines, put.text) = (None, Some(text));
+            put.lines = None;
+            put.text = Some(Vec::from_iter(lines.iter().map(as_text)).join("\n"));
         }
         _ => encoded.set_lines(lines),
     }
     encoded
 }
 
+/// Encodes each line that has an item. `encode` gets that item, and the whole line.
+fn encoded_lines(step: &Step, encode: impl Fn(&Value, &Value) -> Value) -> Vec<Value> {
+    let lines = step.sent().iter().map(|line| match line.get("Item") {
+        Some(item) => encode(item, line),
+        None => line.clone(),
+    });
+    lines.collect()
+}
+
+/// A header with the attributes that are left, in their original order, and a row for each item.
+fn csv_lines(step: &Step) -> Vec<Value> {
+    let attributes = step.sent().iter().flat_map(|line| line.fields("Item"));
+    let mut columns = Vec::from_iter(attributes.map(|(name, _)| name.as_str()));
+    let original_place = |name: &str| step.marks.columns.iter().position(|it| it == name);
+    columns.sort_by_cached_key(|name| (original_place(name), *name));
+    columns.dedup();
+    let mut lines = encoded_lines(step, |item, _| {
+        let cells = columns.iter().map(|name| item.get(name)?.text("S"));
+        csv_row(cells.map(Option::unwrap_or_default))
+    });
+    lines.insert(0, csv_row(columns.iter().copied()));
+    lines
+}
+
 fn csv_row<'c>(cells: impl Iterator<Item = &'c str>) -> Value {
-    let quoted = cells.map(|it| match it.contains([',', '"', '\r', '\n']) {
-        true => format!("\"{}\"", it.replace('"', "\"\"")),
-        false => it.to_owned(),
+    let quoted = cells.map(|cell| {
+        if cell.contains([',', '"', '\r', '\n']) {
+            format!("\"{}\"", cell.replace('"', "\"\""))
+        } else {
+            cell.to_owned()
+        }
     });
     Vec::from_iter(quoted).join(",").into()
 }
 
+/// JSON as text, with an escape for each character beyond ASCII.
 fn ascii_line(line: &Value) -> Value {
     let mut text = String::new();
     for unit in line.to_string().encode_utf16() {

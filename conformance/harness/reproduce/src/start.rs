@@ -1,16 +1,20 @@
 //! Ends a sequence with the one check that has failed, and takes the checks out of the steps before it.
 
-use lookback_cases::finding::{Finding, Got, Harm, Insight, Kind, Place, ReadBy, StepKind, Wanted};
-use lookback_cases::program::build::{self, absent};
+mod narrow;
+
+use lookback_cases::finding::{Finding, Got, Kind, Mismatch, Place, ReadBy, StepKind, Wanted};
+use lookback_cases::program::build;
+use lookback_protocol::wire::Operation::{BatchGetItem, DescribeExport, DescribeTable, GetItem};
 use serde_json::{Value, json};
 
-use crate::json::{Json, operator, segments};
-
+use crate::json::{Json, has_string, segments};
 use crate::oracle::FROM_MODEL;
 use crate::sequence::Sequence;
-use crate::step::{self, Action, Step};
+use crate::step::{self, Action, IMPORT_STATUS, Step};
 use crate::symptom::Failure;
 use crate::tidy::tidied;
+
+pub use narrow::unchecked;
 
 /// How many places are tried for a finding that names no step.
 const PLACES_MAX: usize = 6;
@@ -25,241 +29,191 @@ pub struct Ending {
 
 /// The positions of the steps that a finding may come from.
 pub fn positions(whole: &Sequence, finding: &Finding) -> Vec<usize> {
-    let read = match &finding.place {
+    let added_read = match &finding.place {
         Place::Read(read) if !finding.is_of_scan() => Some(read),
         _ => None,
     };
-    let steps = whole.select(|step| match (finding.step.index, &finding.step.kind) {
-        (Some(index), _) => {
-            step.marks.origin == Some(index) && step.marks.read.as_ref() == read && !step.is_wait()
+    let operation = finding.operation();
+    let steps = whole.select(|step| match finding.step.index {
+        Some(index) => {
+            step.marks.origin == Some(index)
+                && step.marks.read.as_ref() == added_read
+                && !step.is_wait()
         }
-        (None, StepKind::Preparation) => step.marks.origin.is_none(),
-        (None, _) => {
-            step.calls(finding.operation()) || poll_of(step, finding.operation()).is_some()
-        }
+        None if finding.step.kind == StepKind::Preparation => step.marks.origin.is_none(),
+        None => step.operation() == Some(operation) || poll_of(step, operation).is_some(),
     });
-    steps.map(|it| it.0).collect()
+    steps.map(|(position, _)| position).collect()
 }
 
 /// The call with which a `table` or an `export` step waits, if it is of this operation.
 pub fn poll_of(step: &Step, operation: &str) -> Option<Step> {
-    let input = match (operation, &step.action) {
-        ("DescribeExport", Action::Export(it)) => json!({ "ExportArn": it.export }),
-        ("DescribeTable", Action::Table(it)) => json!({ "TableName": it.table }),
+    let poll = match &step.action {
+        Action::Export(it) => step::call(DescribeExport, json!({ "ExportArn": it.export })),
+        Action::Table(it) => step::call(DescribeTable, json!({ "TableName": it.table })),
         _ => return None,
     };
-    Some(step::call(operation, input))
+    (poll.operation() == Some(operation)).then_some(poll)
 }
 
-/// The checks that may show a failure, the most direct first.
+/// The checks that may show a failure, the most direct first. `positions` are those of the steps that it may come from.
 pub fn endings(whole: &Sequence, positions: &[usize], failure: &Failure) -> Vec<Ending> {
-    let (finding, mut endings) = (&failure.0, Vec::new());
-    let is_bystander = matches!(finding.insight, Some(Insight::ChangedSource(_)));
-    // What the live table has wrong needs no recovery to show.
-    if is_bystander
-        || (finding.blamed.is_live_table() && finding.is_of_scan() && failure.mismatch().is_some())
-    {
+    let finding = failure.finding();
+    // A job has changed a table that it should only read, and any table may be that one.
+    if failure.is_changed_source() {
         let after_job = whole.after_polls(positions.first().copied().unwrap_or(0));
-        for table in whole.tables() {
-            let last_write = whole
+        let tables = whole.tables();
+        return Vec::from_iter(
+            tables
                 .iter()
-                .rposition(|it| it.writes_items() && step::tables(it).contains(&table));
-            let position = if is_bystander {
-                Some(after_job)
-            } else {
-                last_write.map(|it| it + 1)
-            };
-            endings.extend(position.map(|position| Ending {
-                position,
-                check: step::items(&table, None, Vec::new()),
-                is_original: false,
-            }));
+                .map(|table| Ending::with_scan(after_job, table)),
+        );
+    }
+    let mut endings = Vec::new();
+    // What the live table has wrong needs no recovery to show.
+    if finding.blamed.is_live_table() && finding.is_of_scan() && failure.mismatch().is_some() {
+        for table in whole.tables() {
+            let writes_it =
+                |step: &Step| step.writes_items() && step::tables(step).contains(&table);
+            if let Some(last_write) = whole.iter().rposition(writes_it) {
+                endings.push(Ending::with_scan(last_write + 1, &table));
+            }
         }
     }
-    for &position in positions.iter().take(PLACES_MAX).filter(|_| !is_bystander) {
+    let is_unreadable = matches!(
+        finding.kind,
+        Kind::Generated {
+            mismatch: Mismatch::Unreadable,
+            ..
+        }
+    );
+    for &position in positions.iter().take(PLACES_MAX) {
         let Some(step) = whole.steps.get(position) else {
             continue;
         };
-        endings.extend(lookup(step, failure).into_iter().map(|check| Ending {
-            position,
-            check,
-            is_original: false,
-        }));
+        for check in lookups_of_wrong_key(step, failure) {
+            endings.push(Ending::with_new_check(position, check));
+        }
         endings.extend(field_check(step, position, finding));
-        let is_original = step.marks.read.is_none()
-            && !matches!(
-                finding.kind,
-                Kind::Generated {
-                    mismatch: lookback_cases::finding::Mismatch::Unreadable,
-                    ..
-                }
-            );
         endings.push(Ending {
             position,
-            check: narrowed(step.clone(), finding),
-            is_original: is_original && finding.step.index.is_some(),
+            check: narrow::narrowed(step.clone(), finding),
+            is_original: finding.step.index.is_some()
+                && step.marks.read.is_none()
+                && !is_unreadable,
         });
     }
     endings
 }
 
-/// The read of the one key that a lookup of generated items has got wrong.
-fn lookup(step: &Step, failure: &Failure) -> Vec<Step> {
-    let (Place::Read(read), Some(key), Some(table)) = (
-        &failure.0.place,
-        failure.key(),
-        step::tables(step).pop_first(),
-    ) else {
+/// The reads of the one key that a lookup of generated items has got wrong. The oracle fills in the item, or rejects the read that
+/// expects the wrong one of presence and absence.
+fn lookups_of_wrong_key(step: &Step, failure: &Failure) -> Vec<Step> {
+    let is_of_lookup = match &failure.finding().place {
+        Place::Read(read) => matches!(read.by, ReadBy::GetItem | ReadBy::BatchGetItem),
+        _ => false,
+    };
+    if !is_of_lookup {
+        return Vec::new();
+    }
+    let Some((key, table)) = failure.key().zip(step::tables(step).pop_first()) else {
         return Vec::new();
     };
     let get = step::call(
-        "GetItem",
+        GetItem,
         json!({ "TableName": table, "Key": key, "ConsistentRead": true }),
     );
     let batch = json!({ "RequestItems": { &table: { "Keys": [key], "ConsistentRead": true } } });
-    let mut checks = vec![
+    vec![
         get.clone().expecting(json!({ "Item": { "$item": {} } })),
-        get.with(|it| it.expect_only(absent("/Item"))),
-        step::call("BatchGetItem", batch)
+        get.with(|it| it.expect_only(build::absent("/Item"))),
+        step::call(BatchGetItem, batch)
             .expecting(json!({ "Responses": { &table: { "$unordered": [] } } })),
-    ];
-    checks.retain(|_| matches!(read.by, ReadBy::GetItem | ReadBy::BatchGetItem));
-    checks
+    ]
 }
 
 /// The check of a field that the runner has demanded by itself: for a later step, or by a relation between calls.
 fn field_check(step: &Step, position: usize, finding: &Finding) -> Option<Ending> {
-    let leaf = match (&finding.wanted, &finding.got) {
+    let wanted = match (&finding.wanted, &finding.got) {
         (Wanted::Binding(_), _) => json!({ "$any": true }),
         _ if finding.clause.is_none() => return None,
         (_, Got::Nothing) => json!({ "$any": true }),
         (Wanted::Absent, _) => json!({ "$not": { "$any": true } }),
         _ => json!(FROM_MODEL),
     };
-    let body = segments(finding.pointer()?)
-        .into_iter()
-        .rfold(leaf, |inner, name| match name.parse::<usize>() {
-            Ok(_) if crate::json::any_string(&inner, |it| it == FROM_MODEL) => {
-                json!([{ "$all": [inner] }])
-            }
-            Ok(_) => json!({ "$contains": [inner] }),
-            Err(_) => json!({ name: inner }),
-        });
+    let body = pattern_at(finding.pointer()?, wanted);
     let poll = poll_of(step, finding.operation());
     let mut check = poll.unwrap_or_else(|| step.clone().with(Step::remove_lists));
+    // Some kinds of step have no response to check.
     check.expectation_mut()?;
-    Some(Ending {
-        position: position + usize::from(step.awaits_work()),
-        check: check.expecting(body),
-        is_original: false,
-    })
-}
-
-/// A step that demands only what the finding is about.
-fn narrowed(mut step: Step, finding: &Finding) -> Step {
-    if let Action::Restart(restart) = &mut step.action {
-        let reads = restart.input.keeps.take();
-        if let Some(Harm::ChangedDescription { position, .. }) = finding.harm() {
-            restart.input.keeps = reads.map(|it| Vec::from_iter(it.into_iter().nth(*position)));
-        }
-    }
-    if step.is_export() {
-        let is_of_pattern = finding.kind == Kind::Differs
-            && !matches!(finding.wanted, Wanted::ReadableFiles | Wanted::Status(_));
-        match is_of_pattern {
-            true => step.remove_lists(),
-            false => step.set_expectation(None),
-        }
-    }
-    if finding.is_wrong_rejection() && !step.is_read() && step.retried_errors().is_none() {
-        step.remove_checks();
-    }
-    // Only with its status is a failed job recognised as the same failure.
-    if matches!(finding.insight, Some(Insight::Failure { .. }))
-        && finding.got.string().is_none_or(|it| it != "FAILED")
-    {
-        return step;
-    }
-    if step.always().is_some() || step.has_alternatives() {
-        return step;
-    }
-    let Some(Some(expectation)) = step.expectation_mut() else {
-        return step;
+    // The description of a table or a job is checked once the wait for it has ended.
+    let position = if step.awaits_work() {
+        position + 1
+    } else {
+        position
     };
-    expectation
-        .message
-        .take_if(|_| finding.place != Place::Message);
-    match finding.pointer() {
-        Some(pointer) if expectation.absent.iter().any(|it| it == pointer) => {
-            (expectation.absent, expectation.body) = (vec![pointer.to_owned()], None);
-        }
-        Some(pointer) => {
-            expectation.absent.clear();
-            (expectation.body.iter_mut()).for_each(|it| narrow(it, &segments(pointer)));
-        }
-        None if finding.is_wrong_acceptance() => expectation.body = None,
-        None => {}
-    }
-    step
+    Some(Ending::with_new_check(position, check.expecting(body)))
 }
 
-fn narrow(pattern: &mut Value, path: &[String]) {
-    if let (None, Some((name, rest))) = (operator(pattern), path.split_first())
-        && let Value::Object(fields) = pattern
-        && fields.contains_key(name)
-    {
-        fields.retain(|it, _| it == name);
-        fields.values_mut().for_each(|it| narrow(it, rest));
+/// The pattern for a whole body that demands `pattern` at a pointer.
+fn pattern_at(pointer: &str, mut pattern: Value) -> Value {
+    for segment in segments(pointer).into_iter().rev() {
+        pattern = if segment.parse::<usize>().is_err() {
+            json!({ segment: pattern })
+        } else if has_string(&pattern, FROM_MODEL) {
+            // The oracle can fill in a value only in an element whose place is known.
+            json!([{ "$all": [pattern] }])
+        } else {
+            json!({ "$contains": [pattern] })
+        };
     }
+    pattern
 }
 
-/// A step with the same requests, which fails only if later steps cannot work. `None` for a read that only the runner has added.
-pub fn unchecked(step: &Step) -> Option<Step> {
-    let mut plain = step.marks.read.is_none().then(|| step.clone())?;
-    // The runner waits out the errors that a step does not name.
-    let is_waited_out = |it: &str| it.contains("Exceeded") || it.contains("Throttling");
-    match (&mut plain.action, step.expected_once()) {
-        (Action::Restart(it), _) => it.input.keeps = None,
-        (Action::Items(it), _) => return Some(step::scan(it)),
-        (Action::Export(_), _) => plain = plain.with(Step::remove_lists).with(Step::remove_checks),
-        _ if step.excuse().is_some() => {}
-        (_, Some(it)) if let (Some(names), None) = (&it.error, &it.status) => {
-            plain.set_expectation(Some(match names.texts().any(is_waited_out) {
-                true => build::error(names.clone()),
-                false => build::status(400),
-            }));
-        }
-        (_, Some(it)) if !it.wants_error() && it.any_of.is_empty() => plain.set_expectation(None),
-        _ => {}
-    }
-    Some(plain)
+fn import_status(status: Value) -> Value {
+    json!({ "ImportTableDescription": { "ImportStatus": status } })
 }
 
 impl Ending {
+    /// An ending whose check is not the one that has found the failure.
+    pub fn with_new_check(position: usize, check: Step) -> Self {
+        Self {
+            position,
+            check,
+            is_original: false,
+        }
+    }
+
+    fn with_scan(position: usize, table: &str) -> Self {
+        Self::with_new_check(position, step::items(table, None, Vec::new()))
+    }
+
+    /// The steps of `whole` before this ending, without their own checks, and then its check.
     pub fn of(&self, whole: &Sequence, finding: &Finding) -> Sequence {
         let mut steps = Vec::from_iter(whole.iter().take(self.position).filter_map(unchecked));
         let mut check = self.check.clone();
-        // An import that has failed is not worth polling.
-        let status = |it| json!({ "ImportTableDescription": { "ImportStatus": it } });
-        if check.polls()
-            && check
-                .expected_body()
-                .is("/ImportTableDescription/ImportStatus", "COMPLETED")
-            && finding.got.string().is_some_and(|it| it == "FAILED")
-        {
-            let has_ended = status(json!({ "$one_of": ["COMPLETED", "FAILED"] }));
-            check.change_call(|it| (it.always, it.until) = (None, Some(build::body(has_ended))));
+        // An import that has failed will never complete. So one step waits for its end, and the check looks only once.
+        let awaits_completion =
+            check.polls() && check.expected_body().is(IMPORT_STATUS, "COMPLETED");
+        if awaits_completion && finding.got.string().is_some_and(|got| got == "FAILED") {
+            let has_ended = import_status(json!({ "$one_of": ["COMPLETED", "FAILED"] }));
+            check.change_call(|call| {
+                call.always = None;
+                call.until = Some(build::body(has_ended));
+            });
             steps.push(check.clone());
-            check = check.expecting(status(json!("COMPLETED")));
+            check = check.expecting(import_status(json!("COMPLETED")));
         }
         let previous = whole.steps.get(self.position.saturating_sub(1));
-        check.marks.at_s = previous.and_then(|it| it.marks.at_s);
-        // The check itself may be the read that follows a race.
-        steps
+        check.marks.at_s = previous.and_then(|step| step.marks.at_s);
+        // If the check is the read that follows a race, no variable holds the winner of that race any more.
+        for racing in steps
             .iter_mut()
             .rev()
             .take_while(|it| it.marks.winner.is_some())
-            .for_each(|it| it.marks.winner = None);
+        {
+            racing.marks.winner = None;
+        }
         steps.push(check);
         tidied(whole.with_steps(steps), &[])
     }

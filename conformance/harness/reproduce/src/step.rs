@@ -3,6 +3,7 @@
 //! Any text in an action may have variables.
 
 mod checks;
+mod lists;
 mod marks;
 mod request;
 
@@ -12,15 +13,20 @@ use std::ops::Deref;
 use lookback_cases::bind::text::{Piece, pieces};
 pub use lookback_cases::case::operations::Access;
 use lookback_cases::case::{ExportStep, ItemsStep};
+use lookback_cases::margins::LAG_WAIT_S;
 use lookback_cases::program::build::{self, PAGES_OF_ITEMS};
 pub use lookback_cases::program::{Action, Call, Group, Overlap};
+use lookback_protocol::wire::Operation::{self, Scan};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::json::{Json, Strings, as_text, map_strings};
-pub use marks::Marks;
-pub use request::{item_of, key_names};
+pub use lists::Lists;
+pub use marks::{FieldCheck, Guard, Marks};
+pub use request::{Entry, item_of, key_names};
 
+/// Where the response to DescribeImport has its status.
+pub const IMPORT_STATUS: &str = "/ImportTableDescription/ImportStatus";
 /// How the name of every table begins.
 pub const OWN: &str = "${case}-";
 
@@ -48,19 +54,33 @@ impl From<Action> for Step {
 impl Strings for Step {
     fn each_string<'s>(&'s self, visit: &mut dyn FnMut(&'s str)) {
         let templates = self.templates();
-        let texts = templates.texts.into_iter();
-        let texts = texts.chain(self.bound().map(|it| it.1)).map(String::as_str);
-        texts.chain(self.operation()).for_each(&mut *visit);
-        templates.values.iter().for_each(|it| it.each_string(visit));
+        for text in templates.texts {
+            visit(text);
+        }
+        for (_, pointer) in self.bound() {
+            visit(pointer);
+        }
+        if let Some(operation) = self.operation() {
+            visit(operation);
+        }
+        for value in templates.values {
+            value.each_string(visit);
+        }
     }
 }
 
-pub fn call(operation: &str, input: Value) -> Step {
+pub fn call(operation: Operation, input: Value) -> Step {
+    call_by_name(operation.name(), input)
+}
+
+/// A call of an operation that a case or a finding names, and that need not be one of the API.
+pub fn call_by_name(operation: &str, input: Value) -> Step {
     Action::Call(Call::new(operation, input)).into()
 }
 
-pub fn pages(operation: &str, input: Value) -> Step {
-    build::pages(operation, input, PAGES_OF_ITEMS, None).into()
+/// The step that reads all pages of a Query or a Scan.
+pub fn pages(operation: Operation, input: Value) -> Step {
+    build::pages(operation.name(), input, PAGES_OF_ITEMS, None).into()
 }
 
 pub fn wait(seconds: f64) -> Step {
@@ -69,14 +89,22 @@ pub fn wait(seconds: f64) -> Step {
 
 /// The comparison of a table or an index. Unless it has items, the oracle has to fill them in.
 pub fn items(table: &str, index: Option<&str>, are: Vec<Value>) -> Step {
-    let mut step = ItemsStep::default();
-    (step.items, step.index, step.are) = (table.into(), index.map(Into::into), Some(are));
+    let step = ItemsStep {
+        items: table.to_owned(),
+        index: index.map(str::to_owned),
+        are: Some(are),
+        ..ItemsStep::default()
+    };
     Action::Items(step).into()
 }
 
+/// The step that waits for an export and reads its files.
 pub fn export(arn: &str, are: Option<Value>) -> Step {
-    let mut step = ExportStep::default();
-    (step.export, step.are) = (arn.to_owned(), are);
+    let step = ExportStep {
+        export: arn.to_owned(),
+        are,
+        ..ExportStep::default()
+    };
     Action::Export(step).into()
 }
 
@@ -87,13 +115,30 @@ pub fn scan(step: &ItemsStep) -> Step {
         Some(index) => input.set("IndexName", index.as_str()),
         None => input.set("ConsistentRead", true),
     }
-    pages("Scan", input)
+    pages(Scan, input)
 }
 
 impl Step {
+    /// The step after a change.
     pub fn with(mut self, change: impl FnOnce(&mut Self)) -> Self {
         change(&mut self);
         self
+    }
+
+    /// The step at the time that another one had in the original case.
+    pub fn at_time_of(mut self, other: &Self) -> Self {
+        self.marks.at_s = other.marks.at_s;
+        self
+    }
+
+    /// Makes a call that overlaps with others an ordinary one.
+    pub fn leave_group(&mut self) {
+        self.change_call(|call| call.group = None);
+    }
+
+    /// Does nothing to a restart, which is its fault.
+    pub fn remove_fault(&mut self) {
+        self.change_call(|call| call.fault = None);
     }
 
     /// Does nothing unless it is a call.
@@ -103,6 +148,7 @@ impl Step {
         }
     }
 
+    /// Changes the map from variables to pointers into the response, if its kind of step has one.
     pub fn change_bindings(&mut self, change: impl FnOnce(&mut BTreeMap<String, String>)) {
         match &mut self.action {
             Action::Call(it) => change(&mut it.bind),
@@ -114,6 +160,7 @@ impl Step {
         }
     }
 
+    /// The step with this as its only binding.
     pub fn binding(mut self, name: &str, pointer: &str) -> Self {
         self.change_bindings(|it| *it = [(name.to_owned(), pointer.to_owned())].into());
         self
@@ -121,9 +168,13 @@ impl Step {
 
     /// Replaces every text that may have variables, as [`map_strings`] does.
     pub fn map_strings(&mut self, map: &dyn Fn(&str) -> Value) {
-        let mut all = self.action.templates_mut();
-        all.texts.iter_mut().for_each(|it| **it = as_text(&map(it)));
-        (all.values.iter_mut()).for_each(|it| **it = map_strings(it, map));
+        let all = self.action.templates_mut();
+        for text in all.texts {
+            *text = as_text(&map(text));
+        }
+        for value in all.values {
+            *value = map_strings(value, map);
+        }
     }
 
     /// All its JSON.
@@ -131,12 +182,47 @@ impl Step {
         self.action.templates_mut().values.into_iter()
     }
 
-    pub fn calls(&self, operation: &str) -> bool {
-        self.operation() == Some(operation)
+    /// `None` if it sends no request, or one that the enum lacks, such as a statement of PartiQL.
+    pub fn known_operation(&self) -> Option<Operation> {
+        Operation::from_name(self.operation()?)
     }
 
-    pub fn calls_any(&self, operations: &[&str]) -> bool {
-        operations.iter().any(|it| self.calls(it))
+    pub fn calls(&self, operation: Operation) -> bool {
+        self.operation() == Some(operation.name())
+    }
+
+    pub fn calls_any(&self, operations: &[Operation]) -> bool {
+        operations.iter().any(|operation| self.calls(*operation))
+    }
+
+    /// Whether it sends PartiQL.
+    pub fn is_statement(&self) -> bool {
+        self.access() == Some(Access::Statement)
+    }
+
+    pub fn is_single_statement(&self) -> bool {
+        self.operation() == Some("ExecuteStatement")
+    }
+
+    /// Whether it keeps a part of its response in a variable.
+    pub fn binds(&self) -> bool {
+        self.bound().next().is_some()
+    }
+
+    /// Whether it is a restore or an export that names the time which it reads.
+    pub fn names_time(&self) -> bool {
+        let input = self.input();
+        input.has("RestoreDateTime")
+            || input.has("ExportTime")
+            || input.has("/IncrementalExportSpecification/ExportToTime")
+    }
+
+    /// Whether it keeps an instant in a variable.
+    pub fn notes_time(&self) -> bool {
+        let reads_clock = self
+            .computed()
+            .any(|(_, value)| variables(value).contains("now"));
+        reads_clock || self.bound().any(|(_, pointer)| pointer.ends_with("Time"))
     }
 
     pub fn is_wait(&self) -> bool {
@@ -190,21 +276,31 @@ impl Step {
         polls_job || matches!(self.action, Action::Table(_) | Action::Export(_))
     }
 
-    /// The table and the index of an `items` step.
-    pub fn scanned(&self) -> Option<(&str, Option<&str>)> {
+    /// The table of an `items` step.
+    pub fn scanned_table(&self) -> Option<&str> {
         match &self.action {
-            Action::Items(it) => Some((&it.items, it.index.as_deref())),
+            Action::Items(step) => Some(&step.items),
             _ => None,
         }
     }
 
+    /// The index of an `items` step.
     pub fn index(&self) -> Option<&str> {
-        self.scanned()?.1
+        match &self.action {
+            Action::Items(step) => step.index.as_deref(),
+            _ => None,
+        }
     }
 
+    /// Whether it scans or queries an index.
+    pub fn reads_index(&self) -> bool {
+        self.index().is_some() || self.input().has("IndexName")
+    }
+
+    /// The seconds that it waits.
     pub fn length_s(&self) -> f64 {
         match &self.action {
-            Action::Wait(it) => it.length_s(crate::margins::LAG_S),
+            Action::Wait(it) => it.length_s(LAG_WAIT_S),
             _ => 0.0,
         }
     }
@@ -214,11 +310,17 @@ impl Step {
 pub fn variables(value: &impl Strings) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     value.each_string(&mut |text| {
-        if text.contains('$') {
-            names.extend(pieces(text).into_iter().filter_map(|piece| match piece {
-                Piece::Name(name) if name != "case" && !name.contains(':') => Some(name.to_owned()),
-                _ => None,
-            }));
+        if !text.contains('$') {
+            return;
+        }
+        for piece in pieces(text) {
+            // A name with a colon, such as `repeat:x:3`, is computed.
+            if let Piece::Name(name) = piece
+                && name != "case"
+                && !name.contains(':')
+            {
+                names.insert(name.to_owned());
+            }
         }
     });
     names
@@ -234,12 +336,12 @@ pub fn split_name(text: &str) -> (&str, &str) {
 pub fn tables(value: &impl Strings) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     value.each_string(&mut |text| {
-        if text.contains('$') {
-            names.extend(
-                text.split(OWN)
-                    .skip(1)
-                    .map(|it| format!("{OWN}{}", split_name(it).0)),
-            );
+        if !text.contains('$') {
+            return;
+        }
+        for after_prefix in text.split(OWN).skip(1) {
+            let (name, _) = split_name(after_prefix);
+            names.insert(format!("{OWN}{name}"));
         }
     });
     names

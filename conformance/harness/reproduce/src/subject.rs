@@ -11,15 +11,17 @@ use serde_json::Value;
 use crate::edit::{Item, sent_items};
 use crate::json::{Json, escaped};
 use crate::sequence::Sequence;
+use crate::step::Lists;
 use crate::symptom::Failure;
 
 /// Its parts have the form of items, so that an edit which renames attributes or values applies to them too.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Subject {
-    /// As the sequence spells it.
+    /// The item's key, as the sequence spells it.
     pub key: Item,
     /// Has only the wrong attribute, unless the whole item is wrong.
     pub attribute: Option<Item>,
+    /// Whether a right item has to stay beside it.
     pub needs_control: bool,
 }
 
@@ -30,13 +32,18 @@ fn resolved(item: &Item) -> Option<Value> {
 
 /// The attributes of `item` that `key` has.
 fn projected(item: &Item, key: &Value) -> Item {
-    let own = item.iter().filter(|it| key.get(it.0).is_some());
+    let own = item.iter().filter(|(name, _)| key.get(name).is_some());
     own.map(|(name, it)| (name.clone(), it.clone())).collect()
 }
 
 /// The items, or the keys of the records, that the check lists.
 fn expected_items(sequence: &Sequence) -> impl Iterator<Item = &Item> {
-    let [are, contain, _, changes] = sequence.check().lists();
+    let Lists {
+        are,
+        contain,
+        changes,
+        ..
+    } = sequence.check().lists();
     let records = changes.into_iter().flatten().map(|it| it.at("keys"));
     let items = are.into_iter().chain(contain).flatten();
     items.chain(records).filter_map(Value::as_object)
@@ -45,18 +52,16 @@ fn expected_items(sequence: &Sequence) -> impl Iterator<Item = &Item> {
 impl Subject {
     /// `None` if the failure is about no item that the sequence names.
     pub fn of(sequence: &Sequence, failure: &Failure) -> Option<Self> {
-        let wrong = failure.key()?;
-        let sent = sequence.iter().flat_map(sent_items);
-        let mut keys = sent
-            .chain(expected_items(sequence).cloned())
-            .map(|it| projected(&it, wrong));
+        let wrong_key = failure.key()?;
         let is_lost = matches!(failure.mismatch()?, Mismatch::Missing | Mismatch::Changed);
+        let sent = sequence.iter().flat_map(sent_items);
+        let items = sent.chain(expected_items(sequence).cloned());
+        let is_wrong = |key: &Item| resolved(key).is_some_and(|it| item::has(wrong_key, &it));
+        let key = items.map(|it| projected(&it, wrong_key)).find(is_wrong)?;
+        let wrong_name = failure.attributes().next();
         Some(Self {
-            key: keys.find(|it| resolved(it).is_some_and(|it| item::has(wrong, &it)))?,
-            attribute: failure
-                .attributes()
-                .next()
-                .map(|it| Item::from_iter([(escaped(it), Value::Null)])),
+            key,
+            attribute: wrong_name.map(|name| Item::from_iter([(escaped(name), Value::Null)])),
             needs_control: (is_lost || sequence.has_filter()) && failure.has_right_item(),
         })
     }
@@ -71,14 +76,14 @@ impl Subject {
             // A read by key names no item.
             return true;
         };
-        let has_attribute = |name: &Item| {
-            failure
+        if let Some(attribute) = &self.attribute
+            && !failure
                 .attributes()
-                .any(|it| name.contains_key(&escaped(it)))
-        };
-        self.has_key(key)
-            && self.attribute.as_ref().is_none_or(has_attribute)
-            && (!self.needs_control || failure.has_right_item())
+                .any(|name| attribute.contains_key(&escaped(name)))
+        {
+            return false;
+        }
+        self.has_key(key) && (!self.needs_control || failure.has_right_item())
     }
 
     /// Whether no other item of a failure's read is wrong.
@@ -86,16 +91,28 @@ impl Subject {
         failure.wrong_keys().iter().all(|it| self.has_key(it))
     }
 
-    /// The keys of the smallest items that the check expects, and that `failure` has not found wrong.
-    pub fn controls(&self, sequence: &Sequence, failure: &Failure, count: usize) -> Vec<Value> {
-        let names = Value::from(self.key.clone());
+    /// Its own key and, if it needs a control, those of the smallest items that the check expects and `failure` has not found wrong.
+    pub fn keys_with_controls(
+        &self,
+        sequence: &Sequence,
+        failure: &Failure,
+        control_count: usize,
+    ) -> Vec<Value> {
+        let own_key = Value::from(self.key.clone());
+        if !self.needs_control {
+            return vec![own_key];
+        }
         let mut items = Vec::from_iter(expected_items(sequence));
-        items.sort_by_cached_key(|it| Value::from((*it).clone()).to_string().len());
-        let is_right = |key: &Item| {
-            resolved(key)
-                .is_some_and(|key| !failure.wrong_keys().iter().any(|it| item::has(it, &key)))
+        items.sort_by_cached_key(|item| Value::from((*item).clone()).to_string().len());
+        let is_right = |key: &Item| match resolved(key) {
+            Some(key) => !failure
+                .wrong_keys()
+                .iter()
+                .any(|wrong| item::has(wrong, &key)),
+            None => false,
         };
-        let keys = items.into_iter().map(|it| projected(it, &names));
-        keys.filter(is_right).take(count).map(Value::from).collect()
+        let keys = items.into_iter().map(|item| projected(item, &own_key));
+        let controls = keys.filter(is_right).take(control_count).map(Value::from);
+        [own_key.clone()].into_iter().chain(controls).collect()
     }
 }

@@ -2,16 +2,27 @@
 
 use serde_json::{Value, json};
 
-use super::requests::requests;
+use super::requests::request_pointers;
 use super::{Edit, edit_step};
 use crate::json::{Json, as_text, child, only_field};
 use crate::sequence::Sequence;
 use crate::step::Step;
 
 const PLACEHOLDERS: [&str; 2] = ["ExpressionAttributeNames", "ExpressionAttributeValues"];
+/// The words that begin the clauses of an update.
 const CLAUSES: [&str; 4] = ["SET", "REMOVE", "ADD", "DELETE"];
+/// What separates the actions of an update, and the terms of a condition.
+const SEPARATORS: [&str; 7] = ["SET", "REMOVE", "ADD", "DELETE", ",", "AND", "OR"];
+const OTHER_KEYWORDS: [&str; 7] = ["AND", "OR", "NOT", "BETWEEN", "IN", "SIZE", "CONTAINS"];
 
-/// Words and single other characters.
+/// A part of an expression, with the separator before it.
+#[derive(Clone, Default)]
+struct Part {
+    separator: String,
+    text: String,
+}
+
+/// Splits a text into words, placeholders, and single other characters.
 fn tokens(text: &str) -> Vec<String> {
     let is_of_word = |it: &char| it.is_alphanumeric() || "_#:".contains(*it);
     Vec::from_iter(text.chars())
@@ -20,18 +31,21 @@ fn tokens(text: &str) -> Vec<String> {
         .collect()
 }
 
+/// The name and the text of each expression of a request.
 fn expressions(request: &Value) -> impl Iterator<Item = (&String, &str)> {
-    let fields = request.fields("").filter(|it| it.0.ends_with("Expression"));
+    let fields = request
+        .fields("")
+        .filter(|(name, _)| name.ends_with("Expression"));
     fields.filter_map(|(name, it)| Some((name, it.as_str()?)))
 }
 
 /// Removes the placeholders that no expression uses.
 pub fn prune_placeholders(step: &mut Step) {
-    for pointer in requests(step) {
+    for pointer in request_pointers(step) {
         let Some(request) = step.input_mut(&pointer) else {
             continue;
         };
-        let used = Vec::from_iter(expressions(request).flat_map(|it| tokens(it.1)));
+        let used = Vec::from_iter(expressions(request).flat_map(|(_, text)| tokens(text)));
         for field in PLACEHOLDERS {
             if let Some(Value::Object(placeholders)) = request.get_mut(field) {
                 placeholders.retain(|name, _| used.contains(name));
@@ -43,46 +57,68 @@ pub fn prune_placeholders(step: &mut Step) {
     }
 }
 
-/// Splits a text at the separators outside parentheses. Each part comes with the separator before it.
-fn split(text: &str, separators: &[&str]) -> Vec<(String, String)> {
-    let (mut parts, mut depth) = (vec![(String::new(), String::new())], 0);
+fn is_one_of(words: &[&str], token: &str) -> bool {
+    words.iter().any(|word| word.eq_ignore_ascii_case(token))
+}
+
+/// Splits a text at the separators outside parentheses.
+fn split(text: &str, separators: &[&str]) -> Vec<Part> {
+    let mut parts = vec![Part::default()];
+    let mut depth = 0;
     for token in tokens(text) {
-        depth += i32::from(token == "(") - i32::from(token == ")");
-        if depth == 0 && separators.iter().any(|it| it.eq_ignore_ascii_case(&token)) {
-            parts.push((token, String::new()));
-        } else if let Some((_, part)) = parts.last_mut() {
-            *part += &token;
+        match token.as_str() {
+            "(" => depth += 1,
+            ")" => depth -= 1,
+            _ => {}
+        }
+        if depth == 0 && is_one_of(separators, &token) {
+            parts.push(Part {
+                separator: token,
+                text: String::new(),
+            });
+        } else if let Some(part) = parts.last_mut() {
+            part.text += &token;
         }
     }
     parts
 }
 
-fn joined(parts: &[(String, String)]) -> String {
+/// The expression that is left without one of its parts.
+fn without_part(mut parts: Vec<Part>, index: usize) -> String {
+    let removed = parts.remove(index);
+    // The next part takes the place of the removed one, unless it begins a clause of its own.
+    if let Some(next) = parts.get_mut(index)
+        && !is_one_of(&CLAUSES, &next.separator)
+    {
+        next.separator = removed.separator;
+        next.text = format!(" {}", next.text.trim_start());
+    }
     parts
-        .iter()
-        .map(|(separator, part)| format!("{separator}{part}"))
+        .into_iter()
+        .map(|it| it.separator + &it.text)
         .collect()
 }
 
-/// The text without each of its parts in turn.
-fn without_each(text: &str, separators: &[&str]) -> Vec<String> {
-    let parts = split(text, separators);
-    let shorter = (0..parts.len()).map(|index| {
-        let mut rest = parts.clone();
-        let (separator, _) = rest.remove(index);
-        // The next action takes the place of the first one of its clause.
-        if let Some(next) = rest
-            .get_mut(index)
-            .filter(|it| !CLAUSES.contains(&&*it.0.to_uppercase()))
-        {
-            next.0 = separator;
-            next.1 = format!(" {}", next.1.trim_start());
-        }
-        joined(&rest)
-    });
-    shorter.collect()
+/// An expression without each action or term, without its negation, and without its outer parentheses.
+fn shorter_texts(text: &str) -> Vec<String> {
+    let parts = split(text, &SEPARATORS);
+    let mut candidates = Vec::new();
+    for index in 0..parts.len() {
+        candidates.push(without_part(parts.clone(), index));
+    }
+    if let Some(negated) = split(text, &["NOT"]).pop() {
+        candidates.push(negated.text);
+    }
+    if let Some(inner) = text.strip_prefix('(').and_then(|it| it.strip_suffix(')')) {
+        candidates.push(inner.to_owned());
+    }
+    let trimmed = candidates.iter().map(|it| it.trim().to_owned());
+    trimmed
+        .filter(|it| !it.is_empty() && it.len() < text.len())
+        .collect()
 }
 
+/// Replaces the expression at a pointer.
 fn with_text(position: usize, pointer: String, text: String) -> Edit {
     edit_step(position, move |step| {
         if let Some(expression) = step.input_mut(&pointer) {
@@ -92,83 +128,72 @@ fn with_text(position: usize, pointer: String, text: String) -> Edit {
     })
 }
 
+/// Shortens one expression in one way.
 pub fn shorter(sequence: &Sequence) -> Vec<Edit> {
     let mut edits = Vec::new();
     for (position, step) in sequence.iter().enumerate() {
-        for request in requests(step) {
+        for request in request_pointers(step) {
             for (field, text) in expressions(step.input().at(&request)) {
-                let mut texts = without_each(text, &[&CLAUSES[..], &[",", "AND", "OR"]].concat());
-                texts.extend(split(text, &["NOT"]).pop().map(|it| it.1));
-                texts.extend(
-                    text.strip_prefix('(')
-                        .and_then(|it| it.strip_suffix(')'))
-                        .map(str::to_owned),
-                );
-                let texts = texts
-                    .iter()
-                    .map(|it| it.trim())
-                    .filter(|it| (1..text.len()).contains(&it.len()));
-                edits.extend(
-                    texts.map(|it| with_text(position, child(&request, field), it.to_owned())),
-                );
+                for shorter in shorter_texts(text) {
+                    edits.push(with_text(position, child(&request, field), shorter));
+                }
             }
         }
     }
     edits
 }
 
-/// Writes plain names into their expressions.
+fn has_only_letters(name: &str) -> bool {
+    name.chars().all(|letter| letter.is_ascii_alphabetic())
+}
+
+/// Writes plain names into their expressions, in place of their placeholders.
 pub fn without_name_placeholders(sequence: &Sequence) -> Vec<Edit> {
     let mut edits = Vec::new();
-    for (position, step) in sequence.select(|it| it.input().has("ExpressionAttributeNames")) {
+    for (position, step) in sequence.iter().enumerate() {
+        let names = step.input().at("ExpressionAttributeNames");
         for (field, text) in expressions(step.input()) {
-            let name = |token: &String| {
-                step.input()
-                    .at("ExpressionAttributeNames")
-                    .get(token)?
-                    .as_str()
-                    .filter(|it| it.chars().all(|it| it.is_ascii_alphabetic()))
-            };
-            let plain = String::from_iter(tokens(text).iter().map(|it| name(it).unwrap_or(it)));
-            edits.extend((plain != text).then(|| with_text(position, child("", field), plain)));
+            let mut plain = String::new();
+            for token in tokens(text) {
+                let name = names.get(&token).and_then(Value::as_str);
+                plain += name.filter(|it| has_only_letters(it)).unwrap_or(&token);
+            }
+            if plain != text {
+                edits.push(with_text(position, child("", field), plain));
+            }
         }
     }
     edits
 }
 
 fn is_attribute_name(token: &str) -> bool {
-    let is_keyword = CLAUSES
-        .iter()
-        .chain(&["AND", "OR", "NOT", "BETWEEN", "IN", "SIZE", "CONTAINS"])
-        .any(|it| it.eq_ignore_ascii_case(token));
-    !is_keyword && token.chars().all(|it| it.is_ascii_alphabetic())
+    has_only_letters(token) && !is_one_of(&CLAUSES, token) && !is_one_of(&OTHER_KEYWORDS, token)
 }
 
 /// The attributes that a step's expressions name, directly or by a placeholder.
 pub fn attribute_names(step: &Step) -> Vec<String> {
-    let direct = expressions(step.input())
-        .flat_map(|it| tokens(it.1))
-        .filter(|it| is_attribute_name(it));
-    let named = step.input().fields("ExpressionAttributeNames");
-    direct.chain(named.map(|it| as_text(it.1))).collect()
+    let mut names = Vec::from_iter(expressions(step.input()).flat_map(|(_, text)| tokens(text)));
+    names.retain(|token| is_attribute_name(token));
+    let placeholders = step.input().fields("ExpressionAttributeNames");
+    names.extend(placeholders.map(|(_, name)| as_text(name)));
+    names
 }
 
 /// Replaces a word in a step's expressions.
 pub fn rename(step: &mut Step, old: &str, new: &str) {
-    let Some(input) = step.input_mut("") else {
+    let Some(Value::Object(fields)) = step.input_mut("") else {
         return;
     };
-    let renamed = |text| {
-        String::from_iter(
-            tokens(text)
+    for (name, value) in fields {
+        if name.ends_with("Expression")
+            && let Value::String(text) = value
+        {
+            let words = tokens(text);
+            *text = words
                 .iter()
-                .map(|it| if it == old { new } else { it }),
-        )
-    };
-    for (field, text) in
-        Vec::from_iter(expressions(input).map(|(field, it)| (field.clone(), renamed(it))))
-    {
-        input.set(&field, text);
+                .map(|word| if word == old { new } else { word })
+                .collect();
+        }
     }
 }
 

@@ -2,69 +2,84 @@
 
 use lookback_cases::case::fault::Fault;
 
-use super::{Edit, edit_or_delete, edit_step};
+use super::{Edit, delete, edit_step};
 use crate::json::Json;
 use crate::sequence::Sequence;
 use crate::step::{Action, Step};
 
-/// The lines that are tried for an object whose import is interrupted, the fewest first.
-const LINE_COUNTS: [usize; 2] = [1, 100];
+/// So many lines reliably keep an import busy until its restart.
+const BUSY_LINES: usize = 100;
 
-fn faults(sequence: &Sequence) -> impl Iterator<Item = (usize, &Step, Fault)> {
-    let steps = sequence.iter().enumerate();
-    steps.filter_map(|(position, it)| Some((position, it, it.fault()?)))
-}
-
+/// A call loses its fault, and a restart goes altogether.
 pub fn without_faults(sequence: &Sequence) -> Vec<Edit> {
-    let remove = |step: &mut Step| {
-        step.change_call(|it| it.fault = None);
-        !step.is_restart()
-    };
-    Vec::from_iter(faults(sequence).map(|it| edit_or_delete(it.0, remove)))
-}
-
-/// A lost response needs no special client, a clean stop is what most services promise to survive, and rest is simpler than load.
-pub fn milder(sequence: &Sequence) -> Vec<Edit> {
     let mut edits = Vec::new();
-    for (position, step, fault) in faults(sequence) {
-        let milder = match fault {
-            Fault::Kill => Some(Fault::CleanStop),
-            Fault::Duplicate | Fault::Disconnect => Some(Fault::LostResponse),
-            _ => None,
-        };
-        edits.extend(milder.map(|milder| {
-            edit_step(position, move |step| match &mut step.action {
-                Action::Restart(it) => it.fault = milder,
-                _ => step.change_call(|it| it.fault = Some(milder)),
-            })
-        }));
-        edits.extend(step.is_under_load().then(|| {
-            edit_step(position, |step| {
-                if let Action::Restart(it) = &mut step.action {
-                    it.input.load = None;
-                }
-            })
-        }));
+    for (position, step) in sequence.select(|step| step.fault().is_some()) {
+        if step.is_restart() {
+            edits.push(delete(position));
+        } else {
+            edits.push(edit_step(position, Step::remove_fault));
+        }
     }
     edits
 }
 
-/// Whether a step uploads what keeps an import busy until its restart. With just enough lines, a test would depend on chance.
-pub fn feeds_interrupted_job(sequence: &Sequence, step: &Step) -> bool {
-    let is_interrupted =
-        |it: (usize, &Step, Fault)| it.2.shutdown().is_some() && it.1.input().has("InputFormat");
-    step.is_put() && step.sent().len() >= LINE_COUNTS[1] && faults(sequence).any(is_interrupted)
+/// Replaces each fault by a milder one, and restarts a service at rest instead of under load.
+pub fn milder(sequence: &Sequence) -> Vec<Edit> {
+    let mut edits = Vec::new();
+    for (position, step) in sequence.iter().enumerate() {
+        if let Some(fault) = step.fault().and_then(milder_than) {
+            edits.push(edit_step(position, move |step| set_fault(step, fault)));
+        }
+        if step.is_under_load() {
+            edits.push(edit_step(position, remove_load));
+        }
+    }
+    edits
 }
 
+fn milder_than(fault: Fault) -> Option<Fault> {
+    match fault {
+        // Most services promise to survive a clean stop.
+        Fault::Kill => Some(Fault::CleanStop),
+        // A test needs no special client to lose a response.
+        Fault::Duplicate | Fault::Disconnect => Some(Fault::LostResponse),
+        _ => None,
+    }
+}
+
+fn set_fault(step: &mut Step, fault: Fault) {
+    match &mut step.action {
+        Action::Restart(restart) => restart.fault = fault,
+        _ => step.change_call(|call| call.fault = Some(fault)),
+    }
+}
+
+fn remove_load(step: &mut Step) {
+    if let Action::Restart(restart) = &mut step.action {
+        restart.input.load = None;
+    }
+}
+
+/// Whether a step uploads what keeps an import busy until its restart. Such lines are not removed one by one: with just enough of
+/// them, a test would depend on chance.
+pub fn feeds_interrupted_job(sequence: &Sequence, step: &Step) -> bool {
+    step.is_put() && step.sent().len() >= BUSY_LINES && sequence.any(is_interrupted_import)
+}
+
+fn is_interrupted_import(step: &Step) -> bool {
+    step.input().has("InputFormat") && step.fault().and_then(Fault::shutdown).is_some()
+}
+
+/// Cuts the source of an interrupted import to one line, or else to the lines that keep it busy.
 pub fn shorter_jobs(sequence: &Sequence) -> Vec<Edit> {
-    let steps = sequence.iter().enumerate();
-    let uploads = steps.filter(|it| feeds_interrupted_job(sequence, it.1));
-    let edits = uploads.flat_map(|(position, _)| {
-        LINE_COUNTS.map(|count| {
-            edit_step(position, move |step| {
-                step.set_lines(step.sent().iter().take(count).cloned().collect())
-            })
-        })
-    });
-    edits.collect()
+    let mut edits = Vec::new();
+    for (position, _) in sequence.select(|step| feeds_interrupted_job(sequence, step)) {
+        for line_count in [1, BUSY_LINES] {
+            edits.push(edit_step(position, move |upload| {
+                let lines = upload.sent().iter().take(line_count).cloned().collect();
+                upload.set_lines(lines);
+            }));
+        }
+    }
+    edits
 }

@@ -2,15 +2,16 @@
 
 use std::collections::BTreeMap;
 
+use lookback_protocol::wire::Operation::{CreateTable, GetItem, ImportTable};
 use serde_json::Value;
 
 use super::{Edit, edit};
-use crate::json::{Json, segments};
-use crate::literal::substituted;
+use crate::json::{Json, segments, substituted, template};
 use crate::pytest::snake_case;
 use crate::sequence::Sequence;
 use crate::step::{self, Action, OWN, Step};
 
+/// The new name for each old one.
 type NewNames = BTreeMap<String, String>;
 
 pub fn canonical(_: &Sequence) -> Vec<Edit> {
@@ -24,55 +25,62 @@ pub fn canonical(_: &Sequence) -> Vec<Edit> {
     ]
 }
 
-/// Gives each name that of its role, with a number from the second on.
-fn numbered(roles: impl Iterator<Item = (String, String)>) -> NewNames {
-    let (mut names, mut counts) = (NewNames::new(), BTreeMap::new());
+/// Takes pairs of a name and its role. Each name becomes that of its role, with a number from the second on.
+fn numbered(roles: impl IntoIterator<Item = (String, String)>) -> NewNames {
+    let mut new_names = NewNames::new();
+    let mut counts = BTreeMap::<String, u32>::new();
     for (name, role) in roles {
-        names.entry(name).or_insert_with(|| {
-            match *counts
-                .entry(role.clone())
-                .and_modify(|it| *it += 1)
-                .or_insert(1)
-            {
-                1 => role,
-                number => format!("{role}{number}"),
-            }
-        });
+        if new_names.contains_key(&name) {
+            continue;
+        }
+        let count = counts.entry(role.clone()).or_default();
+        *count += 1;
+        let new_name = match *count {
+            1 => role,
+            number => format!("{role}{number}"),
+        };
+        new_names.insert(name, new_name);
     }
-    names
+    new_names
 }
 
+/// Renames tables in all texts of a step, also within ARNs and statements.
 pub fn rename_tables_of(step: &mut Step, new_names: &NewNames) {
     step.map_strings(&|text| {
         let mut parts = text.split(OWN);
-        let first = parts.next().unwrap_or_default().to_owned();
-        let renamed = parts
-            .map(step::split_name)
-            .fold(first, |text, (name, rest)| {
-                let name = format!("{OWN}{name}");
-                text + new_names.get(&name).unwrap_or(&name) + rest
-            });
+        let mut renamed = parts.next().unwrap_or_default().to_owned();
+        for (name, rest) in parts.map(step::split_name) {
+            let table = format!("{OWN}{name}");
+            renamed += new_names.get(&table).unwrap_or(&table);
+            renamed += rest;
+        }
         renamed.into()
-    })
+    });
 }
 
 fn rename_tables(sequence: &mut Sequence) {
-    let names = numbered(sequence.iter().filter_map(|step| {
-        let role = match step.operation()? {
-            "CreateTable" => "table",
-            "ImportTable" => "imported",
+    let mut roles = Vec::new();
+    for step in &sequence.steps {
+        let role = match step.known_operation() {
+            Some(CreateTable) => "table",
+            Some(ImportTable) => "imported",
             _ => "restored",
         };
-        let table = step
+        // The target of a restore that has to fail gets its role too.
+        if let Some(table) = step
             .created_table()
-            .or(step.input().text("TargetTableName"))?;
-        Some((table.to_owned(), format!("{OWN}{role}")))
-    }));
-    sequence
-        .iter_mut()
-        .for_each(|it| rename_tables_of(it, &names));
+            .or(step.input().text("TargetTableName"))
+        {
+            roles.push((table.to_owned(), format!("{OWN}{role}")));
+        }
+    }
+    let new_names = numbered(roles);
+    for step in &mut sequence.steps {
+        rename_tables_of(step, &new_names);
+    }
 }
 
+/// Renames backups, tokens and prefixes. Where a case has many of one kind, their names may tell something.
 fn rename_labels(sequence: &mut Sequence) {
     for (pointer, role) in [
         ("/BackupName", "${case}-backup"),
@@ -81,21 +89,26 @@ fn rename_labels(sequence: &mut Sequence) {
         ("/S3Prefix", "exports"),
     ] {
         let labels = sequence.iter().filter_map(|it| it.input().text(pointer));
-        let names = numbered(labels.map(|it| (it.to_owned(), role.to_owned())));
-        let inputs = sequence.iter_mut().filter(|_| names.len() <= 2);
-        for label in inputs.filter_map(|it| it.input_mut(pointer)) {
-            if let Some(new) = label.as_str().and_then(|it| names.get(it)) {
+        let new_names = numbered(labels.map(|label| (label.to_owned(), role.to_owned())));
+        if new_names.len() > 2 {
+            continue;
+        }
+        for label in sequence.iter_mut().filter_map(|it| it.input_mut(pointer)) {
+            if let Some(new) = label.as_str().and_then(|old| new_names.get(old)) {
                 *label = new.as_str().into();
             }
         }
     }
 }
 
+/// Calls the only uploaded object `source/data`.
 fn rename_objects(sequence: &mut Sequence) {
-    let is_renamed = sequence.select(|it| it.is_put()).count() == 1 && !sequence.is_scenario;
-    for step in sequence.iter_mut().filter(|_| is_renamed) {
-        if let Action::Put(put) = &mut step.action {
-            put.put = "source/data".into();
+    if sequence.is_scenario || sequence.select(Step::is_put).count() != 1 {
+        return;
+    }
+    for step in &mut sequence.steps {
+        if let Action::Put(upload) = &mut step.action {
+            upload.put = "source/data".into();
         }
         if let Some(prefix) = step.input_mut("/S3BucketSource/S3KeyPrefix") {
             *prefix = "source/".into();
@@ -103,6 +116,7 @@ fn rename_objects(sequence: &mut Sequence) {
     }
 }
 
+/// Calls the only global index `index`.
 fn rename_index(sequence: &mut Sequence) {
     let indexes = sequence
         .definitions()
@@ -112,42 +126,53 @@ fn rename_index(sequence: &mut Sequence) {
         && !sequence.is_scenario
     {
         let renamed = |text: &str| Value::from(if text == name { "index" } else { text });
-        sequence.iter_mut().for_each(|it| it.map_strings(&renamed));
+        for step in &mut sequence.steps {
+            step.map_strings(&renamed);
+        }
     }
 }
 
-fn rename_keys<T>(map: &mut BTreeMap<String, T>, names: &NewNames) {
-    let renamed = |(name, it)| (names.get(&name).cloned().unwrap_or(name), it);
-    *map = std::mem::take(map).into_iter().map(renamed).collect();
+/// Each variable that a step defines, with its role.
+fn roles_of_variables(step: &Step) -> Vec<(String, String)> {
+    let mut roles = Vec::new();
+    for (name, pointer) in step.bound() {
+        let role = match segments(pointer).pop() {
+            _ if step.calls(GetItem) => "stored".to_owned(),
+            Some(field) if field.ends_with("Arn") => snake_case(&field),
+            _ => name.clone(),
+        };
+        roles.push((name.clone(), role));
+    }
+    for (name, value) in step.computed() {
+        let role = if value == "${now}" {
+            "instant"
+        } else {
+            name.trim_end_matches(char::is_numeric)
+        };
+        roles.push((name.clone(), role.to_owned()));
+    }
+    roles
 }
 
 fn rename_variables(sequence: &mut Sequence) {
-    let names = numbered(sequence.iter().flat_map(|step| {
-        let bound = step
-            .bound()
-            .map(|(name, pointer)| match segments(pointer).pop() {
-                _ if step.calls("GetItem") => (name, "stored".to_owned()),
-                Some(field) if field.ends_with("Arn") => (name, snake_case(&field)),
-                _ => (name, name.clone()),
-            });
-        let computed = step
-            .computed()
-            .map(|(name, value)| match value == "${now}" {
-                true => (name, "instant".to_owned()),
-                false => (name, name.trim_end_matches(char::is_numeric).to_owned()),
-            });
-        bound
-            .chain(computed)
-            .map(|(name, role)| (name.clone(), role))
-    }));
-    let renamed = |name: &String| names.get(name).unwrap_or(name).clone();
-    let value_of = |name: &str| Some(format!("${{{}}}", names.get(name)?).into());
+    let new_names = numbered(sequence.iter().flat_map(roles_of_variables));
+    let new_template = |name: &str| Some(template(new_names.get(name)?).into());
     for step in &mut sequence.steps {
-        step.map_strings(&|it| substituted(it, &value_of));
-        step.change_bindings(|it| rename_keys(it, &names));
-        if let Action::Let(it) = &mut step.action {
-            rename_keys(&mut it.values, &names);
+        step.map_strings(&|text| substituted(text, &new_template));
+        step.change_bindings(|bindings| rename_keys(bindings, &new_names));
+        if let Action::Let(definitions) = &mut step.action {
+            rename_keys(&mut definitions.values, &new_names);
         }
-        step.marks.winner = step.marks.winner.as_ref().map(renamed);
+        if let Some(winner) = &mut step.marks.winner
+            && let Some(new_name) = new_names.get(winner)
+        {
+            winner.clone_from(new_name);
+        }
+    }
+}
+
+fn rename_keys<T>(map: &mut BTreeMap<String, T>, new_names: &NewNames) {
+    for (name, value) in std::mem::take(map) {
+        map.insert(new_names.get(&name).cloned().unwrap_or(name), value);
     }
 }

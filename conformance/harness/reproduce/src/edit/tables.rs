@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use lookback_protocol::wire::Operation::UpdateTable;
 use serde_json::{Value, json};
 
 use super::{Edit, both, edit_step, remove};
@@ -11,117 +12,146 @@ use crate::step::{self, Step};
 
 const INDEX_LISTS: [&str; 2] = ["GlobalSecondaryIndexes", "LocalSecondaryIndexes"];
 
-/// Removes the definitions of attributes that are in no key.
-pub fn prune_definitions(definition: &mut Value) {
-    let owners = INDEX_LISTS
-        .iter()
-        .flat_map(|it| definition.list(it))
-        .chain([&*definition]);
-    let used = BTreeSet::from_iter(owners.flat_map(step::key_names).map(str::to_owned));
-    if let Some(Value::Array(attributes)) = definition.get_mut("AttributeDefinitions") {
-        attributes.retain(|it| used.iter().any(|name| it.is("AttributeName", name)));
+/// Removes the definitions of attributes that are in no key of a table or its indexes.
+pub fn prune_definitions(table: &mut Value) {
+    let mut used = BTreeSet::new();
+    let indexes = INDEX_LISTS.iter().flat_map(|list| table.list(list));
+    for owner in indexes.chain([&*table]) {
+        used.extend(step::key_names(owner).into_iter().map(str::to_owned));
+    }
+    if let Some(Value::Array(attributes)) = table.get_mut("AttributeDefinitions") {
+        attributes.retain(|attribute| used.iter().any(|name| attribute.is("AttributeName", name)));
     }
 }
 
-/// The position of each step that defines a table, with the pointers to that definition and to each of its indexes.
-fn definitions(sequence: &Sequence) -> impl Iterator<Item = (usize, &'static str, Vec<String>)> {
-    let steps = sequence.iter().enumerate();
-    steps.filter_map(|(position, step)| {
-        let pointer = step.definition_pointer()?;
-        let lists = INDEX_LISTS.map(|it| child(pointer, it)).into_iter();
-        let indexes = lists.flat_map(|list| {
-            (0..step.input().list(&list).len()).map(move |it| format!("{list}/{it}"))
-        });
-        Some((position, pointer, indexes.collect()))
-    })
+/// The pointers to the indexes of the table that a step defines.
+fn index_pointers(step: &Step) -> Vec<String> {
+    let Some(table) = step.definition_pointer() else {
+        return Vec::new();
+    };
+    let mut pointers = Vec::new();
+    for list in INDEX_LISTS.map(|name| child(table, name)) {
+        let count = step.input().list(&list).len();
+        pointers.extend((0..count).map(|index| format!("{list}/{index}")));
+    }
+    pointers
 }
 
+/// A change of a table's definition, followed by the removal of the attributes that it leaves unused.
 fn pruned(position: usize, change: Edit) -> Edit {
-    both(
-        change,
-        edit_step(position, |it| {
-            it.definition_mut().into_iter().for_each(prune_definitions)
-        }),
-    )
+    let prune = edit_step(position, |step| {
+        if let Some(table) = step.definition_mut() {
+            prune_definitions(table);
+        }
+    });
+    both(change, prune)
 }
 
 pub fn without_indexes(sequence: &Sequence) -> Vec<Edit> {
-    let edits = definitions(sequence).flat_map(|(position, _, indexes)| {
-        let indexes = indexes.into_iter();
-        indexes.map(move |it| pruned(position, remove(position, &it)))
-    });
-    edits.collect()
+    let mut edits = Vec::new();
+    for (position, step) in sequence.iter().enumerate() {
+        for index in index_pointers(step) {
+            edits.push(pruned(position, remove(position, &index)));
+        }
+    }
+    edits
 }
 
 /// Makes tables on demand, gives each key one attribute, and drops projections and unused definitions.
 pub fn plainer(sequence: &Sequence) -> Vec<Edit> {
-    let mut edits: Vec<Edit> = vec![Box::new(|sequence, removed| {
-        for (position, step) in sequence.iter_mut().enumerate() {
-            removed.extend((!on_demand(step)).then_some(position));
-        }
-    })];
-    for (position, pointer, indexes) in definitions(sequence) {
-        let mut set = |owner: &str, field: &'static str, value: Value| {
-            let owner = owner.to_owned();
-            let set = edit_step(position, move |step| {
-                if let Some(owner) = step.input_mut(&owner) {
-                    owner.set(field, value.clone());
-                }
-            });
-            edits.push(pruned(position, set));
-        };
-        let input = sequence
-            .steps
-            .get(position)
-            .map_or(&Value::Null, Step::input);
-        for owner in indexes.iter().map(String::as_str).chain([pointer]) {
-            for name in step::key_names(input.at(owner)) {
-                let schema = json!([{ "AttributeName": name, "KeyType": "HASH" }]);
-                set(owner, "KeySchema", schema);
-            }
-        }
-        for index in &indexes {
-            set(index, "Projection", json!({ "ProjectionType": "ALL" }));
-            if input.at(index).has("/Projection/NonKeyAttributes") {
-                set(
-                    index,
-                    "Projection",
-                    json!({ "ProjectionType": "KEYS_ONLY" }),
-                );
-            }
-        }
+    if sequence.is_scenario {
+        return Vec::new();
+    }
+    let mut edits: Vec<Edit> = vec![Box::new(make_all_on_demand)];
+    for (position, step) in sequence.iter().enumerate() {
+        edits.extend(plainer_definition(position, step));
     }
     for (position, step) in sequence.iter().enumerate() {
-        let updates = step.input().at("GlobalSecondaryIndexUpdates");
-        let attributes = step.input().list("AttributeDefinitions").iter().enumerate();
-        let unused = attributes.filter(|(_, attribute)| {
-            updates.is_array() && !any_string(updates, |it| attribute.is("AttributeName", it))
-        });
-        edits.extend(unused.map(|it| remove(position, &format!("/AttributeDefinitions/{}", it.0))));
+        edits.extend(without_unused_attributes(position, step));
     }
-    edits.retain(|_| !sequence.is_scenario);
     edits
 }
 
-/// The billing mode of a table and the throughput of its indexes have to change together. Returns whether the step still does anything.
-fn on_demand(step: &mut Step) -> bool {
-    fn without_throughput(value: &mut Value) {
-        value.unset("ProvisionedThroughput");
-        match value {
-            Value::Array(list) => list.iter_mut().for_each(without_throughput),
-            Value::Object(fields) => fields.values_mut().for_each(without_throughput),
-            _ => {}
+/// The edits of the key schemas and the projections that a step defines.
+fn plainer_definition(position: usize, step: &Step) -> Vec<Edit> {
+    let Some(table) = step.definition_pointer() else {
+        return Vec::new();
+    };
+    let indexes = index_pointers(step);
+    let mut edits = Vec::new();
+    for owner in indexes.iter().map(String::as_str).chain([table]) {
+        for name in step::key_names(step.input().at(owner)) {
+            let schema = json!([{ "AttributeName": name, "KeyType": "HASH" }]);
+            edits.push(with_field(position, owner, "KeySchema", schema));
         }
     }
-    let is_update = step.calls("UpdateTable");
-    let pointer = step.definition_pointer().or(is_update.then_some(""));
-    let Some(fields) = pointer.and_then(|it| step.input_mut(it)) else {
-        return true;
-    };
-    without_throughput(fields);
-    match is_update {
-        true => drop(fields.unset("BillingMode")),
-        false => fields.set("BillingMode", "PAY_PER_REQUEST"),
+    for index in &indexes {
+        let projecting = |kind| {
+            with_field(
+                position,
+                index,
+                "Projection",
+                json!({ "ProjectionType": kind }),
+            )
+        };
+        edits.push(projecting("ALL"));
+        if step.input().at(index).has("/Projection/NonKeyAttributes") {
+            edits.push(projecting("KEYS_ONLY"));
+        }
     }
-    fields.fields("").any(|it| it.0 != "TableName")
+    edits
+}
+
+/// Sets a field of the table or the index at the pointer `owner`.
+fn with_field(position: usize, owner: &str, field: &'static str, value: Value) -> Edit {
+    let owner = owner.to_owned();
+    let set = edit_step(position, move |step| {
+        if let Some(fields) = step.input_mut(&owner) {
+            fields.set(field, value.clone());
+        }
+    });
+    pruned(position, set)
+}
+
+/// Removes the attributes that an UpdateTable defines, and that none of its new indexes uses.
+fn without_unused_attributes(position: usize, step: &Step) -> Vec<Edit> {
+    let updates = step.input().at("GlobalSecondaryIndexUpdates");
+    if !updates.is_array() {
+        return Vec::new();
+    }
+    let mut edits = Vec::new();
+    for (index, attribute) in step.input().list("AttributeDefinitions").iter().enumerate() {
+        if !any_string(updates, |name| attribute.is("AttributeName", name)) {
+            edits.push(remove(position, &format!("/AttributeDefinitions/{index}")));
+        }
+    }
+    edits
+}
+
+/// The billing mode of a table and the throughput of its indexes have to change together, and in all steps.
+fn make_all_on_demand(sequence: &mut Sequence, removed: &mut BTreeSet<usize>) {
+    for (position, step) in sequence.iter_mut().enumerate() {
+        if let Some(table) = step.definition_mut() {
+            remove_throughput(table);
+            table.set("BillingMode", "PAY_PER_REQUEST");
+        } else if step.calls(UpdateTable)
+            && let Some(update) = step.input_mut("")
+        {
+            remove_throughput(update);
+            update.unset("BillingMode");
+            let changes_nothing = update.fields("").all(|(name, _)| name == "TableName");
+            if changes_nothing {
+                removed.insert(position);
+            }
+        }
+    }
+}
+
+fn remove_throughput(value: &mut Value) {
+    value.unset("ProvisionedThroughput");
+    match value {
+        Value::Array(list) => list.iter_mut().for_each(remove_throughput),
+        Value::Object(fields) => fields.values_mut().for_each(remove_throughput),
+        _ => {}
+    }
 }

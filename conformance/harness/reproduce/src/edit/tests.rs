@@ -72,7 +72,9 @@ fn import(lines: Value, fault: Option<&str>) -> Sequence {
     let table = json!({ "TableName": "${case}-i", "KeySchema": [{ "AttributeName": "pk", "KeyType": "HASH" }] });
     let input = json!({ "InputFormat": "CSV", "S3BucketSource": { "S3Bucket": "${b}" }, "TableCreationParameters": table });
     let mut import = json!({ "call": "ImportTable", "in": input });
-    fault.into_iter().for_each(|it| import.set("fault", it));
+    if let Some(fault) = fault {
+        import.set("fault", fault);
+    }
     let upload = json!({ "put": "a", "bucket": "${b}", "lines": lines });
     let steps = json!([upload, import, { "items": "${case}-i", "are": [] }]);
     sequence_with(json!({ "buckets": ["b"], "steps": steps }))
@@ -145,7 +147,7 @@ fn a_slice_keeps_what_the_check_depends_on() {
         restore,
         check
     ]));
-    let sliced = &after_each(calls::sliced, &sequence)[0];
+    let sliced = &after_each(slice::sliced, &sequence)[0];
     assert_eq!(
         labels(sliced)[2..5],
         ["PutItem", "CreateBackup", "RestoreTableFromBackup"]
@@ -210,7 +212,7 @@ fn a_small_batch_becomes_single_writes() {
 fn many_items_become_numbered_copies_of_one() {
     let keys = ["q", "w", "e", "r", "t", "y", "u", "i", "o"];
     let numbered = &after_each(quantity::numbered, &on_table(json!([batch(&keys), scan()])))[0];
-    let items = Vec::from_iter(numbered.steps[2].action_items());
+    let items = Vec::from_iter(numbered.steps[2].entry_items());
     assert_eq!(
         items,
         Vec::from_iter((0..9).map(|it| item(&format!("{it:08}"))))
@@ -231,7 +233,7 @@ fn an_option_goes_with_its_placeholders() {
     let input = json!({ "Item": item("a"), "ConditionExpression": "pk <> :v", "ExpressionAttributeValues": { ":v": { "S": "b" } } });
     let sequence = on_table(json!([call("PutItem", input), scan()]));
     assert_eq!(
-        after_all(requests::without_options, &sequence),
+        after_all(options::without_options, &sequence),
         json!([put(item("a")), scan()])
     );
 }
@@ -304,7 +306,7 @@ fn two_keys_become_one_in_which_distinct_items_stay_distinct() {
     let pair = |number: &str| put(with(item("x"), "sk", json!({ "N": number })));
     let file =
         json!({ "tables": { "t": { "range": "sk:N" } }, "steps": [pair("1"), pair("2"), scan()] });
-    let plain = &after_each(attributes::plain_keys, &sequence_with(file))[0];
+    let plain = &after_each(keys::plain_keys, &sequence_with(file))[0];
     assert_eq!(
         steps(plain),
         json!([put(item("a")), put(item("b")), scan()])
@@ -380,7 +382,7 @@ fn a_check_that_computes_its_table_reads_the_restored_one() {
         json!([{ "let": { "then": "${now}" } }, restore, { "items": "${which}", "are": [] }]),
     );
     let direct = &after_each(calls::without_branches, &sequence)[0];
-    assert_eq!(direct.check().scanned(), Some(("${case}-copy", None)));
+    assert_eq!(direct.check().scanned_table(), Some("${case}-copy"));
     assert!(direct.steps[3].polls());
 }
 

@@ -1,81 +1,105 @@
 //! Shortens waits, which a standalone test may have to sleep through.
 
+use std::collections::BTreeSet;
+
+use lookback_cases::margins::{BAND_S, DAY_S, INSTANT_S, LAG_WAIT_S, PERIOD_S_MIN};
 use lookback_cases::program::build;
+use lookback_protocol::wire::Operation::UpdateContinuousBackups;
 
 use super::{Edit, edit_or_delete, edit_step};
 use crate::json::Json;
-use crate::margins::{self, BAND_S, INSTANT_S, LAG_S};
+use crate::margins;
 use crate::sequence::Sequence;
-use crate::step::Step;
+use crate::step::{Action, Step};
 
-/// The lengths that are tried. 900 s is the shortest period of an incremental export.
-const LENGTHS_S: [f64; 7] = [0.0, INSTANT_S, BAND_S, LAG_S, 900.0, 7200.0, 2.0 * 86_400.0];
+/// The lengths that are tried, the shortest first.
+const LENGTHS_S: [f64; 7] = [
+    0.0,
+    INSTANT_S,
+    BAND_S,
+    LAG_WAIT_S,
+    PERIOD_S_MIN,
+    2.0 * 3600.0,
+    2.0 * DAY_S,
+];
 
+/// A shorter length for the wait at a position.
+struct Cut {
+    position: usize,
+    length_s: f64,
+}
+
+/// Makes a restore or an export repeat its request while its time is not restorable yet.
 pub fn retry_until_restorable(step: &mut Step) {
     let too_early = if step.input().has("RestoreDateTime") {
         "InvalidRestoreTimeException"
     } else {
         "InvalidExportTimeException"
     };
-    step.retry(
-        &[too_early, "PointInTimeRecoveryUnavailableException"],
-        (LAG_S + BAND_S) as i64,
-    );
+    let errors = [too_early, "PointInTimeRecoveryUnavailableException"];
+    step.retry(&errors, (LAG_WAIT_S + BAND_S) as i64);
 }
 
-/// Repeats a request until its time is restorable, which makes the wait for the longest lag needless.
+/// Repeats each request until its time is restorable, which makes the wait for the longest lag needless.
 pub fn polling_for_lag(sequence: &Sequence) -> Vec<Edit> {
-    let is_plain = |it: &Step| it.wants_only_success() && !it.observes();
-    let steps = sequence.select_setup(|it| margins::names_time(it) && is_plain(it));
-    Vec::from_iter(steps.map(|it| edit_step(it.0, retry_until_restorable)))
+    let requests = sequence
+        .select_setup(|step| step.names_time() && step.wants_only_success() && !step.observes());
+    requests
+        .map(|(position, _)| edit_step(position, retry_until_restorable))
+        .collect()
 }
 
-/// The position of each wait with each shorter length, the shortest first.
-fn alternatives(sequence: &Sequence) -> Vec<(usize, f64)> {
-    let steps = sequence.setup().iter().enumerate();
-    let lengths = steps.flat_map(|(position, step)| {
-        LENGTHS_S
-            .into_iter()
-            .filter(|it| *it < step.length_s())
-            .map(move |it| (position, it))
-    });
-    lengths.collect()
+/// Each wait with each shorter length, the shortest first.
+fn cuts(sequence: &Sequence) -> Vec<Cut> {
+    let mut cuts = Vec::new();
+    for (position, step) in sequence.setup().iter().enumerate() {
+        for length_s in LENGTHS_S.into_iter().filter(|it| *it < step.length_s()) {
+            cuts.push(Cut { position, length_s });
+        }
+    }
+    cuts
 }
 
-fn set_length(wait: &mut Step, length_s: f64, has_window: bool) {
-    wait.action = match length_s {
-        LAG_S if has_window => build::wait_for_lag(),
-        _ => build::wait(length_s),
-    };
+/// With point-in-time recovery, a wait as long as the lag is written as a wait for the lag, which most services need not sit out.
+fn wait_of(sequence: &Sequence, length_s: f64) -> Action {
+    if length_s == LAG_WAIT_S && sequence.calls(UpdateContinuousBackups) {
+        build::wait_for_lag()
+    } else {
+        build::wait(length_s)
+    }
 }
 
 /// Cuts all waits down to their margins at once.
 pub fn shortest(_: &Sequence) -> Vec<Edit> {
-    vec![Box::new(|sequence, removed| {
-        let has_window = sequence.calls("UpdateContinuousBackups");
-        for (position, length_s) in alternatives(sequence) {
-            let wait = sequence.steps.get(position);
-            let Some(wait) = wait.filter(|it| length_s < it.length_s()).cloned() else {
-                continue;
-            };
-            sequence.change(position, |it| set_length(it, length_s, has_window));
-            match margins::are_kept(sequence) {
-                true => removed.extend((length_s == 0.0).then_some(position)),
-                false => sequence.change(position, |it| *it = wait),
-            }
-        }
-    })]
+    vec![Box::new(cut_to_margins)]
 }
 
+fn cut_to_margins(sequence: &mut Sequence, removed: &mut BTreeSet<usize>) {
+    for Cut { position, length_s } in cuts(sequence) {
+        // An earlier cut may have made the wait shorter still.
+        let wait = sequence.steps.get(position);
+        let Some(before) = wait.filter(|it| length_s < it.length_s()).cloned() else {
+            continue;
+        };
+        let shorter = wait_of(sequence, length_s);
+        sequence.change(position, |wait| wait.action = shorter);
+        if !margins::are_kept(sequence) {
+            sequence.change(position, |wait| *wait = before);
+        } else if length_s == 0.0 {
+            removed.insert(position);
+        }
+    }
+}
+
+/// Cuts one wait to one of the shorter lengths.
 pub fn shorter(sequence: &Sequence) -> Vec<Edit> {
-    let has_window = sequence.calls("UpdateContinuousBackups");
-    let edits = alternatives(sequence)
-        .into_iter()
-        .map(|(position, length_s)| {
-            edit_or_delete(position, move |wait| {
-                set_length(wait, length_s, has_window);
-                length_s > 0.0
-            })
-        });
-    edits.collect()
+    let mut edits = Vec::new();
+    for Cut { position, length_s } in cuts(sequence) {
+        let shorter = wait_of(sequence, length_s);
+        edits.push(edit_or_delete(position, move |wait| {
+            wait.action = shorter.clone();
+            length_s > 0.0
+        }));
+    }
+    edits
 }

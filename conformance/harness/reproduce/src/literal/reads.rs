@@ -3,17 +3,19 @@
 use std::collections::BTreeMap;
 
 use lookback_cases::finding::{Read, ReadBy};
+use lookback_cases::margins::INDEX_WITHIN_S;
 use lookback_cases::program::build;
 use lookback_protocol::value::Item;
+use lookback_protocol::wire::Operation::{BatchGetItem, GetItem, Query, Scan};
 use lookback_traffic::dataset::{Contents, Index, Scalar, Schema};
 use serde_json::{Value, json};
 
 use super::Speller;
-use crate::json::{Json, any_string};
+use crate::json::{Json, has_string};
 use crate::step::{self, Step};
 
-/// How long a global index may lag, in seconds.
-const INDEX_LAG_S: f64 = 30.0;
+/// The size of the pages of a parallel Scan.
+const PAGE_ITEMS: usize = 97;
 /// The most keys of a BatchGetItem (ITEM-017).
 const BATCH_KEYS_MAX: usize = 100;
 
@@ -24,6 +26,7 @@ impl Speller<'_> {
         self.steps.push(step);
     }
 
+    /// A list with the pattern for each item.
     fn patterns<'i>(&self, items: impl IntoIterator<Item = &'i Item>) -> Value {
         items
             .into_iter()
@@ -31,7 +34,7 @@ impl Speller<'_> {
             .collect()
     }
 
-    /// `indexes` says which of the schema's indexes the table has.
+    /// `indexes` says which of the schema's indexes the table has: `none`, `global`, or by default all.
     pub(super) fn add_reads(
         &mut self,
         table: &str,
@@ -39,116 +42,130 @@ impl Speller<'_> {
         contents: &Contents,
         indexes: Option<&str>,
     ) {
-        let items = Vec::from_iter(contents.items().map(|it| it.1));
-        let keys = Vec::from_iter(
-            contents
-                .items()
-                .take(BATCH_KEYS_MAX)
-                .map(|(key, _)| self.item(&schema.key_item(key))),
-        );
-        if let Some((key, item)) = keys.first().zip(items.first()) {
-            let input = json!({ "TableName": table, "Key": key, "ConsistentRead": true });
-            let body = json!({ "Item": { "$item": self.item(item) } });
-            let get = step::call("GetItem", input).expecting(body);
-            self.add_read(ReadBy::GetItem, None, get);
-            let input =
-                json!({ "RequestItems": { table: { "Keys": keys, "ConsistentRead": true } } });
-            let body = json!({ "Responses": { table: { "$unordered": self.patterns(items.iter().copied().take(keys.len())) } } });
-            let mut get = step::call("BatchGetItem", input);
-            get.change_call(|it| it.until = Some(build::body(body)));
-            self.add_read(ReadBy::BatchGetItem, None, get);
-        }
-        // Which segment has an item is unspecified, unless there is only one.
-        for (segment, total) in [(0, 1), (1, 2)] {
-            let input = json!({ "TableName": table, "ConsistentRead": true, "Segment": segment, "TotalSegments": total, "Limit": 97 });
-            let mut step = step::pages("Scan", input);
-            if total == 1 {
-                step =
-                    step.expecting(json!({ "$unordered": self.patterns(items.iter().copied()) }));
-            }
-            self.add_read(ReadBy::ParallelScan, None, step);
-        }
-        self.add_queries(
-            json!({ "TableName": table, "ConsistentRead": true }),
-            schema,
-            None,
-            &items,
-        );
+        let items = Vec::from_iter(contents.items().map(|(_, item)| item));
+        self.add_lookups(table, schema, contents);
+        self.add_parallel_scans(table, &items);
+        let query = json!({ "TableName": table, "ConsistentRead": true });
+        self.add_queries(query, schema, None, &items);
         for index in &schema.indexes {
-            let is_named = |value: &Value| any_string(value, |it| it == index.name);
             let is_left_out =
                 indexes == Some("none") || (indexes == Some("global") && index.is_local);
-            if is_left_out || !self.program.any_value(is_named) {
-                continue;
-            }
-            let (whole, entries): (Vec<_>, Vec<_>) = items
-                .iter()
-                .filter_map(|it| Some((*it, schema.project(index, it)?)))
-                .unzip();
-            let expected = entries.iter().map(|it| self.item(it)).collect();
-            let scan = step::items(table, Some(index.name), expected);
-            self.add_read(ReadBy::Scan, Some(index), scan);
-            let mut input = json!({ "TableName": table, "IndexName": index.name });
-            match index.is_local {
-                true => input.set("ConsistentRead", true),
-                false => self.steps.push(step::wait(INDEX_LAG_S)),
-            }
-            self.add_queries(
-                input.clone(),
-                schema,
-                Some(index),
-                &Vec::from_iter(&entries),
-            );
-            if index.is_local {
-                input.set("Select", "ALL_ATTRIBUTES");
-                self.add_queries(input, schema, Some(index), &whole);
+            if !is_left_out
+                && self
+                    .program
+                    .any_value(|value| has_string(value, index.name))
+            {
+                self.add_index_reads(table, schema, index, &items);
             }
         }
     }
 
-    /// Reads the largest partition forwards, and its lower half backwards in small pages.
+    /// Reads the first item by GetItem, and the first hundred by BatchGetItem.
+    fn add_lookups(&mut self, table: &str, schema: &Schema, contents: &Contents) {
+        let (keys, items): (Vec<Value>, Vec<&Item>) = contents
+            .items()
+            .take(BATCH_KEYS_MAX)
+            .map(|(key, item)| (self.item(&schema.key_item(key)), item))
+            .unzip();
+        let Some((first_key, first_item)) = keys.first().zip(items.first()) else {
+            return;
+        };
+        let input = json!({ "TableName": table, "Key": first_key, "ConsistentRead": true });
+        let body = json!({ "Item": { "$item": self.item(first_item) } });
+        self.add_read(
+            ReadBy::GetItem,
+            None,
+            step::call(GetItem, input).expecting(body),
+        );
+
+        let input = json!({ "RequestItems": { table: { "Keys": keys, "ConsistentRead": true } } });
+        let body = json!({ "Responses": { table: { "$unordered": self.patterns(items) } } });
+        let mut batch = step::call(BatchGetItem, input);
+        batch.change_call(|call| call.until = Some(build::body(body)));
+        self.add_read(ReadBy::BatchGetItem, None, batch);
+    }
+
+    /// Which segment has an item is unspecified, so only the Scan with a single segment expects any.
+    fn add_parallel_scans(&mut self, table: &str, items: &[&Item]) {
+        let scan = |segment: u32, segment_count: u32| {
+            let input = json!({
+                "TableName": table,
+                "ConsistentRead": true,
+                "Segment": segment,
+                "TotalSegments": segment_count,
+                "Limit": PAGE_ITEMS,
+            });
+            step::pages(Scan, input)
+        };
+        let all_items = json!({ "$unordered": self.patterns(items.iter().copied()) });
+        self.add_read(ReadBy::ParallelScan, None, scan(0, 1).expecting(all_items));
+        self.add_read(ReadBy::ParallelScan, None, scan(1, 2));
+    }
+
+    /// Scans and queries an index. A local one is also asked for whole items.
+    fn add_index_reads(&mut self, table: &str, schema: &Schema, index: &Index, items: &[&Item]) {
+        let (indexed_items, entries): (Vec<&Item>, Vec<Item>) = items
+            .iter()
+            .filter_map(|item| Some((*item, schema.project(index, item)?)))
+            .unzip();
+        let expected = entries.iter().map(|entry| self.item(entry)).collect();
+        let scan = step::items(table, Some(index.name), expected);
+        self.add_read(ReadBy::Scan, Some(index), scan);
+
+        let entries = Vec::from_iter(&entries);
+        let mut query = json!({ "TableName": table, "IndexName": index.name });
+        if index.is_local {
+            query.set("ConsistentRead", true);
+            self.add_queries(query.clone(), schema, Some(index), &entries);
+            query.set("Select", "ALL_ATTRIBUTES");
+            self.add_queries(query, schema, Some(index), &indexed_items);
+        } else {
+            self.steps.push(step::wait(INDEX_WITHIN_S));
+            self.add_queries(query, schema, Some(index), &entries);
+        }
+    }
+
+    /// Reads the largest partition forwards, and its lower half backwards in small pages. `query` lacks only its condition.
     fn add_queries(
         &mut self,
-        mut input: Value,
+        mut query: Value,
         schema: &Schema,
         index: Option<&Index>,
         items: &[&Item],
-    ) -> Option<()> {
-        let (hash, range) = index.map_or((schema.hash, schema.range), |it| (it.hash, it.range));
-        let mut partitions = BTreeMap::<_, Vec<_>>::new();
-        for item in items {
-            partitions
-                .entry(Scalar::of(item, hash))
-                .or_default()
-                .push(*item);
-        }
-        let mut items = partitions.into_values().max_by_key(Vec::len)?;
+    ) {
+        let (hash, range) = match index {
+            Some(index) => (index.hash, index.range),
+            None => (schema.hash, schema.range),
+        };
         let sort_key = |item: &Item| Scalar::of(item, range?);
-        items.sort_by_cached_key(|it| sort_key(it));
-        let middle = *items.get(items.len() / 2)?;
-        let values = self.item(middle);
-        input.set("KeyConditionExpression", "#h = :h");
-        input.set("ExpressionAttributeNames", json!({ "#h": hash }));
-        input.set(
-            "ExpressionAttributeValues",
-            json!({ ":h": values.get(hash) }),
-        );
-        self.add_query(&input, index, &items);
-        items.retain(|it| sort_key(it) <= sort_key(middle));
-        items.reverse();
-        input.set("KeyConditionExpression", "#h = :h AND #r <= :r");
-        input.set(
+        let mut partition = largest_partition(items, hash);
+        partition.sort_by_cached_key(|item| sort_key(item));
+        let Some(&middle) = partition.get(partition.len() / 2) else {
+            return;
+        };
+        let key = self.item(middle);
+        query.set("KeyConditionExpression", "#h = :h");
+        query.set("ExpressionAttributeNames", json!({ "#h": hash }));
+        query.set("ExpressionAttributeValues", json!({ ":h": key.get(hash) }));
+        self.add_query(&query, index, &partition);
+
+        let Some(range) = range else {
+            return;
+        };
+        partition.retain(|item| sort_key(item) <= sort_key(middle));
+        partition.reverse();
+        query.set("KeyConditionExpression", "#h = :h AND #r <= :r");
+        query.set(
             "ExpressionAttributeNames",
-            json!({ "#h": hash, "#r": range? }),
+            json!({ "#h": hash, "#r": range }),
         );
-        input.set(
+        query.set(
             "ExpressionAttributeValues",
-            json!({ ":h": values.get(hash), ":r": values.get(range?) }),
+            json!({ ":h": key.get(hash), ":r": key.get(range) }),
         );
-        input.set("ScanIndexForward", false);
-        input.set("Limit", items.len() / 2 + 1);
-        self.add_query(&input, index, &items);
-        Some(())
+        query.set("ScanIndexForward", false);
+        query.set("Limit", partition.len() / 2 + 1);
+        self.add_query(&query, index, &partition);
     }
 
     fn add_query(&mut self, input: &Value, index: Option<&Index>, items: &[&Item]) {
@@ -163,7 +180,22 @@ impl Speller<'_> {
                 body = json!({ "$all": [body, Value::from_iter(sort_keys)] });
             }
         }
-        let step = step::pages("Query", input.clone()).expecting(body);
+        let step = step::pages(Query, input.clone()).expecting(body);
         self.add_read(ReadBy::Query, index, step);
     }
+}
+
+/// The most items that share a value of the attribute `hash`.
+fn largest_partition<'i>(items: &[&'i Item], hash: &str) -> Vec<&'i Item> {
+    let mut partitions = BTreeMap::<_, Vec<_>>::new();
+    for &item in items {
+        partitions
+            .entry(Scalar::of(item, hash))
+            .or_default()
+            .push(item);
+    }
+    partitions
+        .into_values()
+        .max_by_key(Vec::len)
+        .unwrap_or_default()
 }

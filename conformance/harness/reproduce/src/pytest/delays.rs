@@ -1,7 +1,11 @@
 //! The errors after which a test repeats a request.
 
-use super::steps::Writer;
+use lookback_protocol::wire::Operation::{
+    self, CreateBackup, CreateTable, DeleteTable, ExportTableToPointInTime, RestoreTableFromBackup,
+    RestoreTableToPointInTime, TagResource, UntagResource, UpdateContinuousBackups, UpdateTable,
+};
 
+use super::writer::Writer;
 use crate::step::Step;
 
 /// The errors by which DynamoDB asks any caller to slow down.
@@ -10,49 +14,58 @@ pub const THROTTLES: [&str; 3] = [
     "ProvisionedThroughputExceededException",
     "RequestLimitExceeded",
 ];
-/// The errors by which a correct service asks for patience: each with how its operations end, and the call that causes it.
-const DELAYS: [(&str, &str, &str); 11] = [
-    (
-        "ContinuousBackupsUnavailableException",
-        "CreateBackup",
-        "CreateTable",
-    ),
-    (
-        "ContinuousBackupsUnavailableException",
-        "UpdateContinuousBackups",
-        "CreateTable",
-    ),
-    (
-        "PointInTimeRecoveryUnavailableException",
-        "ToPointInTime",
-        "UpdateContinuousBackups",
-    ),
-    (
-        "InvalidRestoreTimeException",
-        "RestoreTableToPointInTime",
-        "UpdateContinuousBackups",
-    ),
-    (
-        "InvalidExportTimeException",
-        "ExportTableToPointInTime",
-        "UpdateContinuousBackups",
-    ),
-    ("LimitExceededException", "agResource", "CreateTable"),
-    ("ResourceInUseException", "DeleteTable", "TagResource"),
-    ("ResourceInUseException", "DeleteTable", "UntagResource"),
-    ("ResourceInUseException", "UpdateTable", "UpdateTable"),
-    (
-        "TableAlreadyExistsException",
-        "RestoreTableFromBackup",
-        "DeleteTable",
-    ),
-    (
-        "TableAlreadyExistsException",
-        "RestoreTableToPointInTime",
-        "DeleteTable",
-    ),
+/// An error by which a correct service asks for patience.
+struct Delay {
+    error: &'static str,
+    /// The operations that may get it.
+    operations: &'static [Operation],
+    /// It is possible only after another call of one of these.
+    causes: &'static [Operation],
+}
+
+const DELAYS: [Delay; 8] = [
+    Delay {
+        error: "ContinuousBackupsUnavailableException",
+        operations: &[CreateBackup, UpdateContinuousBackups],
+        causes: &[CreateTable],
+    },
+    Delay {
+        error: "PointInTimeRecoveryUnavailableException",
+        operations: &[RestoreTableToPointInTime, ExportTableToPointInTime],
+        causes: &[UpdateContinuousBackups],
+    },
+    Delay {
+        error: "InvalidRestoreTimeException",
+        operations: &[RestoreTableToPointInTime],
+        causes: &[UpdateContinuousBackups],
+    },
+    Delay {
+        error: "InvalidExportTimeException",
+        operations: &[ExportTableToPointInTime],
+        causes: &[UpdateContinuousBackups],
+    },
+    Delay {
+        error: "LimitExceededException",
+        operations: &[TagResource, UntagResource],
+        causes: &[CreateTable],
+    },
+    Delay {
+        error: "ResourceInUseException",
+        operations: &[DeleteTable],
+        causes: &[TagResource, UntagResource],
+    },
+    Delay {
+        error: "ResourceInUseException",
+        operations: &[UpdateTable],
+        causes: &[UpdateTable],
+    },
+    Delay {
+        error: "TableAlreadyExistsException",
+        operations: &[RestoreTableFromBackup, RestoreTableToPointInTime],
+        causes: &[DeleteTable],
+    },
 ];
-/// The runner waits these out for so many seconds.
+/// The runner waits out such an error for so many seconds.
 const DELAY_S: f64 = 90.0;
 /// For how long `retry` in `helpers.py` repeats a request.
 const RETRY_S: f64 = 800.0;
@@ -66,41 +79,69 @@ impl Writer<'_> {
     /// Notes the errors after which the client repeats this step's request. If it must not, or not for long enough, returns the
     /// seconds for which the step has to poll.
     pub(super) fn note_delays(&mut self, step: &Step) -> Option<f64> {
-        let (operation, mut polls_s) = (step.operation()?, None);
-        let within_s = step.within_s().filter(|_| !step.marks.timing.is_stuck);
-        let within_s = within_s.unwrap_or(DELAY_S);
-        let own = step.retried_errors().filter(|_| is_retry(step));
-        let usual = DELAYS.iter().filter(|(_, ending, cause)| {
-            let calls = self.sequence.iter().filter(|it| it.calls(cause));
-            operation.ends_with(ending) && calls.count() > usize::from(operation == *cause)
-        });
-        let own = own
-            .into_iter()
-            .flat_map(|it| it.texts())
-            .map(|it| (it, true));
-        for (error, is_own) in Vec::from_iter(own.chain(usual.map(|it| (it.0, false)))) {
-            let is_expected = self.sequence.any(|it| {
-                let status = it
-                    .expected_once()
-                    .and_then(|it| it.status.as_ref()?.number());
-                let is_open = it.calls(operation) && (status == Some(400.0) || it.observes());
-                it.expects_text(|it| it == error)
-                    || (is_open && !error.starts_with("ContinuousBackups"))
-            });
-            if step.marks.timing.has_short_period && error == "InvalidExportTimeException" {
-                continue;
-            }
-            // The client would repeat the failing call with all its patience.
-            let is_barred = is_expected || self.is_under_test(error);
-            if !is_barred {
-                self.transient_errors.insert(error.to_owned());
-            }
-            if is_own && (is_barred || within_s > RETRY_S) {
+        let within_s = match step.within_s() {
+            Some(limit_s) if !step.marks.timing.is_stuck => limit_s,
+            _ => DELAY_S,
+        };
+        // A short period is a lasting reason for this error, so the helper `export_period` skips the test instead.
+        let may_pass = |error: &&str| {
+            !(step.marks.timing.has_short_period && *error == "InvalidExportTimeException")
+        };
+        let mut polls_s = None;
+        for error in retried_errors(step).into_iter().filter(may_pass) {
+            let is_left_to_client = self.leave_to_client(step, error);
+            if !is_left_to_client || within_s > RETRY_S {
                 polls_s = Some(within_s);
-            } else if self.is_under_test(error) && self.is_check {
+            }
+        }
+        for error in self.usual_delays(step).into_iter().filter(may_pass) {
+            self.leave_to_client(step, error);
+            if step.marks.is_check && self.is_under_test(error) {
                 polls_s.get_or_insert(DELAY_S);
             }
         }
         polls_s
     }
+
+    /// The errors that other calls of the sequence may cause in a step.
+    fn usual_delays(&self, step: &Step) -> Vec<&'static str> {
+        let is_called_by_other_step = |cause: &Operation| {
+            let call_count = self.sequence.select(|it| it.calls(*cause)).count();
+            call_count > usize::from(step.calls(*cause))
+        };
+        let possible = DELAYS.iter().filter(|delay| {
+            step.calls_any(delay.operations) && delay.causes.iter().any(is_called_by_other_step)
+        });
+        possible.map(|delay| delay.error).collect()
+    }
+
+    /// Lets the client repeat every request that gets an error, and returns true. It must not if the test looks for that error,
+    /// because it would repeat that call with all its patience.
+    fn leave_to_client(&mut self, step: &Step, error: &str) -> bool {
+        let is_expected = self.sequence.any(|other| {
+            let takes_any_error = other.operation() == step.operation() && allows_any_error(other);
+            // That a new table is not ready for backups is never the rejection that a step is about.
+            other.expects(error) || (takes_any_error && !error.starts_with("ContinuousBackups"))
+        });
+        if is_expected || self.is_under_test(error) {
+            return false;
+        }
+        self.transient_errors.insert(error.to_owned());
+        true
+    }
+}
+
+/// The errors that a step polls to get past.
+fn retried_errors(step: &Step) -> Vec<&str> {
+    match step.retried_errors() {
+        Some(errors) if is_retry(step) => errors.texts().collect(),
+        _ => Vec::new(),
+    }
+}
+
+fn allows_any_error(step: &Step) -> bool {
+    let status = step
+        .expected_once()
+        .and_then(|it| it.status.as_ref()?.number());
+    status == Some(400.0) || step.observes()
 }

@@ -4,19 +4,22 @@ use std::collections::BTreeSet;
 
 use lookback_cases::case::fault::{Fault, Load, errors_of_overlap, errors_of_repetition};
 use lookback_cases::finding::{Finding, Harm};
+use lookback_cases::margins::INDEX_WITHIN_S;
 use lookback_cases::program::Restart;
+use lookback_protocol::wire::Operation::{CreateBackup, ImportTable};
 use serde_json::{Value, json};
 
-use super::steps::Writer;
+use super::requests::Invocation;
 use super::values::{joined, quoted};
+use super::writer::Writer;
 use crate::json::{Json, only_field, segments};
 use crate::sequence::Sequence;
 use crate::step::{self, OWN, Step};
 
 /// The variable with the command that restarts the emulator.
 pub const RESTART_VARIABLE: &str = "DYNAMODB_RESTART";
-const INDEX_WITHIN_S: f64 = 30.0;
 
+/// The name of the signal that stops the service, as a Python string.
 fn signal(fault: Fault) -> &'static str {
     match fault {
         Fault::Kill => "\"KILL\"",
@@ -24,7 +27,7 @@ fn signal(fault: Fault) -> &'static str {
     }
 }
 
-/// The value of `REPETITION_ERRORS`.
+/// The errors that the calls with a fault may rightly get when they are repeated.
 pub fn repetition_errors(sequence: &Sequence) -> Value {
     let steps = sequence.iter().filter(|it| it.fault().is_some());
     let errors = steps
@@ -33,127 +36,134 @@ pub fn repetition_errors(sequence: &Sequence) -> Value {
     json!(BTreeSet::from_iter(errors))
 }
 
-/// Puts the helper of a step's fault before the function that sends its request.
-pub fn with_fault(
-    step: &Step,
-    (function, arguments): (String, Vec<String>),
-) -> (String, Vec<String>) {
-    let (helper, first) = match step.fault() {
-        None => return (function, arguments),
-        Some(Fault::LostResponse) => ("with_lost_response", vec![]),
-        Some(Fault::Duplicate) => ("with_duplicate", vec![]),
-        Some(Fault::LostRequest) => ("with_lost_request", vec!["ddb"]),
-        Some(Fault::Disconnect) => ("with_disconnect", vec!["ddb"]),
+/// Makes a request through the helper of its step's fault.
+pub fn with_fault(step: &Step, request: Invocation) -> Invocation {
+    match step.fault() {
+        None => request,
+        Some(Fault::LostResponse) => request.through("with_lost_response", &[]),
+        Some(Fault::Duplicate) => request.through("with_duplicate", &[]),
+        Some(Fault::LostRequest) => request.through("with_lost_request", &["ddb"]),
+        Some(Fault::Disconnect) => request.through("with_disconnect", &["ddb"]),
         Some(stop @ (Fault::CleanStop | Fault::Kill)) => {
-            ("with_restart", vec!["ddb", signal(stop)])
+            request.through("with_restart", &["ddb", signal(stop)])
         }
-    };
-    let first = first.into_iter().map(str::to_owned);
-    (
-        helper.to_owned(),
-        first.chain([function]).chain(arguments).collect(),
-    )
+    }
+}
+
+fn restart_statement(stop: Fault) -> String {
+    format!("restart(ddb, {})", signal(stop))
 }
 
 impl<'s> Writer<'s> {
-    /// What the current step has done, if it is the check.
-    fn harm(&self) -> Option<&'s Harm> {
-        self.finding.filter(|_| self.is_check)?.harm()
+    /// What the fault of a step has done, if that step is the check.
+    fn harm_of(&self, step: &Step) -> Option<&'s Harm> {
+        self.finding_of(step)?.harm()
     }
 
     pub(super) fn call_with_fault(&mut self, step: &Step, operation: &str) {
-        let overlaps = errors_of_overlap(operation).iter();
-        self.transient_errors
-            .extend(overlaps.map(|it| (*it).to_owned()));
-        let harm = self.harm();
-        if let Some(Harm::StuckJob { .. }) = harm {
-            self.words.insert("lookback_stuck".to_owned());
+        for error in errors_of_overlap(operation) {
+            self.transient_errors.insert((*error).to_owned());
         }
-        let Some(stop) = step.fault().filter(|it| it.shutdown().is_some()) else {
-            self.call(step);
-            if harm == Some(&Harm::Crash) {
-                self.line("assert \"TableNames\" in ddb.list_tables()");
-            } else if operation == "CreateBackup" {
-                self.words.insert("lookback_unseen_backups".to_owned());
-                let table = self.names.value(step.input().at("TableName"));
-                self.line(&format!(
-                    "wait_for_end(lambda: ddb.list_backups(TableName={table}))"
-                ));
-            }
-            return;
-        };
-        let restart = format!("restart(ddb, {})", signal(stop));
-        let plain = step.clone().with(|it| it.change_call(|it| it.fault = None));
-        match harm {
-            Some(Harm::StuckJob { .. }) if operation != "ImportTable" => {
+        if let Some(Harm::StuckJob { .. }) = self.harm_of(step) {
+            self.select_helpers("lookback_stuck");
+        }
+        match step.fault() {
+            Some(stop) if stop.shutdown().is_some() => self.interrupted_call(step, stop),
+            _ => self.call_with_network_fault(step),
+        }
+    }
+
+    fn call_with_network_fault(&mut self, step: &Step) {
+        self.call(step);
+        if self.harm_of(step) == Some(&Harm::Crash) {
+            self.line("assert \"TableNames\" in ddb.list_tables()");
+        } else if step.calls(CreateBackup) {
+            // The first try may have made a backup too, whose ARN the test has never seen.
+            self.select_helpers("lookback_unseen_backups");
+            let table = self.boto3().value(step.input().at("TableName"));
+            self.line(&format!(
+                "wait_for_end(lambda: ddb.list_backups(TableName={table}))"
+            ));
+        }
+    }
+
+    /// A call that is followed by a restart. If that has done harm, the body shows the restart, instead of leaving it to a helper.
+    fn interrupted_call(&mut self, step: &Step, stop: Fault) {
+        let plain = step.clone().with(Step::remove_fault);
+        match self.harm_of(step) {
+            // Only the helper waits until an import is under way.
+            _ if step.calls(ImportTable) => self.call(step),
+            Some(Harm::StuckJob { .. }) => {
                 self.note_delays(step);
                 self.line(&format!("response = {}", self.request(&plain)));
-                self.line(&restart);
+                self.line(&restart_statement(stop));
                 self.line("wait_for_end(lambda: describe_job(ddb, response))");
             }
-            Some(Harm::LostTable { .. }) if operation != "ImportTable" => {
+            Some(Harm::LostTable { .. }) => {
                 self.call(&plain);
-                self.line(&restart);
+                self.line(&restart_statement(stop));
             }
             _ => self.call(step),
         }
-        self.assert_table();
+        self.assert_table_survives(step);
     }
 
-    pub(super) fn restart(&mut self, Restart { fault, input }: &Restart) {
-        let restart = format!("restart(ddb, {})", signal(*fault));
-        match (&input.load, self.harm()) {
-            (Some(load), harm) => self.load(load, signal(*fault), harm),
-            (_, Some(Harm::ChangedDescription { position, .. })) => {
-                let read = input.keeps.iter().flatten().nth(*position);
-                let Some((operation, input)) = read.and_then(only_field) else {
-                    unreachable!("a restart has lost its read");
-                };
-                let pointer = self.finding.and_then(Finding::pointer).unwrap_or_default();
-                self.description(&step::call(operation, input.clone()), pointer, &restart);
-            }
-            _ => self.line(&restart),
+    pub(super) fn restart(&mut self, step: &Step, Restart { fault, input }: &Restart) {
+        if let Some(load) = &input.load {
+            self.restart_under_load(step, load, *fault);
+        } else if let Some(Harm::ChangedDescription { position, .. }) = self.harm_of(step) {
+            let read = input.keeps.iter().flatten().nth(*position);
+            let Some((operation, input)) = read.and_then(only_field) else {
+                unreachable!("a restart has lost its read");
+            };
+            let pointer = self.finding_of(step).and_then(Finding::pointer);
+            let read = step::call_by_name(operation, input.clone());
+            self.restart_between_reads(&read, pointer.unwrap_or_default(), *fault);
+        } else {
+            self.line(&restart_statement(*fault));
         }
-        self.assert_table();
+        self.assert_table_survives(step);
     }
 
-    fn assert_table(&mut self) {
-        if let Some(Harm::LostTable { table, .. }) = self.harm() {
-            let table = self.names.value(&format!("{OWN}{table}").into());
+    fn assert_table_survives(&mut self, step: &Step) {
+        if let Some(Harm::LostTable { table, .. }) = self.harm_of(step) {
+            let table = self.boto3().text(&format!("{OWN}{table}"));
             self.line(&format!(
                 "assert \"Table\" in response_of(ddb.describe_table, TableName={table})"
             ));
         }
     }
 
-    /// `pointer` is empty if the subject of the read has gone, or come back.
-    fn description(&mut self, read: &Step, pointer: &str, restart: &str) {
-        let (function, arguments) = self.invocation(read);
-        let response = format!(
-            "response_of({})",
-            joined([function].into_iter().chain(arguments))
+    /// Asserts that a restart leaves one field of a description as it was. `pointer` is empty if the subject of the read has gone,
+    /// or come back, so that it is the error which differs.
+    fn restart_between_reads(&mut self, read: &Step, pointer: &str, stop: Fault) {
+        let response = self.invocation(read).catching_errors();
+        let path = segments(if pointer.is_empty() {
+            "/Error/Code"
+        } else {
+            pointer
+        });
+        let value = format!(
+            "optional({response}, [{}])",
+            joined(path.iter().map(|it| quoted(it)))
         );
-        let value = match segments(pointer)
-            .iter()
-            .map(|it| quoted(it))
-            .collect::<Vec<_>>()
-        {
-            path if path.is_empty() => format!("optional({response}, [\"Error\", \"Code\"])"),
-            path => format!("optional({response}, [{}])", joined(path)),
-        };
         self.line(&format!("before = {value}"));
-        self.line(restart);
+        self.line(&restart_statement(stop));
         self.line(&format!("after = {value}"));
         self.line("assert in_any_order(after) == in_any_order(before)");
     }
 
-    fn load(&mut self, load: &Load, signal: &str, harm: Option<&Harm>) {
-        let (table, size) = match load {
-            Load::PutItem(table) => (self.names.text(table), ""),
-            Load::TransactWriteItems(table) => (self.names.text(table), ", items_per_write=2"),
+    fn restart_under_load(&mut self, step: &Step, load: &Load, stop: Fault) {
+        let (table, options) = match load {
+            Load::PutItem(table) => (self.boto3().text(table), ""),
+            Load::TransactWriteItems(table) => (self.boto3().text(table), ", items_per_write=2"),
         };
-        let call = format!("restart_under_writes(ddb, {signal}, {table}{size})");
-        let (names, condition) = match harm {
+        let call = format!(
+            "restart_under_writes(ddb, {}, {table}{options})",
+            signal(stop)
+        );
+        // The helper returns the writes that it has sent, and the items that were acknowledged.
+        let (results, condition) = match self.harm_of(step) {
             Some(Harm::LostWrite) => (
                 "_, acknowledged",
                 "[it for it in acknowledged if it not in found] == []",
@@ -168,15 +178,20 @@ impl<'s> Writer<'s> {
             ),
             Some(Harm::WrongIndex { index, .. }) => {
                 self.line(&call);
-                let arguments = format!("ddb, {table}, {}", quoted(index));
-                return self.polling(Some(INDEX_WITHIN_S), |it| {
-                    it.line(&format!("assert unordered(scan_index({arguments})) == unordered(index_entries({arguments}))"));
-                });
+                return self.assert_index_matches_table(step, &table, index);
             }
             _ => return self.line(&call),
         };
-        self.line(&format!("{names} = {call}"));
+        self.line(&format!("{results} = {call}"));
         self.line(&format!("found = scan(ddb, {table})"));
         self.line(&format!("assert {condition}"));
+    }
+
+    fn assert_index_matches_table(&mut self, step: &Step, table: &str, index: &str) {
+        let arguments = format!("ddb, {table}, {}", quoted(index));
+        let assertion = format!(
+            "assert unordered(scan_index({arguments})) == unordered(index_entries({arguments}))"
+        );
+        self.polling(step, Some(INDEX_WITHIN_S), |it| it.line(&assertion));
     }
 }

@@ -6,12 +6,14 @@ use std::collections::BTreeSet;
 
 use lookback_cases::case::fault::Load;
 use lookback_client::Request;
+use lookback_client::body::table_name;
 use lookback_client::ledger::reach::{self, Reached};
+use lookback_protocol::wire::Operation::CreateBackup;
 use serde_json::Value;
 
-use crate::json::Json;
+use crate::json::{Json, as_text, template};
 use crate::sequence::Sequence;
-use crate::step::{Action, OWN, Step};
+use crate::step::{Action, Guard, OWN, Step};
 
 /// Stands for `${case}`, because a statement is understood only if its table has a legal name.
 const PREFIX: &str = "lookback-own-prefix";
@@ -22,100 +24,132 @@ const OWN_ARNS: [&str; 3] = [
     "/BackupDetails/BackupArn",
 ];
 
+/// The request of a step as the guard of `check` would see it.
 fn request(step: &Step, operation: &str, body: &str) -> Request {
     let raw = step.raw().cloned().unwrap_or_default();
     let mut request = Request::of(operation, &Value::Null);
     request.body = body.replace("${case}", PREFIX).into_bytes();
     request.target = raw.target.unwrap_or(request.target);
     request.headers = raw.headers.into_iter().collect();
-    (request.method, request.path) = (raw.method, raw.path);
+    request.method = raw.method;
+    request.path = raw.path;
     request
-}
-
-/// `own` are the templates that are known to stand for something of the test.
-fn of_step(step: &Step, own: &BTreeSet<String>) -> Result<Vec<(String, Value)>, String> {
-    let input = step.wire_body();
-    let body = crate::json::as_text(&input);
-    let reached = match (&step.action, step.operation()) {
-        (Action::Put(it), _) => vec![Reached::Files {
-            bucket: it.bucket.clone(),
-            prefix: it.put.clone(),
-        }],
-        (Action::Restart(it), _) => match &it.input.load {
-            Some(Load::PutItem(it) | Load::TransactWriteItems(it)) => {
-                vec![Reached::Table(it.clone())]
-            }
-            None => Vec::new(),
-        },
-        (_, None) => Vec::new(),
-        _ if body.contains(PREFIX) => return Err(format!("it has the text {PREFIX}")),
-        // `check` would delete the backup by its ledger, but could not undo that a foreign table was read into it.
-        (_, Some("CreateBackup")) if step.raw().is_none() => {
-            Vec::from_iter(input.text("TableName").map(|it| Reached::Table(it.into())))
-        }
-        (_, Some(operation)) => reach::of(&request(step, operation, &body))?,
-    };
-    let mut guards = Vec::new();
-    // A variable may turn out to be the field that names a table.
-    let has_open_field = input.fields("").any(|it| it.0.contains("${"));
-    let raw_body = step.raw().and_then(|it| it.body.as_ref());
-    if (has_open_field || raw_body.is_some_and(|it| it.contains("${"))) && !step.is_read() {
-        guards.push(("request".into(), input.clone()));
-    }
-    let creates = step.definition_pointer().is_some() || step.input().has("TargetTableName");
-    for it in reached {
-        let (kind, name) = match it {
-            Reached::Table(name) => (if creates { "new table" } else { "table" }, name),
-            Reached::Backup(arn) => ("backup", arn),
-            Reached::Files { prefix, .. } if prefix.split(['/', '\\']).any(|it| it == "..") => {
-                return Err("a key with `..` may lead out of its bucket".to_owned());
-            }
-            Reached::Files { bucket, .. } => ("bucket", bucket),
-            Reached::AnyTable(_) if body.contains("\\u") => {
-                return Err("it is malformed, and has escapes".to_owned());
-            }
-            Reached::AnyTable(_) => {
-                guards.push(("request".into(), input.clone()));
-                continue;
-            }
-        };
-        let name = name.replace(PREFIX, "${case}");
-        let table = name
-            .split_once(":table/")
-            .filter(|_| name.starts_with("arn:"))
-            .map_or(&*name, |it| it.1);
-        if !table.starts_with("${case}") && !own.contains(&name) {
-            guards.push((kind.into(), name.into()));
-        }
-    }
-    guards.dedup();
-    Ok(guards)
 }
 
 /// Gives each step its guards. The error says which request is not understood.
 pub fn mark(sequence: &Sequence, steps: &mut [Step]) -> Result<(), String> {
-    let template = |name: &String| format!("${{{name}}}");
-    let mut own = BTreeSet::from_iter(sequence.buckets.iter().map(template));
+    // The templates that are known to stand for something of the test.
+    let mut own = BTreeSet::from_iter(sequence.buckets.iter().map(|name| template(name)));
     for step in steps {
-        let guards = of_step(step, &own).map_err(|why| {
+        step.marks.guards = guards_of(step, &own).map_err(|why| {
             let operation = step.operation().unwrap_or("PutObject");
             format!(
                 "{operation} could change something that this test has not created, because {why}"
             )
         })?;
         for name in step.defined_variables() {
-            let input = step.input();
-            let table = input.get("TargetTableName").or(input.get("TableName"));
-            let is_own = table
-                .and_then(Value::as_str)
-                .is_some_and(|it| it.starts_with(OWN));
-            let is_arn = |it: (_, &String)| it.0 == name && OWN_ARNS.contains(&it.1.as_str());
-            match is_own && step.bound().any(is_arn) {
-                true => own.insert(template(name)),
-                false => own.remove(&template(name)),
-            };
+            if binds_own_arn(step, name) {
+                own.insert(template(name));
+            } else {
+                own.remove(&template(name));
+            }
         }
-        step.marks.guards = guards;
     }
     Ok(())
+}
+
+/// Whether a step gives a variable the ARN of a table of the test, or of a backup of one.
+fn binds_own_arn(step: &Step, variable: &str) -> bool {
+    let input = step.input();
+    let table = input.get("TargetTableName").or(input.get("TableName"));
+    let is_own_table = table
+        .and_then(Value::as_str)
+        .is_some_and(|it| it.starts_with(OWN));
+    let mut bindings = step.bound();
+    is_own_table
+        && bindings.any(|(name, pointer)| name == variable && OWN_ARNS.contains(&pointer.as_str()))
+}
+
+/// What a step may change. `body` is the text that it sends.
+fn reached_by(step: &Step, body: &str) -> Result<Vec<Reached>, String> {
+    match &step.action {
+        Action::Put(put) => {
+            let bucket = put.bucket.clone();
+            let prefix = put.put.clone();
+            return Ok(vec![Reached::Files { bucket, prefix }]);
+        }
+        Action::Restart(restart) => {
+            if let Some(Load::PutItem(table) | Load::TransactWriteItems(table)) =
+                &restart.input.load
+            {
+                return Ok(vec![Reached::Table(table.clone())]);
+            }
+            return Ok(Vec::new());
+        }
+        _ => {}
+    }
+    let Some(operation) = step.operation() else {
+        return Ok(Vec::new());
+    };
+    if body.contains(PREFIX) {
+        return Err(format!("it has the text {PREFIX}"));
+    }
+    // `check` would delete the backup by its ledger, but could not undo that a foreign table was read into it.
+    if step.calls(CreateBackup) && step.raw().is_none() {
+        let table = step.input().text("TableName");
+        return Ok(Vec::from_iter(
+            table.map(|name| Reached::Table(name.into())),
+        ));
+    }
+    reach::of(&request(step, operation, body))
+}
+
+/// Whether a variable may turn out to be the field that names a table.
+fn has_variable_fields(step: &Step) -> bool {
+    match step.raw().and_then(|raw| raw.body.as_ref()) {
+        Some(text) => text.contains("${"),
+        None => step.input().fields("").any(|(name, _)| name.contains("${")),
+    }
+}
+
+/// A name that the guard has read, as the step spells it. `None` if it is known to be the test's own.
+fn unless_own(name: &str, own: &BTreeSet<String>) -> Option<String> {
+    let name = name.replace(PREFIX, "${case}");
+    let plain_name = if name.starts_with("arn:") {
+        table_name(&name)
+    } else {
+        &name
+    };
+    if plain_name.starts_with("${case}") || own.contains(&name) {
+        return None;
+    }
+    Some(name)
+}
+
+/// `own` are the templates that are known to stand for something of the test.
+fn guards_of(step: &Step, own: &BTreeSet<String>) -> Result<Vec<Guard>, String> {
+    let input = step.wire_body();
+    let body = as_text(&input);
+    let creates_table = step.definition_pointer().is_some() || step.input().has("TargetTableName");
+    let mut guards = Vec::new();
+    if has_variable_fields(step) && !step.is_read() {
+        guards.push(Guard::Request(input.clone()));
+    }
+    for reached in reached_by(step, &body)? {
+        guards.extend(match reached {
+            Reached::Table(name) if creates_table => unless_own(&name, own).map(Guard::NewTable),
+            Reached::Table(name) => unless_own(&name, own).map(Guard::Table),
+            Reached::Backup(arn) => unless_own(&arn, own).map(Guard::Backup),
+            Reached::Files { prefix, .. } if prefix.split(['/', '\\']).any(|it| it == "..") => {
+                return Err("a key with `..` may lead out of its bucket".to_owned());
+            }
+            Reached::Files { bucket, .. } => unless_own(&bucket, own).map(Guard::Bucket),
+            Reached::AnyTable(_) if body.contains("\\u") => {
+                return Err("it is malformed, and has escapes".to_owned());
+            }
+            Reached::AnyTable(_) => Some(Guard::Request(input.clone())),
+        });
+    }
+    guards.dedup();
+    Ok(guards)
 }

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use super::body::Body;
 use super::layout::code_of;
-use super::steps::Body;
 
 /// Two empty lines separate its parts: first the imports, and then one definition each.
 const SOURCE: &str = include_str!("helpers.py");
@@ -11,35 +11,48 @@ const SOURCE: &str = include_str!("helpers.py");
 const FAULTS: &str = include_str!("faults.py");
 /// Begins a comment with the words for which the statement below it is needed.
 const CONDITION: &str = "# only with: ";
+const QUOTES: &str = "\"\"\"";
+
+/// The text that a test file needs around its test.
+pub struct Used {
+    pub imports: String,
+    pub definitions: String,
+}
 
 /// The names in Python code, without attributes, comments and docstrings. Of its strings, only `{prefix}` counts.
 pub fn identifiers(code: &str) -> BTreeSet<String> {
-    let (mut names, mut is_docstring) = (BTreeSet::new(), false);
+    let mut names = BTreeSet::new();
+    let mut is_in_docstring = false;
     for line in code.lines() {
-        let is_quote = line
+        if line
             .trim_start()
             .trim_start_matches('r')
-            .starts_with("\"\"\"");
-        is_docstring ^= is_quote && line.matches("\"\"\"").count() == 1;
-        if !is_quote && !is_docstring {
-            let code = String::from_iter(
-                code_of(line)
-                    .into_iter()
-                    .map(|it| it.1)
-                    .take_while(|it| *it != '#'),
-            );
-            let paths = code.split(|it: char| !it.is_ascii_alphanumeric() && !"_.".contains(it));
-            names.extend(
-                paths
-                    .filter_map(|it| it.split('.').next())
-                    .map(str::to_owned),
-            );
-            names.extend(line.contains("{prefix}").then(|| "prefix".to_owned()));
+            .starts_with(QUOTES)
+        {
+            // A docstring of one line has both its quotes here.
+            if line.matches(QUOTES).count() == 1 {
+                is_in_docstring = !is_in_docstring;
+            }
+        } else if !is_in_docstring {
+            names.extend(identifiers_of_line(line));
         }
     }
     names
 }
 
+fn identifiers_of_line(line: &str) -> Vec<String> {
+    let letters = code_of(line).into_iter().map(|it| it.letter);
+    let code = String::from_iter(letters.take_while(|letter| *letter != '#'));
+    let paths = code.split(|it: char| !it.is_ascii_alphanumeric() && !"_.".contains(it));
+    let roots = paths.filter_map(|path| path.split('.').next());
+    let mut names = Vec::from_iter(roots.map(str::to_owned));
+    if line.contains("{prefix}") {
+        names.push("prefix".to_owned());
+    }
+    names
+}
+
+/// The name of the function or the constant that a definition defines.
 fn defined_name(part: &str) -> &str {
     let line = part
         .lines()
@@ -51,6 +64,7 @@ fn defined_name(part: &str) -> &str {
         .unwrap_or_default()
 }
 
+/// The name that a line of the imports binds: `a` for `import a.b`, and `c` for `from a import c`.
 fn imported_name(line: &str) -> &str {
     line.rsplit(' ')
         .next()
@@ -63,6 +77,7 @@ fn definitions() -> impl Iterator<Item = &'static str> {
     files.flat_map(|it| it.trim_end().split("\n\n\n").skip(1))
 }
 
+/// Whether the helpers define or import a name, so that a test must not use it for a variable.
 pub fn is_defined(name: &str) -> bool {
     definitions().any(|it| defined_name(it) == name)
         || SOURCE
@@ -70,64 +85,77 @@ pub fn is_defined(name: &str) -> bool {
             .any(|it| it.contains("import ") && imported_name(it) == name)
 }
 
+fn indentation(line: &str) -> usize {
+    line.len() - line.trim_start().len()
+}
+
 /// A definition without the statements that none of these words needs.
-fn specialised(part: &str, words: &BTreeSet<String>) -> String {
-    let (mut lines, mut kept) = (part.lines().peekable(), Vec::new());
-    let indent = |line: &str| line.len() - line.trim_start().len();
+fn specialised(definition: &str, words: &BTreeSet<String>) -> String {
+    let mut lines = definition.lines().peekable();
+    let mut kept = Vec::new();
     while let Some(line) = lines.next() {
-        match line.trim_start().strip_prefix(CONDITION) {
-            None => kept.push(line),
-            Some(needs) if needs.split(' ').any(|it| words.contains(it)) => {}
-            Some(_) => {
-                let continues = |next: &&str| indent(next) > indent(line) || next.trim() == "}";
-                lines.next();
-                while lines.next_if(continues).is_some() {}
-            }
+        let Some(needs) = line.trim_start().strip_prefix(CONDITION) else {
+            kept.push(line);
+            continue;
+        };
+        if !needs.split(' ').any(|word| words.contains(word)) {
+            // Skips the statement below the comment, with its block or its further lines.
+            let continues =
+                |next: &&str| indentation(next) > indentation(line) || next.trim() == "}";
+            lines.next();
+            while lines.next_if(continues).is_some() {}
         }
     }
     kept.join("\n")
 }
 
-/// The imports and the definitions that a test needs.
-pub fn used_by(test: &str, body: &Body) -> (String, String) {
-    let (mut used, mut count) = (identifiers(test), 0);
-    let words = &used | &body.words;
-    let head = SOURCE.split("\n\n\n").next().unwrap_or_default();
-    let parts = Vec::from_iter(definitions().map(|it| specialised(it, &words)));
-    let selected = |used: &BTreeSet<String>| {
-        let parts = parts.iter().map(String::as_str);
-        Vec::from_iter(parts.filter(|it| used.contains(defined_name(it))))
-    };
-    while count < used.len() {
-        count = used.len();
-        used.extend(selected(&used).into_iter().flat_map(identifiers));
-    }
-    let code = selected(&used).concat();
-    // Of a package, only the modules count that are used.
-    let is_used = |line: &str| {
-        used.contains(imported_name(line))
-            && line
-                .strip_prefix("import ")
-                .is_none_or(|it| !it.contains('.') || code.contains(it))
-    };
-    let imports = head.lines().skip_while(|it| !it.starts_with("import "));
-    let imports = imports.filter(|it| !it.contains("import ") || is_used(it));
-    let definitions = selected(&used).into_iter().map(|part| {
-        match body
-            .constants
-            .iter()
-            .find(|it| defined_name(it) == defined_name(part))
-        {
-            Some(constant) => format!(
-                "{}\n{}",
-                part.lines().next().unwrap_or_default(),
-                constant.trim_end()
-            ),
-            None => part.to_owned(),
+/// The imports and the definitions that a test needs, directly or through other helpers.
+pub fn used_by(test: &str, body: &Body) -> Used {
+    let mut names = identifiers(test);
+    let words = &names | &body.words;
+    let mut definitions = Vec::from_iter(definitions().map(|it| specialised(it, &words)));
+    loop {
+        let count_before = names.len();
+        for definition in &definitions {
+            if names.contains(defined_name(definition)) {
+                names.extend(identifiers(definition));
+            }
         }
-    });
-    (
-        String::from_iter(imports.map(|it| format!("{it}\n"))),
-        Vec::from_iter(definitions).join("\n\n\n") + "\n",
-    )
+        if names.len() == count_before {
+            break;
+        }
+    }
+    definitions.retain(|definition| names.contains(defined_name(definition)));
+    let filled = Vec::from_iter(definitions.iter().map(|it| with_value(it, &body.constants)));
+    Used {
+        imports: imports(&names, &definitions.concat()),
+        definitions: filled.join("\n\n\n") + "\n",
+    }
+}
+
+/// The definition of a constant keeps its comment, and takes its assignment from `constants`. Any other stays as it is.
+fn with_value(definition: &str, constants: &[String]) -> String {
+    let name = defined_name(definition);
+    let Some(assignment) = constants.iter().find(|it| defined_name(it) == name) else {
+        return definition.to_owned();
+    };
+    let comment = definition.lines().next().unwrap_or_default();
+    format!("{comment}\n{}", assignment.trim_end())
+}
+
+/// The imports of these names, with the empty lines between them. Of a package, only the modules count that `code` uses.
+fn imports(names: &BTreeSet<String>, code: &str) -> String {
+    let head = SOURCE.split("\n\n\n").next().unwrap_or_default();
+    let mut text = String::new();
+    for line in head.lines().skip_while(|it| !it.starts_with("import ")) {
+        let is_unused_module = line
+            .strip_prefix("import ")
+            .is_some_and(|module| module.contains('.') && !code.contains(module));
+        let is_used = names.contains(imported_name(line)) && !is_unused_module;
+        if is_used || !line.contains("import ") {
+            text += line;
+            text.push('\n');
+        }
+    }
+    text
 }

@@ -1,6 +1,20 @@
 //! Breaks the lines of Python, and quotes text. Every string has double quotes and only printable ASCII.
 
+use std::ops::Range;
+
 const WIDTH: usize = 120;
+const INDENT: &str = "    ";
+/// Where the inside of a bracket is broken, the best place first.
+const SEPARATORS: [&str; 5] = [", ", " for ", " or ", " and ", " + "];
+
+/// A character of a line that is outside its strings.
+pub struct Code {
+    pub letter: char,
+    /// Its place in the line, in bytes.
+    pub offset: usize,
+    /// The number of brackets around it. A bracket is not within itself.
+    pub depth: usize,
+}
 
 /// The inside of a string literal.
 pub fn escaped(text: &str) -> String {
@@ -16,109 +30,125 @@ pub fn escaped(text: &str) -> String {
     escaped
 }
 
-/// A raw docstring, which no text can end early.
+/// The docstring of a test. It is raw if it has escapes, and no text can end it early.
 pub fn docstring(paragraphs: &[String]) -> String {
-    let plain = |it: char| {
-        if matches!(it, ' '..='~' | '\n') {
-            it.to_string()
-        } else {
-            escaped(&it.to_string())
+    let mut text = String::new();
+    for letter in paragraphs.join("\n\n").chars() {
+        match letter {
+            ' '..='~' | '\n' => text.push(letter),
+            _ => text += &escaped(&letter.to_string()),
         }
-    };
-    let text = String::from_iter(paragraphs.join("\n\n").chars().map(plain))
-        .replace("\"\"\"", "\" \" \" ");
-    let options = textwrap::Options::new(WIDTH - 8)
-        .word_splitter(textwrap::WordSplitter::NoHyphenation)
-        .word_separator(textwrap::WordSeparator::AsciiSpace);
-    let lines = text.lines().map(|it| {
-        if it.starts_with("https://") {
-            it.to_owned()
-        } else {
-            textwrap::fill(it, &options)
-        }
-    });
-    let text = textwrap::indent(&Vec::from_iter(lines).join("\n"), "    ");
-    format!(
-        "    {}\"\"\"{}\n    \"\"\"\n",
-        if text.contains('\\') { "r" } else { "" },
-        text.trim()
-    )
+    }
+    let text = text.replace("\"\"\"", "\" \" \" ");
+    let lines = Vec::from_iter(text.lines().map(filled));
+    let text = textwrap::indent(&lines.join("\n"), INDENT);
+    let prefix = if text.contains('\\') { "r" } else { "" };
+    format!("{INDENT}{prefix}\"\"\"{}\n{INDENT}\"\"\"\n", text.trim())
 }
 
-/// The characters outside strings, each with its offset and the number of brackets around it.
-pub fn code_of(line: &str) -> Vec<(usize, char, usize)> {
-    let (mut code, mut depth, mut is_quoted, mut letters) =
-        (Vec::new(), 0_usize, false, line.char_indices());
+/// Breaks a line of a docstring at spaces. A link stays whole.
+fn filled(line: &str) -> String {
+    if line.starts_with("https://") {
+        return line.to_owned();
+    }
+    let options = textwrap::Options::new(WIDTH - 2 * INDENT.len())
+        .word_splitter(textwrap::WordSplitter::NoHyphenation)
+        .word_separator(textwrap::WordSeparator::AsciiSpace);
+    textwrap::fill(line, options)
+}
+
+/// The characters of a line that are outside its strings.
+pub fn code_of(line: &str) -> Vec<Code> {
+    let mut code = Vec::new();
+    let mut depth = 0_usize;
+    let mut is_in_string = false;
+    let mut letters = line.char_indices();
     while let Some((offset, letter)) = letters.next() {
-        match letter {
-            '\\' if is_quoted => drop(letters.next()),
-            '"' => is_quoted = !is_quoted,
-            _ if is_quoted => {}
-            _ => {
-                depth = depth.saturating_sub(usize::from(")]}".contains(letter)));
-                code.push((offset, letter, depth));
-                depth += usize::from("([{".contains(letter));
+        if letter == '"' {
+            is_in_string = !is_in_string;
+        } else if is_in_string {
+            if letter == '\\' {
+                letters.next();
+            }
+        } else {
+            if ")]}".contains(letter) {
+                depth = depth.saturating_sub(1);
+            }
+            code.push(Code {
+                letter,
+                offset,
+                depth,
+            });
+            if "([{".contains(letter) {
+                depth += 1;
             }
         }
     }
     code
 }
 
-/// Splits a line before each of these texts that is outside brackets and strings.
+/// Splits a line before each separator that is outside brackets and strings.
 fn split_before<'l>(line: &'l str, separator: &str) -> Vec<&'l str> {
-    let cuts = code_of(line).into_iter().filter(|(offset, _, depth)| {
-        *depth == 0 && line.split_at(*offset).1.starts_with(separator)
-    });
-    let cuts = Vec::from_iter(
-        [0].into_iter()
-            .chain(cuts.map(|it| it.0))
-            .chain([line.len()]),
-    );
-    cuts.array_windows()
-        .filter_map(|[from, to]| line.get(*from..*to))
-        .collect()
+    let mut parts = Vec::new();
+    let mut start = 0;
+    for code in code_of(line).iter().filter(|it| it.depth == 0) {
+        let (before, after) = line.split_at(code.offset);
+        if after.starts_with(separator) {
+            parts.extend(before.get(start..));
+            start = code.offset;
+        }
+    }
+    parts.extend(line.get(start..));
+    parts
+}
+
+fn fits(line: &str, level: usize) -> bool {
+    INDENT.len() * level + line.len() <= WIDTH
+}
+
+/// The inside of the longest outermost pair of brackets, unless that is empty.
+fn longest_bracket(line: &str) -> Option<Range<usize>> {
+    let mut brackets = code_of(line);
+    brackets.retain(|it| it.depth == 0 && "([{}])".contains(it.letter));
+    let (pairs, _) = brackets.as_chunks();
+    let insides = pairs
+        .iter()
+        .map(|[open, close]| open.offset + 1..close.offset);
+    insides.max_by_key(Range::len).filter(|it| !it.is_empty())
+}
+
+/// The lines for the inside of a bracket: all of it if that fits, or else its parts.
+fn lines_of_bracket(inside: &str, level: usize) -> Vec<String> {
+    if fits(inside, level) {
+        return vec![inside.to_owned()];
+    }
+    for separator in SEPARATORS {
+        let parts = split_before(inside, separator);
+        if parts.len() > 1 {
+            let comma = if separator == ", " { "," } else { "" };
+            let trimmed = parts.iter().map(|it| it.trim_start_matches([',', ' ']));
+            return trimmed.map(|part| format!("{part}{comma}")).collect();
+        }
+    }
+    vec![inside.to_owned()]
 }
 
 /// A statement at a level of indentation. If it is too long, its longest bracket is opened.
 pub fn wrapped(line: &str, level: usize) -> String {
-    let fits = |text: &str, level: usize| 4 * level + text.len() <= WIDTH;
-    let whole = format!("{}{line}\n", "    ".repeat(level));
-    if fits(line, level) {
-        return whole;
-    }
-    let brackets = Vec::from_iter(
-        code_of(line)
-            .into_iter()
-            .filter(|it| it.2 == 0 && "([{}])".contains(it.1))
-            .map(|it| it.0),
-    );
-    let longest = brackets
-        .as_chunks()
-        .0
-        .iter()
-        .max_by_key(|[open, close]| close - open);
-    let Some([open, close]) = longest.filter(|[open, close]| close - open > 1) else {
-        return whole;
+    let indent = INDENT.repeat(level);
+    let opened = if fits(line, level) {
+        None
+    } else {
+        longest_bracket(line)
     };
-    let (rest, tail) = line.split_at(*close);
-    let (head, inner) = rest.split_at(open + 1);
-    let mut lines = vec![inner.to_owned()];
-    for separator in [", ", " for ", " or ", " and ", " + "]
-        .into_iter()
-        .filter(|_| !fits(inner, level + 1))
-    {
-        if let parts @ [_, _, ..] = &split_before(inner, separator)[..] {
-            let comma = if separator == ", " { "," } else { "" };
-            lines = parts
-                .iter()
-                .map(|it| format!("{}{comma}", it.trim_start_matches([',', ' '])))
-                .collect();
-            break;
-        }
+    let Some(range) = opened else {
+        return format!("{indent}{line}\n");
+    };
+    let (rest, tail) = line.split_at(range.end);
+    let (head, inside) = rest.split_at(range.start);
+    let mut text = format!("{indent}{head}\n");
+    for inner_line in lines_of_bracket(inside, level + 1) {
+        text += &wrapped(&inner_line, level + 1);
     }
-    let (indent, inner) = (
-        "    ".repeat(level),
-        String::from_iter(lines.iter().map(|it| wrapped(it, level + 1))),
-    );
-    format!("{indent}{head}\n{inner}{indent}{tail}\n")
+    text + &format!("{indent}{tail}\n")
 }

@@ -2,22 +2,94 @@
 
 use serde_json::Value;
 
-use crate::json::{Json, map_strings};
-use crate::literal::substituted;
+use crate::json::{Json, Strings, any_string, map_strings, substituted};
 use crate::step::Step;
 
 /// Fewer rounds are easier to read one by one.
 const ROUNDS_MIN: usize = 4;
 
-/// The start, the step and the width of the variable `count:START:STEP:WIDTH`, which stands for a number in a loop.
-pub fn counter(name: &str) -> Option<[i64; 3]> {
-    let numbers = name
-        .strip_prefix("count:")?
-        .split(':')
-        .map(|it| it.parse().ok());
-    numbers.collect::<Option<Vec<_>>>()?.try_into().ok()
+/// Values that repeat, with a [`Counter`] in place of each number that changes.
+pub struct Loop<T> {
+    pub round: Vec<T>,
+    pub count: usize,
 }
 
+/// A number in a loop. A text has it as the variable `count:START:STEP:WIDTH`.
+pub struct Counter {
+    start: i64,
+    step: i64,
+    /// Shorter numbers get leading zeros.
+    width: usize,
+}
+
+impl Counter {
+    /// The counter that has these digits in the first two rounds.
+    fn through(first: &str, second: &str) -> Option<Self> {
+        let start = i64::from(first.parse::<u32>().ok()?);
+        let next = i64::from(second.parse::<u32>().ok()?);
+        Some(Self {
+            start,
+            step: next - start,
+            width: if first.starts_with('0') {
+                first.len()
+            } else {
+                1
+            },
+        })
+    }
+
+    /// Reads the name of its variable.
+    pub fn parse(name: &str) -> Option<Self> {
+        let parts = Vec::from_iter(name.strip_prefix("count:")?.split(':'));
+        let [start, step, width] = parts[..] else {
+            return None;
+        };
+        Some(Self {
+            start: start.parse().ok()?,
+            step: step.parse().ok()?,
+            width: width.parse().ok()?,
+        })
+    }
+
+    fn template(&self) -> String {
+        format!("${{count:{}:{}:{}}}", self.start, self.step, self.width)
+    }
+
+    fn text_in_round(&self, round: i64) -> String {
+        format!(
+            "{:0width$}",
+            self.start + self.step * round,
+            width = self.width
+        )
+    }
+
+    /// The field of an f-string in a loop over `i`, such as `5 + 2 * i:03`.
+    pub fn python(&self) -> String {
+        let mut field = String::new();
+        if self.start != 0 {
+            field += &format!("{} + ", self.start);
+        }
+        if self.step != 1 {
+            field += &format!("{} * ", self.step);
+        }
+        field += "i";
+        if self.width > 1 {
+            field += &format!(":0{}", self.width);
+        }
+        field
+    }
+}
+
+pub fn has_counter(value: &impl Strings) -> bool {
+    any_string(value, is_counted)
+}
+
+/// Whether a text has a counter.
+pub fn is_counted(text: &str) -> bool {
+    text.contains("${count:")
+}
+
+/// Guesses the round of a loop from its first two. The caller has to verify the guess.
 fn template(first: &Value, second: &Value) -> Option<Value> {
     match (first, second) {
         _ if first == second => Some(first.clone()),
@@ -28,63 +100,69 @@ fn template(first: &Value, second: &Value) -> Option<Value> {
             .collect(),
         (Value::Object(first), _) => first
             .iter()
-            .map(|(name, it)| Some((name, template(it, second.get(name)?)?)))
+            .map(|(name, value)| Some((name, template(value, second.get(name)?)?)))
             .collect(),
         (Value::String(first), Value::String(second)) => {
-            let parts = |text: &str| {
-                Vec::from_iter(
-                    Vec::from_iter(text.chars())
-                        .chunk_by(|a, b| a.is_ascii_digit() == b.is_ascii_digit())
-                        .map(String::from_iter),
-                )
-            };
-            let parts = parts(first)
-                .into_iter()
-                .zip(parts(second))
-                .map(|(one, other)| {
-                    if one == other {
-                        return Some(one);
-                    }
-                    let [start, next] =
-                        [one.parse::<u32>().ok()?, other.parse().ok()?].map(i64::from);
-                    Some(format!(
-                        "${{count:{start}:{}:{}}}",
-                        next - start,
-                        if one.starts_with('0') { one.len() } else { 1 }
-                    ))
-                });
-            parts.collect::<Option<String>>().map(Value::from)
+            text_template(first, second).map(Value::from)
         }
         _ => None,
     }
 }
 
-/// The template of the loop with which a list begins, and its rounds. Each round has `period` values.
-pub fn leading_loop(values: &[Value], period: usize) -> Option<(Vec<Value>, usize)> {
+fn text_template(first: &str, second: &str) -> Option<String> {
+    let mut text = String::new();
+    for (one, other) in numbers_and_words(first)
+        .iter()
+        .zip(&numbers_and_words(second))
+    {
+        if one == other {
+            text += one;
+        } else {
+            text += &Counter::through(one, other)?.template();
+        }
+    }
+    Some(text)
+}
+
+/// Splits a text into runs of digits, and runs of other characters.
+fn numbers_and_words(text: &str) -> Vec<String> {
+    let letters = Vec::from_iter(text.chars());
+    let runs = letters.chunk_by(|one, next| one.is_ascii_digit() == next.is_ascii_digit());
+    runs.map(String::from_iter).collect()
+}
+
+/// A template with the numbers of one round in place of its counters.
+fn instance(template: &Value, round: i64) -> Value {
+    let value_of = |name: &str| Some(Counter::parse(name)?.text_in_round(round).into());
+    map_strings(template, &|text| substituted(text, &value_of))
+}
+
+/// The loop with which a list begins, if each of its rounds has `period` values.
+pub fn leading_loop(values: &[Value], period: usize) -> Option<Loop<Value>> {
     let mut rounds = values.chunks_exact(period);
-    (rounds.len() >= ROUNDS_MIN).then_some(())?;
+    if rounds.len() < ROUNDS_MIN {
+        return None;
+    }
     let template = template(&rounds.next()?.into(), &rounds.next()?.into())?;
-    let instance = |round: i64| {
-        let value_of = |name: &str| {
-            let [start, step, width] = counter(name)?;
-            Some(format!("{:01$}", start + step * round, width as usize).into())
-        };
-        map_strings(&template, &|it| substituted(it, &value_of))
-    };
-    let count = values
-        .chunks_exact(period)
-        .zip(0..)
-        .take_while(|(values, round)| instance(*round).list("") == *values)
+    let count = (0..)
+        .zip(values.chunks_exact(period))
+        .take_while(|(number, round)| instance(&template, *number).list("") == *round)
         .count();
-    (count >= ROUNDS_MIN).then(|| (template.list("").to_vec(), count))
+    if count < ROUNDS_MIN {
+        return None;
+    }
+    let round = template.list("").to_vec();
+    Some(Loop { round, count })
 }
 
 /// The same for steps. `forms` are those as JSON, with their marks.
-pub fn leading_steps(forms: &[Value], period: usize) -> Option<(Vec<Step>, usize)> {
-    let (round, count) = leading_loop(forms, period)?;
-    Some((serde_json::from_value(round.into()).ok()?, count))
+pub fn leading_steps(forms: &[Value], period: usize) -> Option<Loop<Step>> {
+    let Loop { round, count } = leading_loop(forms, period)?;
+    let round = serde_json::from_value(round.into()).ok()?;
+    Some(Loop { round, count })
 }
 
+/// Whether all values are the rounds of one loop.
 pub fn is_one_loop(values: &[Value]) -> bool {
-    leading_loop(values, 1).is_some_and(|it| it.1 == values.len())
+    leading_loop(values, 1).is_some_and(|it| it.count == values.len())
 }

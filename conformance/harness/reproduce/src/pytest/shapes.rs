@@ -4,8 +4,8 @@ use base64::prelude::{BASE64_STANDARD, Engine as _};
 use lookback_protocol::shape::{Kind, Shape, api};
 use serde_json::Value;
 
-use crate::json::Json;
-use crate::step::{Access, Step};
+use crate::json::{Json, only_field};
+use crate::step::Step;
 
 const STATEMENT_FIELDS: [&str; 6] = [
     "Statement",
@@ -16,38 +16,41 @@ const STATEMENT_FIELDS: [&str; 6] = [
     "ClientRequestToken",
 ];
 
-/// The API model lacks the operations of PartiQL, whose requests are only ever valid ones.
+/// Whether the request of a step has only the fields and types of the API model, so that boto3 accepts it.
 pub fn is_known(step: &Step) -> bool {
     let operation = step
         .operation()
-        .and_then(|it| api().ok()?.operations.get(it));
-    let is_usual = |it: (&String, _)| STATEMENT_FIELDS.contains(&it.0.as_str());
-    match operation {
-        Some(operation) => fits(&operation.input, step.input()),
-        None => step.access() == Some(Access::Statement) && step.input().fields("").all(is_usual),
+        .and_then(|name| api().ok()?.operations.get(name));
+    if let Some(operation) = operation {
+        return fits(&operation.input, step.input());
     }
+    // The API model lacks the operations of PartiQL, whose requests are only ever valid ones.
+    let mut fields = step.input().fields("");
+    step.is_statement() && fields.all(|(name, _)| STATEMENT_FIELDS.contains(&name.as_str()))
 }
 
 fn is_variable(value: &Value) -> bool {
     value.as_str().is_some_and(|it| it.starts_with("${"))
 }
 
+/// A variable fits any shape, because its type is not known yet.
 fn fits(shape: &Shape, value: &Value) -> bool {
     match (&shape.kind, value) {
         _ if is_variable(value) => true,
         (Kind::Structure(members), Value::Object(fields)) => fields.iter().all(|(name, value)| {
             members
                 .iter()
-                .any(|it| it.name == *name && fits(&it.shape, value))
+                .any(|member| member.name == *name && fits(&member.shape, value))
         }),
         (Kind::List { element, .. }, Value::Array(list)) => list.iter().all(|it| fits(element, it)),
-        (Kind::Map { value, .. }, Value::Object(fields)) => {
-            fields.values().all(|it| fits(value, it))
+        (Kind::Map { value: shape, .. }, Value::Object(fields)) => {
+            fields.values().all(|it| fits(shape, it))
         }
         (Kind::AttributeValue, _) => is_attribute_value(value),
         (Kind::String { .. }, _) => value.is_string(),
         (Kind::Boolean, _) => value.is_boolean(),
         (Kind::Integer(_) | Kind::Long(_) | Kind::Double, _) => value.is_number(),
+        // boto3 would change a fraction, and cannot convert a time that is far off.
         (Kind::Timestamp, _) => value.as_u64().is_some_and(|it| u32::try_from(it).is_ok()),
         _ => false,
     }
@@ -59,7 +62,7 @@ fn is_attribute_value(value: &Value) -> bool {
             .as_str()
             .is_some_and(|it| it.contains("${") || BASE64_STANDARD.decode(it).is_ok())
     };
-    match crate::json::only_field(value) {
+    match only_field(value) {
         Some(("S" | "N", Value::String(_)) | ("BOOL" | "NULL", Value::Bool(_))) => true,
         Some(("B", bytes)) => is_binary(bytes),
         Some(("BS", Value::Array(set))) => set.iter().all(is_binary),

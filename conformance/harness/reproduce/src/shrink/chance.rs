@@ -1,9 +1,7 @@
 //! Measures how often a case fails, which says how often a candidate and a test have to run.
 
-use lookback_cases::program::Program;
-use lookback_cases::run::CaseResult;
-
-use super::{Failing, NotReproduced, Shrinker};
+use super::service::Likeness;
+use super::{Failing, NotReproduced, Service, Shrinker};
 use crate::sequence::Sequence;
 use crate::symptom::Failure;
 
@@ -18,6 +16,7 @@ const RUNS_MAX: u32 = 80;
 pub const TEST_RUNS_MIN: u16 = 20;
 const TEST_RUNS: [u16; 5] = [TEST_RUNS_MIN, 50, 100, 200, 500];
 
+/// How many of so many runs have shown the failure.
 #[derive(Clone, Copy, Default)]
 pub struct Rate {
     runs: u32,
@@ -31,56 +30,62 @@ impl Rate {
 
     /// How often a candidate has to pass before it is rejected.
     pub fn repeats(self) -> u32 {
-        match self.is_flaky() {
-            true => (4 * self.runs)
-                .div_ceil(self.failures.max(1))
-                .min(REPEATS_MAX),
-            false => 1,
+        if !self.is_flaky() {
+            return 1;
         }
+        // Four times the runs that one failure takes on average.
+        let repeats = (4 * self.runs).div_ceil(self.failures.max(1));
+        repeats.min(REPEATS_MAX)
     }
 
     /// How many runs miss the bug with a chance of 1 %, even if it is half as frequent as measured. `None` if one is enough.
     pub fn runs_of_test(self) -> Option<u16> {
-        let passes = 1.0 - f64::from(self.failures) / f64::from(2 * self.runs.max(1));
-        let enough = TEST_RUNS
-            .into_iter()
-            .find(|it| passes.powi((*it).into()) <= 0.01);
-        enough
-            .or(TEST_RUNS.last().copied())
-            .filter(|_| self.is_flaky())
+        if !self.is_flaky() {
+            return None;
+        }
+        let chance_to_pass = 1.0 - f64::from(self.failures) / f64::from(2 * self.runs);
+        let is_enough = |runs: &u16| chance_to_pass.powi(i32::from(*runs)) <= 0.01;
+        let enough = TEST_RUNS.into_iter().find(is_enough);
+        enough.or(TEST_RUNS.last().copied())
     }
 }
 
-impl<S: Fn(Program) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
+impl<S: Service> Shrinker<'_, S> {
     /// Whether a candidate that has failed once may replace the best case. An edit can make a race rare, and one lucky run would then
     /// trade a case that always fails for one that seldom does.
     pub(super) async fn is_as_reliable(&self, candidate: &Sequence, like: &Failure) -> bool {
-        let is_at_risk = self.repeats == 1 && candidate.is_race();
-        for _ in (0..FIRST_RUNS).filter(|_| is_at_risk) {
-            if self.run(candidate, like, true).await.same.is_none() {
+        if self.repeats > 1 || !candidate.is_race() {
+            return true;
+        }
+        for _ in 0..FIRST_RUNS {
+            if !self.fails_with(candidate, like).await {
                 return false;
             }
         }
         true
     }
 
-    /// Runs a case until it has failed so many times.
+    /// Runs a case until it has failed `failure_count` times, or the runs are used up.
     pub(super) async fn measure(
         &self,
         failing: &Failing,
-        failures: u32,
+        failure_count: u32,
     ) -> Result<Rate, NotReproduced> {
-        let (mut rate, width) = (Rate::default(), self.width(&failing.sequence));
-        while rate.failures < failures && rate.runs < RUNS_MAX && !self.is_stopped() {
-            let runs = (0..width).map(|_| self.run_once(&failing.sequence, &failing.failure, true));
-            for seen in futures::future::join_all(Vec::from_iter(runs)).await {
+        let width = self.width(&failing.sequence);
+        let run = |_| self.run_once(&failing.sequence, &failing.failure, Likeness::Same);
+        let mut rate = Rate::default();
+        while rate.failures < failure_count && rate.runs < RUNS_MAX && !self.is_stopped() {
+            let runs = Vec::from_iter((0..width).map(run));
+            for seen in futures::future::join_all(runs).await {
                 rate.runs += 1;
-                rate.failures += u32::from(seen.is_some_and(|it| it.same.is_some()));
+                if seen.is_some_and(|it| it.same.is_some()) {
+                    rate.failures += 1;
+                }
             }
         }
-        match rate.failures {
-            0 if !self.is_stopped() => Err(NotReproduced::ByService),
-            _ => Ok(rate),
+        if rate.failures == 0 && !self.is_stopped() {
+            return Err(NotReproduced::ByService);
         }
+        Ok(rate)
     }
 }

@@ -2,168 +2,108 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::finding::{Insight, StepKind};
-use lookback_cases::program::Program;
-use lookback_cases::run::CaseResult;
+use lookback_cases::finding::StepKind;
 
-use super::{Failing, NotReproduced, Shrinker, chance, is_worth_asking};
+use super::service::Likeness;
+use super::{Failing, NotReproduced, Service, Shrinker, chance, is_worth_asking};
+use crate::oracle::{self, Completed, Rejections};
 use crate::sequence::Sequence;
-use crate::step::{self, Access};
+use crate::start::{self, Ending};
+use crate::step::{self, Step};
 use crate::subject::Subject;
 use crate::symptom::Failure;
-
-use crate::{edit, field, oracle, start, tidy};
+use crate::{edit, field, tidy};
 
 /// How often the first candidate is freed from steps that the service gets wrong for other reasons.
 const DETOURS_MAX: usize = 12;
 /// A longer candidate is costly, and repeats more calls by itself, so it gets a quarter of the runs.
 const SHORT_STEPS_MAX: usize = 40;
 
-/// The step of its case at which a failure can be checked.
-pub fn last_step(failure: &Failure) -> Option<usize> {
-    let is_bystander = matches!(failure.0.insight, Some(Insight::ChangedSource(_)));
-    failure.0.step.index.filter(|_| !is_bystander)
+/// What a search assumes about a failure.
+#[derive(Clone, Copy, PartialEq)]
+enum Assumed {
+    Reliable,
+    /// It may be a race, so the search tries few guesses, and runs each many times.
+    Flaky,
 }
 
-/// The candidates for a first sequence, the smallest first. A failure that `is_flaky` may be a race, and gets few.
-fn guesses(sequence: Sequence, failure: &Failure, is_flaky: bool) -> Vec<Sequence> {
-    let mut guesses = edit::guesses(&sequence, failure);
-    if is_flaky {
-        guesses = Vec::from_iter(guesses.first().into_iter().chain(guesses.last()).cloned());
+/// The step of its case at which a failure can be checked. `None` if any later step may be needed.
+pub fn last_step(failure: &Failure) -> Option<usize> {
+    if failure.is_changed_source() {
+        return None;
     }
-    guesses.push(sequence);
-    let serial = guesses
-        .iter()
-        .filter(|_| !is_flaky)
-        .filter_map(|it| match it.is_concurrent() {
-            true => edit::without_overlap(it),
-            false => Some(it.clone()),
-        });
-    let serial = Vec::from_iter(serial);
-    // The reference server has no PartiQL, so a test keeps its statements only if the failure needs them.
-    let pairs = serial.into_iter().chain(guesses).flat_map(|it| {
-        let plain = it
-            .calls("ExecuteStatement")
-            .then(|| edit::without_statements(&it));
-        // A title names the fault of its case, even if that is never shrunk.
-        let calm = (!is_flaky).then(|| edit::applied(&it, &edit::without_faults(&it)));
-        let calm = calm.flatten().filter(|_| it.any(|it| it.fault().is_some()));
-        calm.into_iter().chain(plain.flatten()).chain([it])
-    });
+    failure.position()
+}
+
+/// The candidates for a first sequence, the smallest first.
+fn guesses(sequence: Sequence, failure: &Failure, assumed: Assumed) -> Vec<Sequence> {
+    let mut parts = edit::guesses(&sequence, failure);
+    if assumed == Assumed::Flaky {
+        parts = Vec::from_iter(parts.first().into_iter().chain(parts.last()).cloned());
+    }
+    parts.push(sequence);
+    let mut bases = Vec::new();
+    if assumed == Assumed::Reliable {
+        bases.extend(parts.iter().filter_map(serial_form));
+    }
+    bases.extend(parts);
+
     let mut guesses = Vec::new();
-    for guess in pairs {
-        if !guesses.contains(&guess) {
-            guesses.push(guess);
+    for base in bases {
+        let mut forms = Vec::new();
+        // A title names the fault of its case, even if that is never shrunk.
+        if assumed == Assumed::Reliable && base.any(|step| step.fault().is_some()) {
+            forms.extend(edit::applied(&base, &edit::without_faults(&base)));
+        }
+        // The reference server has no PartiQL, so a test keeps its statements only if the failure needs them.
+        if base.any(Step::is_single_statement) {
+            forms.extend(edit::without_statements(&base));
+        }
+        forms.push(base);
+        for form in forms {
+            if !guesses.contains(&form) {
+                guesses.push(form);
+            }
         }
     }
     guesses
 }
 
-impl<S: Fn(Program) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
-    /// Which of the steps of a loop or of a round of generated writes has failed, and how.
-    async fn locate(
-        &self,
-        whole: &Sequence,
-        positions: &[usize],
-        failure: &Failure,
-    ) -> Option<(usize, Failure)> {
-        let idle = || step::wait(0.0);
-        let steps = whole.iter().enumerate().take(positions.last()? + 1);
-        let steps = steps.map(|(position, it)| match positions.contains(&position) {
-            true => it.clone(),
-            false => start::unchecked(it).unwrap_or_else(idle),
-        });
-        let mut sequence = whole.with_steps(steps.collect());
-        for _ in 0..DETOURS_MAX {
-            let program = sequence.program(self.clause)?;
-            let failures = Failure::all_of(&(self.service)(program).await?.failure?);
-            let own = || {
-                failures.iter().filter_map(|it| {
-                    Some((it.0.step.index.filter(|it| positions.contains(it))?, it))
-                })
-            };
-            if let Some((position, found)) = own()
-                .find(|it| it.1.is_like(failure))
-                .or_else(|| own().find(|it| it.1.resembles(failure)))
-            {
-                return Some((position, found.clone()));
-            }
-            let blocking = failures
-                .iter()
-                .filter_map(|it| it.0.step.index)
-                .max()
-                .filter(|_| !self.has_ended())?;
-            *sequence.steps.get_mut(blocking)? = idle();
-        }
-        None
+fn serial_form(sequence: &Sequence) -> Option<Sequence> {
+    if sequence.is_concurrent() {
+        return edit::without_overlap(sequence);
     }
+    Some(sequence.clone())
+}
 
-    /// The first literal sequence that shows the failure. The smallest guesses come first.
+impl<S: Service> Shrinker<'_, S> {
+    /// The first literal sequence that shows the failure.
     pub(super) async fn first(
         &mut self,
         whole: &Sequence,
         failure: &Failure,
     ) -> Result<Failing, NotReproduced> {
         (self.limits.progress)(0, whole.steps.len());
-        let (mut positions, mut failure) = (start::positions(whole, &failure.0), failure.clone());
-        if positions.len() > 1
-            && (last_step(&failure).is_some() || failure.0.step.kind == StepKind::Preparation)
-            && let Some((position, found)) = self.locate(whole, &positions, &failure).await
-        {
-            (positions, failure) = (vec![position], found);
-        }
-        let of_field = (failure.0.assertion.as_ref())
-            .and_then(|it| field::ending(whole, it, failure.0.operation()));
-        let (whole, endings) = &match of_field {
-            Some((whole, ending)) => (whole, vec![ending]),
+        let (positions, failure) = self.suspects(whole, failure).await;
+        let finding = failure.finding();
+        let of_field = finding
+            .assertion
+            .as_ref()
+            .and_then(|assertion| field::ending(whole, assertion, finding.operation()));
+        let (whole, endings) = match of_field {
+            Some((with_variables, ending)) => (with_variables, vec![ending]),
             None => (whole.clone(), start::endings(whole, &positions, &failure)),
         };
         let mut why = NotReproduced::ByModel;
-        for is_flaky in [false, true] {
-            for ending in endings {
-                let mut sequence = ending.of(whole, &failure.0);
-                // Chance may pick another item in each run.
-                sequence.subject = Subject::of(&sequence, &failure).filter(|_| !is_flaky);
-                // A guess must not turn the error that the check expects into another one.
-                let original = match sequence.check().wants_error()
-                    || sequence.is_scenario
-                    || sequence.mentions("FAILED")
-                {
-                    true => self
-                        .heard(oracle::completed(sequence.clone()).await)
-                        .flatten()
-                        .map(|it| it.1),
-                    false => None,
-                };
-                let guesses = guesses(sequence, &failure, is_flaky);
-                let count = guesses.len();
-                for (number, guess) in (1..).zip(guesses) {
-                    if self.is_stopped() {
-                        return Err(NotReproduced::OutOfTime);
-                    }
-                    self.repeats = match guess.steps.len() {
-                        _ if !is_flaky || self.has_ended() => 1,
-                        ..=SHORT_STEPS_MAX => chance::REPEATS_MAX,
-                        _ => chance::REPEATS_MAX / 4,
-                    };
-                    let is_whole = number == count;
-                    match self
-                        .confirm(guess, &failure, ending.is_original, is_whole)
-                        .await
-                    {
-                        Ok(failing)
-                            if original
-                                .as_ref()
-                                .is_none_or(|it| failing.rejections.are_among(it)) =>
-                        {
-                            return Ok(failing);
-                        }
-                        Err(NotReproduced::ByService) => why = NotReproduced::ByService,
-                        _ => {}
-                    }
+        for assumed in [Assumed::Reliable, Assumed::Flaky] {
+            for ending in &endings {
+                match self.first_with(ending, &whole, &failure, assumed).await {
+                    Err(NotReproduced::ByModel) => {}
+                    Err(NotReproduced::ByService) => why = NotReproduced::ByService,
+                    found_or_stopped => return found_or_stopped,
                 }
             }
-            // Each further run would take all the waits of its case.
+            // Each run of a flaky failure would take all the waits of its case.
             let is_slow = !self.limits.has_movable_clock && !self.is_hasty && whole.waits_s() > 0.0;
             if why != NotReproduced::ByService || is_slow {
                 break;
@@ -172,60 +112,194 @@ impl<S: Fn(Program) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S
         Err(why)
     }
 
-    /// Only a sequence that `is_whole` may fail on some variants of the model: its case has then made that assumption.
-    async fn confirm(
+    /// The positions of the literal steps that may have failed, and the failure as they show it.
+    async fn suspects(&self, whole: &Sequence, failure: &Failure) -> (Vec<usize>, Failure) {
+        let positions = start::positions(whole, failure.finding());
+        let is_of_preparation = failure.finding().step.kind == StepKind::Preparation;
+        if positions.len() > 1
+            && (last_step(failure).is_some() || is_of_preparation)
+            && let Some((position, found)) = self.locate(whole, &positions, failure).await
+        {
+            return (vec![position], found);
+        }
+        (positions, failure.clone())
+    }
+
+    /// Runs the case to find out which of the steps of a loop, or of a round of generated writes, has failed, and how.
+    async fn locate(
+        &self,
+        whole: &Sequence,
+        positions: &[usize],
+        wanted: &Failure,
+    ) -> Option<(usize, Failure)> {
+        // It replaces a step without moving the others.
+        let placeholder = || step::wait(0.0);
+        let mut steps = Vec::new();
+        for (position, step) in whole.iter().enumerate().take(positions.last()? + 1) {
+            if positions.contains(&position) {
+                steps.push(step.clone());
+            } else {
+                steps.push(start::unchecked(step).unwrap_or_else(placeholder));
+            }
+        }
+        let mut sequence = whole.with_steps(steps);
+        for _ in 0..DETOURS_MAX {
+            let result = self.service.run(sequence.program(self.clause)?).await?;
+            let failures = Failure::all_of(&result.failure?);
+            let mut of_suspects = Vec::from_iter(&failures);
+            of_suspects.retain(|it| it.position().is_some_and(|at| positions.contains(&at)));
+            let same = of_suspects.iter().find(|it| it.is_like(wanted));
+            let similar = of_suspects.iter().find(|it| it.resembles(wanted));
+            if let Some(&found) = same.or(similar) {
+                return Some((found.position()?, found.clone()));
+            }
+            if self.has_ended() {
+                return None;
+            }
+            // Another failure has ended the run too early.
+            let blocking = failures.iter().filter_map(Failure::position).max()?;
+            *sequence.steps.get_mut(blocking)? = placeholder();
+        }
+        None
+    }
+
+    /// The first guess that shows the failure with this ending.
+    async fn first_with(
         &mut self,
-        mut sequence: Sequence,
-        like: &Failure,
-        is_strict: bool,
-        is_whole: bool,
+        ending: &Ending,
+        whole: &Sequence,
+        failure: &Failure,
+        assumed: Assumed,
+    ) -> Result<Failing, NotReproduced> {
+        let mut sequence = ending.of(whole, failure.finding());
+        sequence.subject = match assumed {
+            Assumed::Reliable => Subject::of(&sequence, failure),
+            // Chance may pick another item in each run.
+            Assumed::Flaky => None,
+        };
+        let likeness = if ending.is_original {
+            Likeness::Same
+        } else {
+            Likeness::Similar
+        };
+        let original = self.intended_rejections(&sequence).await;
+        let mut why = NotReproduced::ByModel;
+        let mut guesses = guesses(sequence, failure, assumed).into_iter().peekable();
+        while let Some(guess) = guesses.next() {
+            if self.is_stopped() {
+                return Err(NotReproduced::OutOfTime);
+            }
+            self.repeats = self.repeats_of_guess(&guess, assumed);
+            let is_whole = guesses.peek().is_none();
+            let failing = match self.confirm(guess, failure, likeness).await {
+                Ok(failing) => failing,
+                Err(NotReproduced::ByService) => {
+                    why = NotReproduced::ByService;
+                    continue;
+                }
+                Err(_) => continue,
+            };
+            let Some(variants) = self.agreeing_variants(&failing.sequence, is_whole).await else {
+                continue;
+            };
+            self.variants = variants;
+            if original
+                .as_ref()
+                .is_none_or(|it| failing.rejections.are_among(it))
+            {
+                return Ok(failing);
+            }
+        }
+        Err(why)
+    }
+
+    /// What the model rejects in a sequence that may be about a rejection. A guess must not turn that error into another one.
+    async fn intended_rejections(&self, sequence: &Sequence) -> Option<Rejections> {
+        if !sequence.check().wants_error() && !sequence.is_scenario && !sequence.mentions("FAILED")
+        {
+            return None;
+        }
+        Some(self.completed(sequence.clone()).await?.rejections)
+    }
+
+    fn repeats_of_guess(&self, guess: &Sequence, assumed: Assumed) -> u32 {
+        if assumed == Assumed::Reliable || self.has_ended() {
+            1
+        } else if guess.steps.len() <= SHORT_STEPS_MAX {
+            chance::REPEATS_MAX
+        } else {
+            chance::REPEATS_MAX / 4
+        }
+    }
+
+    /// Runs a guess, and again without the steps before its check that the service gets wrong. Returns the last form that has
+    /// shown the failure.
+    async fn confirm(
+        &self,
+        guess: Sequence,
+        wanted: &Failure,
+        likeness: Likeness,
     ) -> Result<Failing, NotReproduced> {
         let mut confirmed = Err(NotReproduced::ByModel);
+        let mut next = guess;
         for _ in 0..DETOURS_MAX {
-            let Some((completed, rejections)) =
-                self.heard(oracle::completed(sequence).await).flatten()
+            let Some(Completed {
+                sequence,
+                rejections,
+            }) = self.completed(next).await
             else {
                 break;
             };
-            let seen = self.run(&completed, like, is_strict).await;
-            let positions =
-                BTreeSet::from_iter(seen.earlier.iter().filter_map(|it| it.0.step.index));
-            confirmed = match seen.same {
-                Some(failure) => Ok(Failing {
-                    sequence: completed.clone(),
+            let seen = self.run(&sequence, wanted, likeness).await;
+            let wrong_steps =
+                BTreeSet::from_iter(seen.earlier.iter().filter_map(Failure::position));
+            if let Some(failure) = seen.same {
+                confirmed = Ok(Failing {
+                    sequence: sequence.clone(),
                     failure,
                     rejections,
                     earlier: seen.earlier,
-                }),
-                None => confirmed.or(Err(NotReproduced::ByService)),
-            };
-            let mut failed = positions.iter().filter_map(|it| completed.steps.get(*it));
-            if failed.any(|it| it.access() == Some(Access::Statement))
-                && let Some(plain) =
-                    edit::without_statements(&completed).filter(|it| *it != completed)
-            {
-                sequence = plain;
-                continue;
+                });
+            } else if confirmed.is_err() {
+                confirmed = Err(NotReproduced::ByService);
             }
-            let goes_on = !positions.is_empty() && !self.is_stopped();
-            match tidy::without(completed, &positions).filter(|_| goes_on) {
-                Some(rest) => sequence = rest,
+            match self.detour(sequence, &wrong_steps) {
+                Some(detour) => next = detour,
                 None => break,
             }
         }
-        let failing = confirmed?;
-        let program = failing.sequence.program(self.clause);
-        let program = program.ok_or(NotReproduced::ByModel)?;
-        self.variants.clear();
+        confirmed
+    }
+
+    /// A sequence that avoids the steps at these positions: by a transaction in place of a statement, or else by leaving them out.
+    fn detour(&self, sequence: Sequence, wrong_steps: &BTreeSet<usize>) -> Option<Sequence> {
+        let mut wrong = wrong_steps.iter().filter_map(|it| sequence.steps.get(*it));
+        if wrong.any(Step::is_statement)
+            && let Some(plain) = edit::without_statements(&sequence)
+            && plain != sequence
+        {
+            return Some(plain);
+        }
+        if wrong_steps.is_empty() || self.is_stopped() {
+            return None;
+        }
+        tidy::without(sequence, wrong_steps)
+    }
+
+    /// The variants of the model that pass a sequence. `None` if too few do: a guess needs all of them. Only the sequence that
+    /// `is_whole` needs just the exact one, since its case has then made that assumption.
+    async fn agreeing_variants(&self, sequence: &Sequence, is_whole: bool) -> Option<Vec<u64>> {
+        let program = sequence.program(self.clause)?;
+        let mut variants = Vec::new();
         for variant in oracle::VARIANTS {
-            if !is_worth_asking(variant, &program)
-                || self.heard(oracle::allows(variant, &program).await) == Some(true)
-            {
-                self.variants.push(variant);
-            } else if variant == 0 || !is_whole {
-                return Err(NotReproduced::ByModel);
+            let agrees = !is_worth_asking(variant, &program)
+                || self.unless_oracle_failed(oracle::allows(variant, &program).await) == Some(true);
+            if agrees {
+                variants.push(variant);
+            } else if variant == oracle::EXACT || !is_whole {
+                return None;
             }
         }
-        Ok(failing)
+        Some(variants)
     }
 }

@@ -1,62 +1,85 @@
 //! Finds the first wrong step of a shrunk case, if its check has only seen a consequence.
 
-use lookback_cases::program::Program;
-use lookback_cases::run::CaseResult;
-
-use super::{Failing, Shrinker, first};
+use super::service::Likeness;
+use super::{Failing, Service, Shrinker, first};
 use crate::sequence::Sequence;
-use crate::step;
-use crate::{literal, oracle};
+use crate::symptom::Failure;
+use crate::{literal, oracle, step};
 
-/// For each restored or imported table that is used further, the steps up to a check of its items.
+/// For each restored or imported table, the steps up to its creation, and then a check of its items. The check that the sequence
+/// already has is left out.
 fn checks_of_copies(sequence: &Sequence) -> Vec<Sequence> {
-    let (setup, check) = (sequence.setup(), sequence.check());
-    let checks = setup.iter().enumerate().filter_map(|(position, step)| {
-        let copy = step.created_copy()?;
-        let end = sequence.after_polls(position).min(setup.len());
-        let is_checked = end == setup.len() && check.scanned() == Some((copy, None));
-        let mut steps = setup.get(..end).filter(|_| !is_checked)?.to_vec();
-        let at_s = steps.last()?.marks.at_s;
-        steps.push(step::items(copy, None, Vec::new()).with(|it| it.marks.at_s = at_s));
-        Some(Sequence {
+    let check = sequence.check();
+    let mut sequences = Vec::new();
+    for (position, step) in sequence.setup().iter().enumerate() {
+        let Some(copy) = step.created_copy() else {
+            continue;
+        };
+        let end = sequence
+            .after_polls(position)
+            .min(sequence.check_position());
+        let is_checked = check.scanned_table() == Some(copy) && check.index().is_none();
+        if is_checked && end == sequence.check_position() {
+            continue;
+        }
+        let mut steps = Vec::from_iter(sequence.iter().take(end).cloned());
+        let scan = step::items(copy, None, Vec::new()).at_time_of(steps.last().unwrap_or(step));
+        steps.push(scan);
+        sequences.push(Sequence {
             subject: None,
             ..sequence.with_steps(steps)
-        })
-    });
-    checks.collect()
+        });
+    }
+    sequences
 }
 
-impl<S: Fn(Program) -> F, F: Future<Output = Option<CaseResult>>> Shrinker<'_, S> {
+impl<S: Service> Shrinker<'_, S> {
     /// A case that ends at an earlier step which `best` needs, and which the service gets wrong.
     pub(super) async fn origin(&mut self, best: &Failing) -> Option<Failing> {
-        let mut wrong = best
-            .earlier
-            .first()
-            .map(|it| (best.sequence.clone(), it.clone()));
+        let (sequence, failure) = match best.earlier.first() {
+            Some(failure) => (best.sequence.clone(), failure.clone()),
+            None => self.first_wrong_copy(best).await?,
+        };
+        if self.has_ended() {
+            return None;
+        }
+        let program = sequence.program(self.clause)?;
+        let whole =
+            literal::of_program(&program, first::last_step(&failure), sequence.is_scenario)?;
+
+        // The search for a first sequence overwrites these, and `best` needs them back if it finds none.
+        let variants = self.variants.clone();
+        let repeats = self.repeats;
+        let Ok(origin) = Box::pin(self.first(&whole, &failure)).await else {
+            self.variants = variants;
+            self.repeats = repeats;
+            return None;
+        };
+        self.others.clear();
+        Some(origin)
+    }
+
+    /// The first restored or imported table that has wrong items: the sequence that shows it, and the failure.
+    async fn first_wrong_copy(&self, best: &Failing) -> Option<(Sequence, Failure)> {
         for sequence in checks_of_copies(&best.sequence) {
-            if wrong.is_some() || self.has_ended() {
+            if self.has_ended() {
                 break;
             }
-            // Which items a restore of the latest time has depends on the service's lag, so the model's are no measure.
-            if let Some((sequence, _)) = self.heard(oracle::completed(sequence).await)?
-                && oracle::passes_without_lag(&sequence).await
-            {
-                let seen = self.run_once(&sequence, &best.failure, true).await?;
-                let mut failures = seen.same.into_iter().chain(seen.unlike);
-                wrong = failures
-                    .find(|it| it.mismatch().is_some())
-                    .map(|it| (sequence, it));
+            let Some(oracle::Completed { sequence, .. }) = self.completed(sequence).await else {
+                continue;
+            };
+            // Skip restores to the latest time: their items depend on the service's lag, which the model does not know.
+            if !oracle::passes_without_lag(&sequence).await {
+                continue;
+            }
+            let seen = self
+                .run_once(&sequence, &best.failure, Likeness::Same)
+                .await?;
+            let mut failures = seen.same.into_iter().chain(seen.unlike);
+            if let Some(failure) = failures.find(|it| it.mismatch().is_some()) {
+                return Some((sequence, failure));
             }
         }
-        let (sequence, failure) = wrong.filter(|_| !self.has_ended())?;
-        let (program, last) = (sequence.program(self.clause)?, first::last_step(&failure));
-        let whole = literal::of_program(&program, last, sequence.is_scenario)?;
-        let before = (self.variants.clone(), self.repeats);
-        let origin = Box::pin(self.first(&whole, &failure)).await.ok();
-        match origin {
-            Some(_) => self.others.clear(),
-            None => (self.variants, self.repeats) = before,
-        }
-        origin
+        None
     }
 }

@@ -1,66 +1,25 @@
-//! What a step demands of its response, its table or its export.
+//! What a step demands of its response.
 
 use lookback_cases::case::{Expectation, OneOrMany, Quantity};
 use lookback_cases::program::build::{body, status};
+use lookback_protocol::wire::Operation::BatchWriteItem;
 use serde_json::{Value, json};
 
-use super::{Action, Call, Step};
+use super::{Action, Step};
 use crate::json::any_string;
 
-/// The items or records of `are`, `contain`, `lack` and `changes`.
-pub type Lists<List> = [Option<List>; 4];
-
 impl Step {
-    /// Without those that are in a variable.
-    pub fn lists(&self) -> Lists<&Vec<Value>> {
-        match &self.action {
-            Action::Items(it) => [&it.are, &it.contain, &it.lack, &None].map(Option::as_ref),
-            Action::Export(it) => {
-                [&it.are, &it.contain, &it.lack, &it.changes].map(|it| it.as_ref()?.as_array())
-            }
-            _ => Lists::default(),
-        }
-    }
-
-    /// Takes its [lists](Self::lists) out, and puts back what `change` makes of them.
-    pub fn change_lists(&mut self, change: impl FnOnce(&mut Lists<Vec<Value>>)) {
-        match &mut self.action {
-            Action::Items(it) => {
-                let mut lists = [it.are.take(), it.contain.take(), it.lack.take(), None];
-                change(&mut lists);
-                [it.are, it.contain, it.lack, _] = lists;
-            }
-            Action::Export(it) => {
-                let mut fields = [&mut it.are, &mut it.contain, &mut it.lack, &mut it.changes];
-                let taken = fields.each_mut().map(|it| it.take_if(|it| it.is_array()));
-                let mut lists = taken.map(|it| it?.as_array_mut().map(std::mem::take));
-                change(&mut lists);
-                for (field, list) in fields.into_iter().zip(lists) {
-                    *field = list.map(Value::Array).or(field.take());
-                }
-            }
-            _ => {}
-        }
-    }
-
-    pub fn remove_lists(&mut self) {
-        match &mut self.action {
-            Action::Export(it) => [it.are, it.contain, it.lack, it.changes] = Default::default(),
-            _ => self.change_lists(|it| *it = Lists::default()),
-        }
-    }
-
-    pub fn checks_records(&self) -> bool {
-        matches!(&self.action, Action::Export(it) if it.changes.is_some())
-    }
-
-    /// `None` if its kind of step has no expectation.
+    /// The field with what its last response has to be. `None` if its kind of step has no expectation.
     pub fn expectation_mut(&mut self) -> Option<&mut Option<Expectation>> {
         match &mut self.action {
-            Action::Call(it) => Some(match it.until {
-                Some(_) => &mut it.until,
-                None => &mut it.expect,
-            }),
+            Action::Call(call) => {
+                let polls = call.until.is_some();
+                Some(if polls {
+                    &mut call.until
+                } else {
+                    &mut call.expect
+                })
+            }
             Action::Pages(it) => Some(&mut it.expect),
             Action::Objects(it) => Some(&mut it.expect),
             Action::Object(it) => Some(&mut it.expect),
@@ -91,6 +50,12 @@ impl Step {
         any_string(&json!(self.expectation()), holds)
     }
 
+    /// Whether its expectation has exactly this text.
+    pub fn expects(&self, text: &str) -> bool {
+        self.expects_text(|it| it == text)
+    }
+
+    /// Whether it allows several responses.
     pub fn has_alternatives(&self) -> bool {
         self.expectation().is_some_and(|it| !it.any_of.is_empty())
     }
@@ -100,10 +65,12 @@ impl Step {
         self.call()?.always.as_ref()
     }
 
+    /// The errors after which its poll goes on.
     pub fn retried_errors(&self) -> Option<&OneOrMany> {
         self.always()?.error.as_ref()
     }
 
+    /// Whether any response will do, even an error.
     pub fn observes(&self) -> bool {
         self.call().is_some_and(|it| it.observe)
     }
@@ -137,10 +104,16 @@ impl Step {
         }
     }
 
+    /// Makes it demand only that its request succeeds at once.
     pub fn remove_checks(&mut self) {
-        self.change_call(|Call { plain: it, .. }| {
-            (it.until, it.always, it.within_s, it.every_s) = Default::default();
-            (it.observe, it.else_unspecified, it.not_promised) = Default::default();
+        self.change_call(|call| {
+            call.until = None;
+            call.always = None;
+            call.within_s = None;
+            call.every_s = None;
+            call.observe = false;
+            call.else_unspecified = None;
+            call.not_promised = None;
         });
         self.set_expectation(None);
     }
@@ -165,7 +138,7 @@ impl Step {
     /// Makes a write expect success. A batch is repeated while it leaves writes unprocessed (ITEM-016).
     pub fn expect_success(&mut self) {
         self.remove_checks();
-        if self.calls("BatchWriteItem") && self.actions().len() > 1 {
+        if self.calls(BatchWriteItem) && self.entries().len() > 1 {
             self.change_call(|it| *it = std::mem::take(it).until_processed());
         }
     }

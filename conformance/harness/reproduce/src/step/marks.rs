@@ -6,28 +6,50 @@ use serde_json::Value;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Marks {
-    /// The index of the original step.
+    /// The index of the step of the original case from which this one is derived.
     pub origin: Option<usize>,
     /// The seconds that the original case had waited by then.
     pub at_s: Option<f64>,
 
     /// On a write that races with others: the variable that gets the winner's value.
     pub winner: Option<String>,
-    /// On a read that the runner adds to a Scan: how a finding names it.
+    /// On a read that the runner adds to a Scan: how a finding names that read.
     pub read: Option<Read>,
     /// On a `put` whose lines are items: the InputFormat in which they are written. JSON then has only ASCII.
     pub format: Option<String>,
-    /// The order of the columns of CSV.
+    /// On a `put` of CSV: the order of the columns.
     pub columns: Vec<String>,
     /// On a `put`: its last line has no line feed.
     pub has_open_end: bool,
-    /// On the check of a field: its title, and its pattern before the model has filled that in.
-    pub field: Option<(String, Value)>,
-    /// In a test: it follows the check.
+    /// On the check of a wrong field.
+    pub field: Option<FieldCheck>,
+
+    /// In a test: this is the step that has failed.
+    pub is_check: bool,
+    /// In a test: this step follows the check.
     pub is_sequel: bool,
     pub timing: Timing,
-    /// In a test: the kind and the subject of each guard before it.
-    pub guards: Vec<(String, Value)>,
+    /// In a test: what has to be verified before this step.
+    pub guards: Vec<Guard>,
+}
+
+/// The check of a field that the runner has found wrong beside the reference model.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct FieldCheck {
+    pub title: String,
+    /// The expected body, before the model has filled in its values.
+    pub pattern: Value,
+}
+
+/// Something that a step would change, and whose name does not show that it belongs to the test.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum Guard {
+    Table(String),
+    NewTable(String),
+    Backup(String),
+    Bucket(String),
+    /// The body of a request that could name any table.
+    Request(Value),
 }
 
 /// How a test waits.
@@ -35,10 +57,10 @@ pub struct Marks {
 pub struct Timing {
     /// On a wait: the seconds that are enough without DynamoDB's tolerances.
     pub short_s: Option<f64>,
-    /// On a wait for the lag: the service's latest restorable time is not known to move, so a test must not wait for it.
-    /// On a restore or an export: the same, for a wait that only the test makes before it.
+    /// The service's latest restorable time is not known to move, so a test must not poll for it. A restore or an export with this
+    /// mark gets a fixed wait before it.
     pub is_stuck: bool,
-    /// On a wait: the tables whose latest restorable time it is for.
+    /// On a wait: the tables whose latest restorable time it waits for.
     pub awaited: Vec<String>,
     /// On an incremental export: short waits make its period shorter than DynamoDB allows, which the service accepts.
     pub has_short_period: bool,

@@ -2,10 +2,19 @@
 
 use lookback_cases::case::Raw;
 use lookback_cases::case::step::OtherCaller;
+use lookback_client::body;
+use lookback_protocol::wire::Operation::{CreateTable, DeleteItem, PutItem, UpdateItem};
 use serde_json::Value;
 
 use super::{Action, Step};
-use crate::json::{Json, child, only_field};
+use crate::json::{Json, only_field};
+
+/// One write, statement or key of a request, or one line of an object.
+pub struct Entry<'s> {
+    /// Empty if the entry is the whole request.
+    pub pointer: String,
+    pub value: &'s Value,
+}
 
 impl Step {
     /// The body of its request, or null.
@@ -41,6 +50,7 @@ impl Step {
         }
     }
 
+    /// What it overrides of the HTTP request.
     pub fn raw(&self) -> Option<&Raw> {
         self.call()?.raw.as_ref()
     }
@@ -64,6 +74,7 @@ impl Step {
         }
     }
 
+    /// The fields of CreateTable with which it creates or imports a table.
     pub fn definition(&self) -> Option<&Value> {
         Some(self.input().at(self.definition_pointer()?))
     }
@@ -72,33 +83,34 @@ impl Step {
         self.input_mut(self.definition_pointer()?)
     }
 
+    /// The table that it creates, restores or imports, unless it has to fail.
     pub fn created_table(&self) -> Option<&str> {
-        let name = self.definition().map(|it| it.at("TableName"));
-        let name = name.unwrap_or(self.input().at("TargetTableName"));
-        name.as_str().filter(|_| !self.wants_error())
+        if self.wants_error() {
+            return None;
+        }
+        body::created_table(self.known_operation()?.name(), self.input())
     }
 
     /// The table that it restores or imports.
     pub fn created_copy(&self) -> Option<&str> {
-        self.created_table().filter(|_| !self.calls("CreateTable"))
+        self.created_table().filter(|_| !self.calls(CreateTable))
     }
 
-    /// Its writes, keys or lines, each with its pointer. A single write has the empty one.
-    pub fn actions(&self) -> Vec<(String, &Value)> {
-        if self.calls_any(&["PutItem", "UpdateItem", "DeleteItem", "ExecuteStatement"]) {
-            return vec![(String::new(), self.input())];
+    /// The parts of what it sends that can be removed one by one.
+    pub fn entries(&self) -> Vec<Entry<'_>> {
+        if self.is_put() {
+            return numbered("", self.sent());
         }
-        let mut lists =
-            Vec::from(["/TransactItems", "/Statements", "/TransactStatements"].map(str::to_owned));
-        for (table, _) in self.input().fields("RequestItems") {
-            let pointer = child("/RequestItems", table);
-            lists.extend([format!("{pointer}/Keys"), pointer]);
+        if self.is_single_statement() || self.calls_any(&[PutItem, UpdateItem, DeleteItem]) {
+            return vec![Entry {
+                pointer: String::new(),
+                value: self.input(),
+            }];
         }
-        let lists = lists.iter().map(|it| (it.as_str(), self.input().list(it)));
-        let lists = lists.chain(self.is_put().then(|| ("", self.sent())));
-        let numbered =
-            lists.flat_map(|(at, list)| (0..).map(move |it| format!("{at}/{it}")).zip(list));
-        numbered.collect()
+        let lists = body::entry_lists(self.input()).into_iter();
+        lists
+            .flat_map(|list| numbered(&list.pointer, list.entries))
+            .collect()
     }
 
     /// The item or the key of a request that has one.
@@ -106,22 +118,31 @@ impl Step {
         item_of(self.input())
     }
 
-    /// The item or the key of each of its actions.
-    pub fn action_items(&self) -> impl Iterator<Item = Value> {
-        let actions = self.actions().into_iter();
-        actions.filter_map(|it| item_of(it.1).cloned())
+    /// The item or the key of each of its entries.
+    pub fn entry_items(&self) -> impl Iterator<Item = Value> {
+        let entries = self.entries().into_iter();
+        entries.filter_map(|entry| item_of(entry.value).cloned())
     }
 }
 
-pub fn key_names(definition: &Value) -> Vec<&str> {
-    let keys = definition.list("KeySchema").iter();
-    keys.filter_map(|it| it.text("AttributeName")).collect()
+fn numbered<'s>(list_pointer: &str, list: &'s [Value]) -> Vec<Entry<'s>> {
+    let entries = list.iter().enumerate().map(|(index, value)| Entry {
+        pointer: format!("{list_pointer}/{index}"),
+        value,
+    });
+    entries.collect()
 }
 
-/// The item or the key of one of a step's [actions](Step::actions).
-pub fn item_of(action: &Value) -> Option<&Value> {
-    let mut holders = [action]
-        .into_iter()
-        .chain(only_field(action).map(|it| it.1));
-    holders.find_map(|it| it.get("Item").or(it.get("Key")))
+/// The names of the key attributes in the definition of a table or an index.
+pub fn key_names(definition: &Value) -> Vec<&str> {
+    let keys = definition.list("KeySchema").iter();
+    keys.filter_map(|key| key.text("AttributeName")).collect()
+}
+
+/// The item or the key of an [entry](Step::entries), which a field such as `PutRequest` may wrap.
+pub fn item_of(entry: &Value) -> Option<&Value> {
+    body::item_or_key(entry).or_else(|| {
+        let (_, wrapped) = only_field(entry)?;
+        body::item_or_key(wrapped)
+    })
 }

@@ -6,67 +6,123 @@ use serde_json::Value;
 
 use crate::json::Json;
 
-const FUNCTIONS: &str = "attribute_exists attribute_not_exists attribute_type begins_with contains size if_not_exists \
-    list_append BETWEEN IN";
+const FUNCTIONS: [&str; 10] = [
+    "attribute_exists",
+    "attribute_not_exists",
+    "attribute_type",
+    "begins_with",
+    "contains",
+    "size",
+    "if_not_exists",
+    "list_append",
+    "BETWEEN",
+    "IN",
+];
 /// The parameters that hold a condition. One defect of an operator shows in each.
-const CONDITIONS: &str =
-    "ConditionExpression FilterExpression Expected KeyConditions QueryFilter ScanFilter";
-const PARAMETERS: &str = "AttributeUpdates AttributesToGet ConditionalOperator ExclusiveStartKey Limit MaxResults PageSize \
-    ProjectionExpression ReturnConsumedCapacity ReturnItemCollectionMetrics ReturnValuesOnConditionCheckFailure \
-    ScanIndexForward TotalSegments";
-/// How many a title names.
+const CONDITIONS: [&str; 6] = [
+    "ConditionExpression",
+    "FilterExpression",
+    "Expected",
+    "KeyConditions",
+    "QueryFilter",
+    "ScanFilter",
+];
+const PARAMETERS: [&str; 13] = [
+    "AttributeUpdates",
+    "AttributesToGet",
+    "ConditionalOperator",
+    "ExclusiveStartKey",
+    "Limit",
+    "MaxResults",
+    "PageSize",
+    "ProjectionExpression",
+    "ReturnConsumedCapacity",
+    "ReturnItemCollectionMetrics",
+    "ReturnValuesOnConditionCheckFailure",
+    "ScanIndexForward",
+    "TotalSegments",
+];
+/// These hold the user's data, in which a name means nothing.
+const DATA_FIELDS: [&str; 4] = ["Item", "Key", "Keys", "ExpressionAttributeValues"];
+/// The most triggers that a title names.
 const NAMED_MAX: usize = 3;
 
-/// The kinds are in the order in which they explain a failure.
+/// Something in a request that a failure may need. The kinds are in the order in which they explain a failure.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Trigger {
+    /// The table is given by its ARN.
     Arn,
+    /// A function or an operator of an expression or of a legacy condition.
     Operator(String),
     Parameter(String),
     Condition(String),
 }
 
+/// Whether a text is an ARN, or a variable that holds one. Shrinking renames the variable `t.arn` to `table_arn`.
+fn is_arn(text: &str) -> bool {
+    text.split(['{', '.', '_', '}', ':']).any(|it| it == "arn")
+}
+
 impl Trigger {
+    /// Those in the input of a request, at any depth.
     pub fn all_of(input: &Value) -> BTreeSet<Self> {
-        let has = |list: &str, name: &str| list.split(' ').any(|it| it == name);
         let mut all = BTreeSet::from_iter(input.list("").iter().flat_map(Self::all_of));
         for (name, value) in input.fields("") {
+            if DATA_FIELDS.contains(&name.as_str()) {
+                continue;
+            }
             let text = value.as_str().unwrap_or_default();
-            // Shrinking renames the variable `t.arn` to `table_arn`.
-            let is_arn = text.split(['{', '.', '_', '}', ':']).any(|it| it == "arn");
-            all.extend(match &**name {
-                "Item" | "Key" | "Keys" | "ExpressionAttributeValues" => continue,
-                "TableName" if is_arn => Some(Self::Arn),
-                "ComparisonOperator" if text != "EQ" => Some(Self::Operator(text.to_owned())),
-                "ReturnValues" | "Select" if !text.is_empty() => Some(Self::Parameter(text.into())),
-                name if has(PARAMETERS, name) => Some(Self::Parameter(name.to_owned())),
-                name => has(CONDITIONS, name).then(|| Self::Condition(name.to_owned())),
-            });
-            let words = text.split([' ', '(', ')', ',', '=', '<', '>']);
-            let functions = words.filter(|it| name.ends_with("Expression") && has(FUNCTIONS, it));
-            all.extend(functions.map(|it| Self::Operator(it.to_owned())));
+            all.extend(Self::of_field(name, text));
+            if name.ends_with("Expression") {
+                let words = text.split([' ', '(', ')', ',', '=', '<', '>']);
+                let functions = words.filter(|word| FUNCTIONS.contains(word));
+                all.extend(functions.map(|function| Self::Operator(function.to_owned())));
+            }
             all.extend(Self::all_of(value));
         }
         all
     }
 
-    /// Those that tell one defect from another, whichever operation shows it. Without an operator or an ARN, none do.
-    pub(crate) fn key(all: &BTreeSet<Self>) -> Option<Vec<&Self>> {
-        let key = all.iter().filter(|it| !matches!(it, Self::Condition(_)));
-        matches!(all.first()?, Self::Arn | Self::Operator(_)).then(|| key.collect())
+    /// `text` is empty unless the value of the field is a string.
+    fn of_field(name: &str, text: &str) -> Option<Self> {
+        match name {
+            "TableName" if is_arn(text) => Some(Self::Arn),
+            "ComparisonOperator" if text != "EQ" => Some(Self::Operator(text.to_owned())),
+            "ReturnValues" | "Select" if !text.is_empty() => Some(Self::Parameter(text.to_owned())),
+            _ if PARAMETERS.contains(&name) => Some(Self::Parameter(name.to_owned())),
+            _ if CONDITIONS.contains(&name) => Some(Self::Condition(name.to_owned())),
+            _ => None,
+        }
+    }
+
+    /// Those that tell one defect from another, whichever operation shows it. `None` unless there is an operator or an ARN.
+    pub(crate) fn decisive(all: &BTreeSet<Self>) -> Option<Vec<&Self>> {
+        if !all
+            .iter()
+            .any(|it| matches!(it, Self::Arn | Self::Operator(_)))
+        {
+            return None;
+        }
+        Some(Vec::from_iter(
+            all.iter().filter(|it| !matches!(it, Self::Condition(_))),
+        ))
+    }
+
+    fn words(&self) -> &str {
+        match self {
+            Self::Arn => "an ARN as TableName",
+            Self::Operator(name) | Self::Parameter(name) | Self::Condition(name) => name,
+        }
     }
 
     /// Such as ` with Limit and ScanIndexForward`. Empty if there are none, or too many to be the cause.
     pub fn phrase(all: &BTreeSet<Self>) -> String {
-        let named = Self::key(all).unwrap_or_else(|| all.iter().collect());
-        let words = Vec::from_iter(named.iter().map(|it| match it {
-            Self::Arn => "an ARN as TableName",
-            Self::Operator(name) | Self::Parameter(name) | Self::Condition(name) => name,
-        }));
-        match words.len() {
-            1..=NAMED_MAX => format!(" with {}", words.join(" and ")),
-            _ => String::new(),
+        let named = Self::decisive(all).unwrap_or_else(|| all.iter().collect());
+        if named.is_empty() || named.len() > NAMED_MAX {
+            return String::new();
         }
+        let words = Vec::from_iter(named.into_iter().map(Self::words));
+        format!(" with {}", words.join(" and "))
     }
 }
 

@@ -3,16 +3,15 @@
 use lookback_cases::case::files::{Compress, POLICY_KEY};
 use lookback_cases::case::{ExportStep, ItemsStep, PutStep};
 use lookback_cases::finding::Got;
+use lookback_cases::margins::INDEX_WITHIN_S;
 use serde_json::Value;
 
 use super::Writer;
 use crate::json::{Json, any_string};
-use crate::pytest::values::joined;
+use crate::pytest::values::{Encoding, joined};
 use crate::source::FLUSH;
-use crate::step::{self, Step};
+use crate::step::{self, Lists, Step};
 
-/// The fields of a step with items or records.
-const LISTS: [&str; 4] = ["are", "contain", "lack", "changes"];
 /// With more than this on both sides, a comparison would take several lines.
 const INLINE_CHARS_MAX: usize = 88;
 
@@ -22,142 +21,170 @@ fn has_one_spelling(items: &Value) -> bool {
         && step::variables(items).is_empty()
 }
 
+/// What a step demands of the parts of items that it lists.
+#[derive(Clone, Copy)]
+enum Parts {
+    Present,
+    Absent,
+}
+
+// In all these methods, `read` is the Python expression for what the service has, and `list` is a literal list or a variable.
 impl Writer<'_> {
-    /// Compares the result of `read` with the lists of a step.
-    fn compare(&mut self, step: &Step, read: &str, fields: &[&str]) {
-        let file = step.file();
-        for (field, list) in fields.iter().filter_map(|it| Some((*it, file.get(it)?))) {
-            let mut expected = self.names.value(list);
-            if ["are", "changes"].contains(&field)
-                && read.len() + expected.len() > INLINE_CHARS_MAX
-                && expected != "[]"
-            {
-                self.line(&format!("expected = {expected}"));
-                "expected".clone_into(&mut expected);
+    /// Compares items with the lists `are`, `contain` and `lack` of a step.
+    fn compare_items(&mut self, step: &Step, read: &str) {
+        let fields = step.file();
+        if let Some(list) = fields.get("are") {
+            self.assert_all_items(read, list);
+        }
+        if let Some(list) = fields.get("contain") {
+            self.assert_parts(read, list, Parts::Present);
+        }
+        if let Some(list) = fields.get("lack") {
+            self.assert_parts(read, list, Parts::Absent);
+        }
+    }
+
+    /// The expression for an expected list, which gets a variable if the comparison would be too long.
+    fn expected(&mut self, read: &str, list: &Value) -> String {
+        let expression = self.boto3().value(list);
+        if read.len() + expression.len() <= INLINE_CHARS_MAX || expression == "[]" {
+            return expression;
+        }
+        self.line(&format!("expected = {expression}"));
+        "expected".to_owned()
+    }
+
+    fn assert_all_items(&mut self, read: &str, list: &Value) {
+        let expected = self.expected(read, list);
+        let has_one_order = list.as_array().is_some_and(|items| items.len() <= 1);
+        if has_one_order && has_one_spelling(list) {
+            self.line(&format!("assert {read} == {expected}"));
+        } else {
+            self.line(&format!(
+                "assert unordered({read}) == unordered({expected})"
+            ));
+        }
+    }
+
+    fn assert_parts(&mut self, read: &str, list: &Value, parts: Parts) {
+        match list.as_array().map(Vec::as_slice) {
+            Some([]) => {}
+            Some([part]) => {
+                let matching = format!("matching({read}, {})", self.boto3().value(part));
+                self.line(&match parts {
+                    Parts::Present => format!("assert {matching}"),
+                    Parts::Absent => format!("assert {matching} == []"),
+                });
             }
-            match (field, list.list("")) {
-                ("contain" | "lack", []) if list.is_array() => {}
-                ("contain", [part]) => self.line(&format!(
-                    "assert matching({read}, {})",
-                    self.names.value(part)
-                )),
-                ("lack", [part]) => self.line(&format!(
-                    "assert matching({read}, {}) == []",
-                    self.names.value(part)
-                )),
-                ("contain" | "lack", _) => {
-                    if read != "found" {
-                        self.line(&format!("found = {read}"));
-                    }
-                    self.line(&format!(
-                        "assert [it for it in {expected} if {}matching(found, it)] == []",
-                        if field == "lack" { "" } else { "not " }
-                    ));
+            _ => {
+                if read != "found" {
+                    self.line(&format!("found = {read}"));
                 }
-                ("changes", _) => {
-                    self.line(&format!("assert changes({read}) == changes({expected})"))
-                }
-                (_, [] | [_]) if list.is_array() && has_one_spelling(list) => {
-                    self.line(&format!("assert {read} == {expected}"))
-                }
-                _ => self.line(&format!(
-                    "assert unordered({read}) == unordered({expected})"
-                )),
+                let is_wrong = match parts {
+                    Parts::Present => "not matching(found, it)",
+                    Parts::Absent => "matching(found, it)",
+                };
+                let expected = self.boto3().value(list);
+                self.line(&format!(
+                    "assert [it for it in {expected} if {is_wrong}] == []"
+                ));
             }
         }
     }
 
     pub(super) fn items(&mut self, step: &Step, items: &ItemsStep) {
+        let default_s = step.index().map(|_| INDEX_WITHIN_S);
+        let within_s = step.within_s().or(default_s);
+        self.polling(step, within_s, |writer| writer.items_once(step, items));
+    }
+
+    fn items_once(&mut self, step: &Step, items: &ItemsStep) {
         let names = [&items.items].into_iter().chain(&items.index);
-        let arguments = joined(names.map(|it| self.names.text(it)));
-        let helper = if step.index().is_some() {
-            "scan_index"
-        } else {
-            "scan"
+        let arguments = joined(names.map(|name| self.boto3().text(name)));
+        let read = match items.index {
+            Some(_) => format!("scan_index(ddb, {arguments})"),
+            None => format!("scan(ddb, {arguments})"),
         };
-        let read = format!("{helper}(ddb, {arguments})");
-        let within_s = step.within_s().or(step.index().map(|_| 30.0));
-        self.polling(within_s, |writer| {
-            match (items.is_of_itself(), step.index().is_some()) {
-                _ if writer.is_check
-                    && writer.finding.is_some_and(|it| it.got.is_error())
-                    && !items.is_of_itself() =>
-                {
-                    writer.line(&format!("found = response_of(lambda: {read})"));
-                    writer.line("assert \"Error\" not in found, found[\"Error\"]");
-                    writer.compare(step, "found", &LISTS);
-                }
-                (true, true) => writer.line(&format!(
-                    "assert unordered({read}) == unordered(index_entries(ddb, {arguments}))"
-                )),
-                (true, false) => {
-                    let steps = writer.sequence.iter().filter(|it| it.writes_items());
-                    let written = Vec::from_iter(steps.flat_map(Step::action_items));
-                    writer.line(&format!(
-                        "assert unordered(look_up(ddb, {arguments}, {})) == unordered({read})",
-                        writer.names.list(&written)
-                    ));
-                }
-                _ => writer.compare(step, &read, &LISTS),
-            }
-        });
+        if items.is_of_itself() {
+            // The step lists nothing, and compares two ways of reading the same table.
+            let assertion = if items.index.is_some() {
+                format!("assert unordered({read}) == unordered(index_entries(ddb, {arguments}))")
+            } else {
+                let writes = self.sequence.iter().filter(|it| it.writes_items());
+                let written = self
+                    .boto3()
+                    .list(&Vec::from_iter(writes.flat_map(Step::entry_items)));
+                format!(
+                    "assert unordered(look_up(ddb, {arguments}, {written})) == unordered({read})"
+                )
+            };
+            self.line(&assertion);
+        } else if self.finding_of(step).is_some_and(|it| it.got.is_error()) {
+            // A failed assertion reads better than an exception.
+            self.line(&format!("found = response_of(lambda: {read})"));
+            self.line("assert \"Error\" not in found, found[\"Error\"]");
+            self.compare_items(step, "found");
+        } else {
+            self.compare_items(step, &read);
+        }
     }
 
     pub(super) fn export(&mut self, step: &Step, export: &ExportStep) {
+        // The request that has started the export knows its caller and its format.
         let variables = step::variables(&Value::from(&*export.export));
-        let request = self.sequence.definer(&variables).map_or(step, |it| it.1);
-        let (client, arn) = (self.client(request), self.names.text(&export.export));
+        let request = self.sequence.definer(&variables).map_or(step, |(_, it)| it);
+        let client = self.client(request);
         let is_ion = request.input().is("ExportFormat", "ION");
-        let parser = if is_ion { "parse_ion" } else { "json.loads" };
+        let arn = self.boto3().text(&export.export);
         self.note_stuck(step);
         self.line(&format!(
             "export = wait_for_export({client}, {arn})[\"ExportDescription\"]"
         ));
         self.line("assert export[\"ExportStatus\"] == \"COMPLETED\"");
-        let [are, contain, _, changes] = step.lists();
-        let has_items = [are, contain, changes]
-            .iter()
-            .flatten()
-            .any(|it| !it.is_empty());
-        match self.finding.filter(|_| self.is_check).map(|it| &it.got) {
-            Some(Got::OtherFormat) => self.line(&format!(
-                "assert [it for it in export_lines(s3, export) if {}it.startswith(\"$ion_1_0\")] == []",
-                if is_ion { "not " } else { "" }
-            )),
+
+        if self
+            .finding_of(step)
+            .is_some_and(|it| it.got == Got::OtherFormat)
+        {
+            let negation = if is_ion { "not " } else { "" };
+            let is_wrong = format!("{negation}it.startswith(\"$ion_1_0\")");
+            self.line(&format!(
+                "assert [it for it in export_lines(s3, export) if {is_wrong}] == []"
+            ));
+        } else if export.lists().next().is_some() && !expects_any_item(step) {
             // An export without files would pass for one without items.
-            _ if !has_items && export.lists().next().is_some() => self.line("assert has_output(s3, export)"),
-            _ => {}
+            self.line("assert has_output(s3, export)");
         }
-        let lists = [
-            (
-                format!("{parser}(it)[\"Item\"]"),
-                &["are", "contain", "lack"][..],
-            ),
-            (format!("record({parser}(it))"), &["changes"]),
-        ];
-        for (element, fields) in lists {
-            self.compare(
-                step,
-                &format!("[{element} for it in export_lines(s3, export)]"),
-                fields,
-            );
+
+        let parser = if is_ion { "parse_ion" } else { "json.loads" };
+        let items = format!("[{parser}(it)[\"Item\"] for it in export_lines(s3, export)]");
+        self.compare_items(step, &items);
+        if let Some(list) = &export.changes {
+            let records = format!("[record({parser}(it)) for it in export_lines(s3, export)]");
+            let expected = self.expected(&records, list);
+            self.line(&format!("assert changes({records}) == changes({expected})"));
         }
+
         if export.expect.is_some() || !self.used_bindings(step).is_empty() {
-            self.names.is_wire = true;
-            let parses = any_string(step, |it| it.contains("items") || it.contains("records"));
-            let parser = if is_ion && parses { ", parse_ion" } else { "" };
-            let request = format!("read_export(s3, export{parser})");
-            self.check_body(step, &request, step.expectation());
-            self.names.is_wire = false;
+            let looks_at_lines =
+                any_string(step, |it| it.contains("items") || it.contains("records"));
+            let options = if is_ion && looks_at_lines {
+                ", parse_ion"
+            } else {
+                ""
+            };
+            let document = format!("read_export(s3, export{options})");
+            self.check_body(step, &document, step.expectation(), Encoding::Wire);
         }
     }
 
     pub(super) fn put(&mut self, step: &Step, put: &PutStep) {
-        self.names.is_wire = true;
-        let parts = step.sent().split(|it| it.has(FLUSH)).map(|lines| {
+        let python = self.wire();
+        // Each part between two flushes is compressed by itself.
+        let members = step.sent().split(|line| line.has(FLUSH)).map(|lines| {
             let bytes = match &put.text {
-                Some(text) => format!("as_lines([{}], end=\"\")", self.names.text(text)),
-                None => format!("as_lines({})", self.names.list(lines)),
+                Some(text) => format!("as_lines([{}], end=\"\")", python.text(text)),
+                None => format!("as_lines({})", python.list(lines)),
             };
             match put.compress {
                 Some(Compress::Gzip) => format!("gzip.compress({bytes})"),
@@ -165,17 +192,29 @@ impl Writer<'_> {
                 None => bytes,
             }
         });
-        let bytes = Vec::from_iter(parts).join(" + ");
-        let bucket = self.names.text(&put.bucket);
-        self.names.is_wire = false;
-        self.line(&match &*put.put {
-            POLICY_KEY => {
-                format!("s3.put_bucket_policy(Bucket={bucket}, Policy={bytes}.decode())")
-            }
-            key => format!(
-                "s3.put_object(Bucket={bucket}, Key={}, Body={bytes})",
-                self.names.text(key)
-            ),
-        });
+        let bytes = Vec::from_iter(members).join(" + ");
+        let bucket = python.text(&put.bucket);
+        let key = python.text(&put.put);
+        if put.put == POLICY_KEY {
+            self.line(&format!(
+                "s3.put_bucket_policy(Bucket={bucket}, Policy={bytes}.decode())"
+            ));
+        } else {
+            self.line(&format!(
+                "s3.put_object(Bucket={bucket}, Key={key}, Body={bytes})"
+            ));
+        }
     }
+}
+
+/// Whether a step lists an item or a record that has to be there.
+fn expects_any_item(step: &Step) -> bool {
+    let Lists {
+        are,
+        contain,
+        changes,
+        ..
+    } = step.lists();
+    let mut lists = [are, contain, changes].into_iter().flatten();
+    lists.any(|list| !list.is_empty())
 }

@@ -1,30 +1,25 @@
 //! The waits of a test, and the skip of one that needs too long.
 
 use lookback_cases::case::Quantity;
+use lookback_cases::margins::{DAY_S, LAG_WAIT_S};
 use lookback_cases::program::build;
 
 use super::Writer;
-use crate::margins::LAG_S;
 use crate::pytest::values::quoted;
 use crate::sequence::Sequence;
 use crate::step::Step;
 use crate::timing;
 
-/// A test whose waits cannot be cut to this in all runs only with full waits.
+/// If even its short waits are longer in all, a test runs only when the user asks for full waits.
 const SHORT_S_MAX: f64 = 35.0;
-/// One whose full waits are longer needs a movable clock.
+/// A test whose full waits are longer needs a movable clock.
 const SLEEP_S_MAX: f64 = 6.0 * 3600.0;
-const DAY_S: f64 = 86_400.0;
 
 /// Replaces the waits for the lag by waits for their condition. `steps` are those of the sequence.
 pub fn await_windows(sequence: &Sequence, steps: &mut [Step]) {
-    for (position, step) in steps
-        .iter_mut()
-        .enumerate()
-        .filter(|it| !it.1.marks.timing.is_stuck)
-    {
+    for (position, step) in steps.iter_mut().enumerate() {
         let tables = timing::awaited_tables(sequence, position);
-        if tables.is_empty() {
+        if tables.is_empty() || step.marks.timing.is_stuck {
             continue;
         }
         step.marks.timing.awaited = tables.into_iter().map(str::to_owned).collect();
@@ -46,56 +41,78 @@ fn in_words(seconds: f64) -> String {
     }
 }
 
-/// The seconds that the steps wait: in full, and with short waits.
-fn durations_s(steps: &[Step]) -> [f64; 2] {
-    let short = steps
-        .iter()
-        .map(|it| it.marks.timing.short_s.unwrap_or(it.length_s()));
-    [steps.iter().map(Step::length_s).sum(), short.sum()]
+/// The seconds that the steps of a test wait in all.
+struct Waits {
+    full_s: f64,
+    /// When each wait is cut to what the failure needs.
+    short_s: f64,
+}
+
+impl Waits {
+    fn of(steps: &[Step]) -> Self {
+        let short_s = |step: &Step| step.marks.timing.short_s.unwrap_or(step.length_s());
+        Self {
+            full_s: steps.iter().map(Step::length_s).sum(),
+            short_s: steps.iter().map(short_s).sum(),
+        }
+    }
+
+    fn can_be_short(&self) -> bool {
+        self.short_s <= SHORT_S_MAX
+    }
+
+    fn can_be_slept(&self) -> bool {
+        self.full_s <= SLEEP_S_MAX
+    }
 }
 
 /// Whether a test is skipped on every service without a movable clock.
 pub fn needs_movable_clock(sequence: &Sequence) -> bool {
-    let [full_s, short_s] = durations_s(&sequence.steps);
-    short_s > SHORT_S_MAX && full_s > SLEEP_S_MAX
+    let waits = Waits::of(&sequence.steps);
+    !waits.can_be_short() && !waits.can_be_slept()
+}
+
+/// Seconds as a Python expression, such as `2 * DAY + 61`.
+fn in_days(length_s: f64) -> String {
+    match (length_s.div_euclid(DAY_S), length_s % DAY_S) {
+        (0.0, seconds) => seconds.to_string(),
+        (days, 0.0) => format!("{days} * DAY"),
+        (days, seconds) => format!("{days} * DAY + {seconds}"),
+    }
 }
 
 impl Writer<'_> {
-    /// Skips the test before it has done anything.
-    pub(super) fn skip_if_long(&mut self, steps: &[Step]) {
-        let [full_s, short_s] = durations_s(steps);
-        let needs = format!("needs {} to pass", in_words(full_s));
-        let clock = format!("{needs}: make `wait` and `movable_clock` use a fake clock");
-        let (condition, reason) = match (short_s > SHORT_S_MAX, full_s > SLEEP_S_MAX) {
-            (false, false) => return,
-            (true, false) => (
-                "not has_full_waits()",
-                format!("{needs}: set DYNAMODB_WAITS=full"),
-            ),
-            (false, true) => ("has_full_waits() and not movable_clock()", clock),
-            (true, true) => ("not movable_clock()", clock),
+    /// Skips a test that would wait too long, before it has done anything.
+    pub(in crate::pytest) fn skip_if_long(&mut self, steps: &[Step]) {
+        let waits = Waits::of(steps);
+        let use_clock = "make `wait` and `movable_clock` use a fake clock";
+        let (condition, advice) = match (waits.can_be_short(), waits.can_be_slept()) {
+            (true, true) => return,
+            (false, true) => ("not has_full_waits()", "set DYNAMODB_WAITS=full"),
+            (true, false) => ("has_full_waits() and not movable_clock()", use_clock),
+            (false, false) => ("not movable_clock()", use_clock),
         };
+        let reason = format!("needs {} to pass: {advice}", in_words(waits.full_s));
         self.line(&format!("if {condition}:"));
         self.line(&format!("    pytest.skip({})", quoted(&reason)));
     }
 
-    /// The wait for the lag that a case leaves out.
-    pub(super) fn wait_before(&mut self, step: &Step) {
+    /// Waits out the longest lag before a restore or an export, on a service whose latest restorable time cannot be polled.
+    pub(in crate::pytest) fn wait_before(&mut self, step: &Step) {
         if step.marks.timing.is_stuck && step.call().is_some() {
             self.line(&format!(
-                "margin({LAG_S})  # until the instant is restorable"
+                "margin({LAG_WAIT_S})  # until the instant is restorable"
             ));
         }
     }
 
-    pub(super) fn wait(&mut self, step: &Step, wait_s: &Quantity) {
+    pub(in crate::pytest) fn wait(&mut self, step: &Step, wait_s: &Quantity) {
         let full_s = step.length_s();
-        let length = match (wait_s, full_s.div_euclid(DAY_S), full_s % DAY_S) {
-            (Quantity::Binding(variable), ..) if variable != "lag" => self.names.text(variable),
-            (_, 0.0, seconds) => seconds.to_string(),
-            (_, days, 0.0) => format!("{days} * DAY"),
-            (_, days, seconds) => format!("{days} * DAY + {seconds}"),
+        let length = match wait_s {
+            Quantity::Binding(variable) if variable != "lag" => self.boto3().text(variable),
+            _ => in_days(full_s),
         };
+        // A margin is a wait that the test cuts short, unless the user asks for full waits.
         match step.marks.timing.short_s.filter(|it| *it < full_s) {
             _ if length == "0" => {}
             Some(0.0) => self.line(&format!("margin({length})")),
@@ -105,7 +122,7 @@ impl Writer<'_> {
         for table in &step.marks.timing.awaited {
             self.line(&format!(
                 "wait_until_restorable(ddb, {})",
-                self.names.text(table)
+                self.boto3().text(table)
             ));
         }
     }

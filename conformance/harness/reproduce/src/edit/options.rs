@@ -1,0 +1,215 @@
+//! Removes the optional parts of requests and checks.
+
+use lookback_protocol::wire::Operation::Query;
+use serde_json::{Value, json};
+
+use super::requests::request_pointers;
+use super::{Edit, both, edit, edit_step, expressions, remove, replace};
+use crate::json::{Json, child};
+use crate::sequence::Sequence;
+use crate::step::{self, Action, Lists, Step};
+
+/// The fields without which a response is as well specified as with them.
+const OPTIONS: [&str; 37] = [
+    "AttributesToGet",
+    "ClientRequestToken",
+    "ClientToken",
+    "ConditionExpression",
+    "ConditionalOperator",
+    "DeletionProtectionEnabled",
+    "ExportFormat",
+    "FilterExpression",
+    "FilterSpecification",
+    "GlobalSecondaryIndexOverride",
+    "IncrementalExportSpecification/ExportViewType",
+    "Limit",
+    "LocalSecondaryIndexOverride",
+    "OnDemandThroughput",
+    "PointInTimeRecoverySpecification/RecoveryPeriodInDays",
+    "ProjectionExpression",
+    "ReturnConsumedCapacity",
+    "ReturnItemCollectionMetrics",
+    "ReturnValues",
+    "ReturnValuesOnConditionCheckFailure",
+    "SSESpecification",
+    "ScanIndexForward",
+    "Select",
+    "StreamSpecification",
+    "TableClass",
+    "Tags",
+    "UpdateExpression",
+    "ExclusiveStartKey",
+    "ExportType",
+    "OnDemandThroughputOverride",
+    "S3BucketOwner",
+    "S3BucketSource/S3BucketOwner",
+    "S3SseAlgorithm",
+    "S3SseKmsKeyId",
+    "SSESpecificationOverride",
+    "TableCreationParameters/OnDemandThroughput",
+    "TableCreationParameters/SSESpecification",
+];
+/// The legacy fields that have an entry for each attribute.
+const LEGACY_MAPS: [&str; 4] = ["AttributeUpdates", "Expected", "QueryFilter", "ScanFilter"];
+/// A Query that can find at most so many items has only one page.
+const ONE_PAGE_WRITES_MAX: usize = 2;
+
+/// The requests of a scenario stay as they are, because its clause may be about any of their options.
+pub fn without_options(sequence: &Sequence) -> Vec<Edit> {
+    let mut edits = Vec::new();
+    for (position, step) in sequence.iter().enumerate() {
+        edits.extend(without_partial_items(position, step));
+        if sequence.is_scenario {
+            continue;
+        }
+        for pointer in option_pointers(step) {
+            edits.push(without_option(position, step, &pointer));
+        }
+        if step.marks.has_open_end {
+            edits.push(edit_step(position, |it| it.marks.has_open_end = false));
+        }
+        if step.marks.format.as_deref() == Some("DYNAMODB_JSON") {
+            edits.push(edit_step(position, |it| it.marks.format = None));
+        }
+        if step.input().has("InputCompressionType") {
+            edits.push(edit(remove_compression));
+        }
+        if step.input().has("BillingModeOverride") {
+            edits.push(edit_step(position, remove_billing_override));
+        }
+        if step.input().has("ExportTime") && expects_present_items(sequence) {
+            edits.push(remove(position, "/ExportTime"));
+        }
+        if let Some(query) = first_page(step)
+            && sequence.iter().flat_map(Step::entries).count() <= ONE_PAGE_WRITES_MAX
+        {
+            edits.push(replace(position, query));
+        }
+        if let Some(named) = with_names_for_arns(sequence, position, step) {
+            edits.push(replace(position, named));
+        }
+    }
+    edits
+}
+
+/// One edit for each entry of the lists `contain` and `lack`.
+fn without_partial_items(position: usize, step: &Step) -> Vec<Edit> {
+    let Lists { contain, lack, .. } = step.lists();
+    let mut edits = Vec::new();
+    for index in 0..contain.unwrap_or_default().len() {
+        edits.push(edit_lists(position, move |lists| {
+            remove_element(&mut lists.contain, index);
+        }));
+    }
+    for index in 0..lack.unwrap_or_default().len() {
+        edits.push(edit_lists(position, move |lists| {
+            remove_element(&mut lists.lack, index);
+        }));
+    }
+    edits
+}
+
+fn edit_lists(
+    position: usize,
+    change: impl Fn(&mut Lists<Vec<Value>>) + Send + Sync + 'static,
+) -> Edit {
+    edit_step(position, move |step| {
+        let mut lists = step.take_lists();
+        change(&mut lists);
+        step.set_lists(lists);
+    })
+}
+
+/// A list goes with its last element.
+fn remove_element<T>(list: &mut Option<Vec<T>>, index: usize) {
+    if let Some(elements) = list {
+        elements.remove(index);
+    }
+    list.take_if(|elements| elements.is_empty());
+}
+
+/// Where the input of a step has an option, or an entry of a legacy map.
+fn option_pointers(step: &Step) -> Vec<String> {
+    let input = step.input();
+    let mut pointers = Vec::new();
+    for request in request_pointers(step) {
+        let options = OPTIONS.iter().map(|option| format!("{request}/{option}"));
+        pointers.extend(options.filter(|pointer| input.has(pointer)));
+        for map in LEGACY_MAPS.map(|name| child(&request, name)) {
+            pointers.extend(input.fields(&map).map(|(name, _)| child(&map, name)));
+        }
+    }
+    pointers
+}
+
+fn without_option(position: usize, step: &Step, pointer: &str) -> Edit {
+    // A step may ask for the echo of an option, to learn whether the service offers it. That check goes with the option.
+    let mut descriptions = step.expected_body().fields("");
+    let asks_for_echo =
+        step.excuse().is_some() && descriptions.any(|(_, description)| description.has(pointer));
+    let clean_up = edit_step(position, move |step| {
+        expressions::prune_placeholders(step);
+        if asks_for_echo {
+            step.remove_checks();
+        }
+    });
+    both(remove(position, pointer), clean_up)
+}
+
+fn remove_compression(sequence: &mut Sequence) {
+    for step in &mut sequence.steps {
+        if let Action::Put(put) = &mut step.action {
+            put.compress = None;
+        }
+        step.unset("InputCompressionType");
+    }
+}
+
+fn remove_billing_override(step: &mut Step) {
+    step.unset("BillingModeOverride");
+    step.unset("ProvisionedThroughputOverride");
+}
+
+/// Whether the check lists the items of an instant after the last write, which an export of the present has too.
+fn expects_present_items(sequence: &Sequence) -> bool {
+    let mut since_instant = sequence.iter().skip_while(|step| !step.is_let());
+    sequence.check().lists().are.is_some() && !since_instant.any(|step| step.writes_items())
+}
+
+/// A single Query in place of a step that reads all pages of one.
+fn first_page(step: &Step) -> Option<Step> {
+    let reads_all_pages = step.calls(Query) && step.call().is_none();
+    if !reads_all_pages || step.input().has("Limit") {
+        return None;
+    }
+    let items = step.expectation()?.body.as_ref()?;
+    let query = step::call(Query, step.input().clone()).expecting(json!({ "Items": items }));
+    Some(query.at_time_of(step))
+}
+
+/// The step with the names of tables in place of the variables that hold their ARNs. `None` if it has no such variable.
+fn with_names_for_arns(sequence: &Sequence, position: usize, step: &Step) -> Option<Step> {
+    let mut named = step.clone();
+    for pointer in request_pointers(step) {
+        for (arn_field, name_field) in [
+            ("TableName", "TableName"),
+            ("SourceTableArn", "SourceTableName"),
+        ] {
+            let arn = step.input().at(&pointer).at(arn_field);
+            let Some(variable) = step::variables(arn).pop_first() else {
+                continue;
+            };
+            let binds_it = |other: &&Step| other.bound().any(|(name, _)| *name == variable);
+            if let Some(origin) = sequence.iter().take(position).rfind(binds_it)
+                && let Some(request) = named.input_mut(&pointer)
+            {
+                let table = origin
+                    .created_table()
+                    .or(origin.input().text("TableName"))?;
+                request.unset(arn_field);
+                request.set(name_field, table);
+            }
+        }
+    }
+    (named != *step).then_some(named)
+}

@@ -1,0 +1,97 @@
+//! Keeps only the steps that the check depends on, through tables and variables.
+//!
+//! It goes backwards from the check, with the set of the tables and variables that later steps need.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lookback_protocol::wire::Operation::{CreateBackup, CreateTable, ExportTableToPointInTime};
+
+use super::{Edit, edit};
+use crate::sequence::Sequence;
+use crate::step::{self, Access, Step};
+
+/// The names of tables and variables.
+type Names = BTreeSet<String>;
+
+pub fn sliced(_: &Sequence) -> Vec<Edit> {
+    vec![edit(slice)]
+}
+
+pub fn slice(sequence: &mut Sequence) {
+    let tables_by_arn = tables_by_arn(sequence);
+    let winners = BTreeSet::from_iter(sequence.iter().filter_map(|it| it.marks.winner.clone()));
+    let mut needed = used_names(sequence.check(), &tables_by_arn);
+    let mut removed = BTreeSet::new();
+    for (position, step) in sequence.setup().iter().enumerate().rev() {
+        let used = used_names(step, &tables_by_arn);
+        let changes_needed = match step.created_table() {
+            Some(table) => needed.contains(table),
+            None => is_visible_change(step, sequence.check()) && !used.is_disjoint(&needed),
+        };
+        let defines_needed = step.defined_variables().any(|name| needed.contains(name));
+        if changes_needed || defines_needed || is_premise(sequence, step) {
+            needed.extend(used);
+            continue;
+        }
+        // These stay without making anything else necessary. Other passes remove them.
+        let stays = step.is_wait()
+            || step.is_restart()
+            || step.awaits_work()
+            || step.defined_variables().any(|name| winners.contains(name))
+            || is_precondition(sequence, step);
+        if !stays {
+            removed.insert(position);
+        }
+    }
+    sequence.remove(&removed);
+}
+
+/// For each variable that holds the ARN of a table, the tables that this may be.
+fn tables_by_arn(sequence: &Sequence) -> BTreeMap<String, Names> {
+    let mut tables = BTreeMap::<String, Names>::new();
+    for step in &sequence.steps {
+        for (variable, pointer) in step.bound() {
+            if pointer.ends_with("TableArn") {
+                let of_variable = tables.entry(variable.clone()).or_default();
+                of_variable.extend(step::tables(step));
+            }
+        }
+    }
+    tables
+}
+
+/// The variables and the tables that a step uses, also by their ARNs.
+fn used_names(step: &Step, tables_by_arn: &BTreeMap<String, Names>) -> Names {
+    let mut names = step::tables(step);
+    for variable in step::variables(step) {
+        names.extend(tables_by_arn.get(&variable).into_iter().flatten().cloned());
+        names.insert(variable);
+    }
+    names
+}
+
+/// Whether the check could see an effect of the step on the tables that it names. Only a listing sees a backup or an export whose
+/// ARN nobody uses.
+fn is_visible_change(step: &Step, check: &Step) -> bool {
+    if step.calls_any(&[CreateBackup, ExportTableToPointInTime]) {
+        return check.access() == Some(Access::Listing);
+    }
+    !step.is_read() && !step.is_let()
+}
+
+/// Whether a step is one of the changes with which the author of a scenario brings its situation about.
+fn is_premise(sequence: &Sequence, step: &Step) -> bool {
+    sequence.is_scenario
+        && step.is_change()
+        && !step.writes_items()
+        && !step.wants_error()
+        && !step.calls(CreateTable)
+}
+
+/// Whether a step is a read that confirms the situation of a scenario.
+pub fn is_precondition(sequence: &Sequence, step: &Step) -> bool {
+    sequence.is_scenario
+        && step.is_read()
+        && !step.binds()
+        && (step.excuse().is_some() || step.polls())
+}

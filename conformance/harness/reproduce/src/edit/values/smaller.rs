@@ -1,0 +1,209 @@
+//! Makes smaller values that may keep what is special about one: its elements, its halves, or just its length.
+
+use base64::prelude::{BASE64_STANDARD, Engine as _};
+use lookback_cases::bind::Bindings;
+use lookback_cases::bind::text::{Piece, pieces};
+use serde_json::{Value, json};
+
+use super::{SHORT_BYTES, plainest};
+use crate::json::{child, only_field, repetition};
+
+/// A longer number has more digits than are significant (ITEM-007).
+const NUMBER_CHARS_MAX: usize = 40;
+/// The elements of a collection are simplified one by one once there are so few.
+const FEW_ELEMENTS: usize = 4;
+
+/// The candidates for an attribute value, the boldest first.
+pub fn values(value: &Value) -> Vec<Value> {
+    let Some((kind, content)) = only_field(value) else {
+        return Vec::new();
+    };
+    let elements = few_elements(content);
+    let mut candidates = Vec::from_iter(elements.iter().map(|(_, it)| typed(kind, it)));
+    for shorter in shorter_contents(kind, content) {
+        candidates.push(json!({ kind: shorter }));
+    }
+    for (pointer, element) in elements {
+        for simpler in simpler_elements(kind, element) {
+            let mut changed = content.clone();
+            if let Some(place) = changed.pointer_mut(&pointer) {
+                *place = simpler;
+            }
+            candidates.push(json!({ kind: changed }));
+        }
+    }
+    candidates
+}
+
+/// The elements of a list, a set or a map, each with its pointer. Nothing if there are many.
+fn few_elements(content: &Value) -> Vec<(String, &Value)> {
+    match content {
+        Value::Array(list) if list.len() <= FEW_ELEMENTS => {
+            let elements = list.iter().enumerate();
+            elements
+                .map(|(index, it)| (format!("/{index}"), it))
+                .collect()
+        }
+        Value::Object(fields) if fields.len() <= FEW_ELEMENTS => fields
+            .iter()
+            .map(|(name, it)| (child("", name), it))
+            .collect(),
+        _ => Vec::new(),
+    }
+}
+
+/// An element of a collection as an attribute value. The bare element of a set, such as `NS`, gets the type `N`.
+fn typed(collection_kind: &str, element: &Value) -> Value {
+    if element.is_object() {
+        return element.clone();
+    }
+    let kind = collection_kind.get(..1).unwrap_or_default();
+    json!({ kind: element })
+}
+
+/// What may stand in the place of an element, in the form that its collection needs.
+fn simpler_elements(collection_kind: &str, element: &Value) -> Vec<Value> {
+    let value = typed(collection_kind, element);
+    let plain = plainest(&value);
+    if plain.contains(&value) {
+        return Vec::new();
+    }
+    let candidates = plain.into_iter().take(1).chain(values(&value));
+    let in_form = candidates.map(|candidate| match only_field(&candidate) {
+        Some(_) if element.is_object() => candidate,
+        Some((_, bare)) => bare.clone(),
+        None => element.clone(),
+    });
+    in_form.collect()
+}
+
+/// Shorter contents for a value of the same type.
+fn shorter_contents(kind: &str, content: &Value) -> Vec<Value> {
+    let texts = match (kind, content) {
+        (_, Value::Array(list)) => return sublists(list).into_iter().map(Value::from).collect(),
+        (_, Value::Object(fields)) => {
+            let fields = Vec::from_iter(fields.clone());
+            return sublists(&fields)
+                .into_iter()
+                .map(Value::from_iter)
+                .collect();
+        }
+        ("S", Value::String(text)) => shorter_texts(text, "x"),
+        ("B", Value::String(base64)) => shorter_binaries(base64),
+        ("N", Value::String(text)) if text.len() > NUMBER_CHARS_MAX => shorter_numbers(text),
+        _ => Vec::new(),
+    };
+    texts.into_iter().map(Value::from).collect()
+}
+
+/// The list without each half, and then without each quarter, from its end on.
+fn sublists<T: Clone>(list: &[T]) -> Vec<Vec<T>> {
+    if list.len() <= 1 {
+        return Vec::new();
+    }
+    let mut sizes = vec![list.len().div_ceil(2), list.len().div_ceil(4)];
+    sizes.dedup();
+    let mut sublists = Vec::new();
+    for size in sizes {
+        for start in (0..list.len()).step_by(size).rev() {
+            let mut rest = list.to_vec();
+            rest.drain(start..list.len().min(start + size));
+            sublists.push(rest);
+        }
+    }
+    sublists
+}
+
+fn substrings(text: &str) -> Vec<String> {
+    let letters = Vec::from_iter(text.chars());
+    sublists(&letters)
+        .into_iter()
+        .map(String::from_iter)
+        .collect()
+}
+
+fn shorter_binaries(base64: &str) -> Vec<String> {
+    let mut candidates = shorter_texts(base64, "AAAA");
+    // Any other cut of the text would not be valid base64.
+    candidates.retain(|text| text.starts_with("${"));
+    let bytes = BASE64_STANDARD.decode(base64).unwrap_or_default();
+    candidates.extend(sublists(&bytes).iter().map(|it| BASE64_STANDARD.encode(it)));
+    candidates
+}
+
+/// The size or the sign of a long number may matter, but hardly both, and not all of its zeros.
+fn shorter_numbers(text: &str) -> Vec<String> {
+    let digits = text.trim_start_matches('-');
+    let mut candidates = vec![format!("1{}", "0".repeat(NUMBER_CHARS_MAX - 1))];
+    for length in [NUMBER_CHARS_MAX, digits.len() / 2, digits.len()] {
+        candidates.extend(digits.get(..length).map(str::to_owned));
+    }
+    candidates.retain(|candidate| candidate != text);
+    candidates
+}
+
+/// The template of a case for `unit`, so many times over.
+fn repeated(unit: &str, count: usize) -> String {
+    format!("${{repeat:{unit}:{count}}}")
+}
+
+/// `filler` is repeated in place of a long text, of which only the length may matter.
+fn shorter_texts(text: &str, filler: &str) -> Vec<String> {
+    let length = Bindings::new().string(text).map_or(0, |it| it.len());
+    let is_long = length > SHORT_BYTES;
+    let mut candidates = Vec::new();
+    if is_long {
+        candidates.push(repeated(filler, length / filler.len()));
+    }
+    if text.contains("${") {
+        candidates.extend(shorter_templates(text, filler));
+        return candidates;
+    }
+    if is_long && let Some(letter) = text.chars().find(|it| !it.is_ascii()) {
+        candidates.push(repeated(&letter.to_string(), length / letter.len_utf8()));
+    }
+    candidates.extend(substrings(text));
+    candidates
+}
+
+/// Drops the literal text at either end of a template, or shortens a repetition in it.
+fn shorter_templates(template: &str, filler: &str) -> Vec<String> {
+    let mut candidates = Vec::new();
+    for piece in pieces(template) {
+        match piece {
+            Piece::Text(text) => {
+                let rest = template.strip_prefix(text).or(template.strip_suffix(text));
+                candidates.extend(rest.map(str::to_owned));
+            }
+            Piece::Name(name) => {
+                let Some((unit, count @ 2..)) = repetition(name) else {
+                    continue;
+                };
+                for shorter in shorter_repetitions(unit, count, filler) {
+                    candidates.push(template.replacen(&repeated(unit, count), &shorter, 1));
+                }
+            }
+        }
+    }
+    candidates
+}
+
+/// The unit alone, fewer repetitions of it, or as many bytes made of a part of it.
+fn shorter_repetitions(unit: &str, count: usize, filler: &str) -> Vec<String> {
+    let mut candidates = vec![unit.to_owned()];
+    for fewer in [count / 2, count * 3 / 4, count * 9 / 10] {
+        candidates.push(repeated(unit, rounded_down(fewer)));
+    }
+    if unit != filler {
+        for part in substrings(unit) {
+            candidates.push(repeated(&part, count * unit.len() / part.len()));
+        }
+    }
+    candidates
+}
+
+/// Keeps two significant digits, so that the count does not pretend to be the exact limit.
+fn rounded_down(count: usize) -> usize {
+    let precision = 10_usize.pow(count.max(10).ilog10() - 1);
+    count - count % precision
+}

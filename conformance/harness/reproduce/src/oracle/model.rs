@@ -1,0 +1,125 @@
+//! Runs a program on a fresh reference model.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use lookback_cases::case::Expectation;
+use lookback_cases::program::{Action, Program};
+use lookback_cases::run::{CaseResult, Options, judge_program};
+use lookback_cases::target::model::Model;
+use lookback_cases::target::{Identities, RawAnswer, Request, Target, reference};
+use lookback_client::wrapper::{Pending, Wrapper};
+use lookback_protocol::wire::Operation::{DescribeImport, TransactWriteItems};
+use lookback_reference::{Choices, Settings};
+use serde_json::Value;
+
+use super::Broken;
+use crate::edit;
+use crate::json::Json;
+use crate::step::{Access, IMPORT_STATUS};
+
+/// By how much the clock of each era starts later than that of the one before.
+const ERA_S: u64 = 1_000_003;
+
+/// All runs of a process have the same prefix, so that the model's messages can be compared.
+static PREFIX: OnceLock<String> = OnceLock::new();
+
+pub struct Run {
+    pub result: CaseResult,
+    /// Whether an import has ended as FAILED.
+    pub has_failed_job: bool,
+}
+
+/// The model, which also takes generated statements, and notes whether an import has failed.
+struct Listener {
+    model: Arc<dyn Target>,
+    has_failed_job: AtomicBool,
+}
+
+/// `None` for a body that is no JSON, which a case may send.
+fn parsed(body: &[u8]) -> Option<Value> {
+    serde_json::from_slice(body).ok()
+}
+
+/// The model has no PartiQL, but generated statements have an equivalent transaction.
+fn as_transaction(request: &Request) -> Option<Request> {
+    if Access::of(&request.operation) != Access::Statement {
+        return None;
+    }
+    let input = edit::as_transaction(&parsed(&request.body)?)?;
+    Some(Request::of(TransactWriteItems.name(), &input))
+}
+
+impl Wrapper for Listener {
+    fn inner(&self) -> &dyn Target {
+        &*self.model
+    }
+
+    fn call<'a>(&'a self, request: &'a Request) -> Pending<'a, RawAnswer> {
+        Box::pin(async move {
+            let transaction = as_transaction(request);
+            let answer = self
+                .model
+                .call(transaction.as_ref().unwrap_or(request))
+                .await?;
+            if request.operation == DescribeImport.name()
+                && parsed(&answer.body).is_some_and(|body| body.is(IMPORT_STATUS, "FAILED"))
+            {
+                self.has_failed_job.store(true, Ordering::Relaxed);
+            }
+            Ok(answer)
+        })
+    }
+}
+
+lookback_client::target_from_wrapper!(Listener);
+
+/// Each `era` has its own names and times, which shows an expectation that depends on them.
+pub async fn run(program: Program, choices: Choices, era: u64) -> Result<Run, Broken> {
+    // The model never yields, so in the caller's task it would hold up signals and the progress display.
+    let task = tokio::spawn(run_in_this_task(program, choices, era));
+    task.await.map_err(Broken::by)?
+}
+
+async fn run_in_this_task(program: Program, choices: Choices, era: u64) -> Result<Run, Broken> {
+    let settings = Settings {
+        choices,
+        ..Settings::default()
+    };
+    let (model, server): (Arc<dyn Target>, _) = if program.steps.iter().any(needs_http) {
+        let started = reference::start(settings, Identities::default())
+            .await
+            .map_err(Broken::by)?;
+        (Arc::new(started.endpoint), Some(started.running))
+    } else {
+        (Arc::new(Model::new(settings)), None)
+    };
+    model
+        .wait(Duration::from_secs(era * ERA_S))
+        .await
+        .map_err(Broken::by)?;
+    let listener = Listener {
+        model,
+        has_failed_job: AtomicBool::new(false),
+    };
+    let options = Options {
+        prefix: PREFIX.get_or_init(|| Options::new().prefix).clone(),
+        keeps_variables: true,
+        ..Options::new()
+    };
+    let result = Box::pin(judge_program(&listener, &program, era as usize, &options)).await;
+    if let Some(server) = server {
+        server.shutdown().await;
+    }
+    Ok(Run {
+        result: result.map_err(Broken::by)?,
+        has_failed_job: listener.has_failed_job.load(Ordering::Relaxed),
+    })
+}
+
+/// Whether a step sends or checks something that only the model behind a server has.
+fn needs_http(step: &Action) -> bool {
+    let is_raw = step.call().is_some_and(|call| call.raw.is_some());
+    is_raw || step.expectation().is_some_and(Expectation::looks_at_http)
+}

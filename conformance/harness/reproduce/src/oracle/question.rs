@@ -1,0 +1,130 @@
+//! Asks the model what a sequence returns: a *question* is the sequence with variables in place of its checks.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lookback_cases::program::build;
+use lookback_protocol::wire::Operation::GetItem;
+use serde_json::{Value, json};
+
+use super::expected::{self, FROM_MODEL};
+use super::{Broken, Completed, Rejections};
+use crate::json::{Json, Strings, template};
+use crate::sequence::Sequence;
+use crate::step::{self, Step};
+use crate::tidy;
+
+/// The variable in which a question leaves what its check has found.
+const FOUND: &str = "the result";
+/// The variable in which a question leaves the values of its templates.
+const TEMPLATES: &str = "the templates";
+
+/// The variable in which a question leaves the error of the write at a position, or null.
+fn error_of(position: usize) -> String {
+    format!("error {position}")
+}
+
+/// The strings with variables whose values may come back. The new expectation has to name them by their templates again.
+pub fn templates(sequence: &Sequence) -> Vec<String> {
+    let mut templates = BTreeSet::new();
+    // Any variable may come back in a description, but only a stored value in an item.
+    let checks_field = sequence.mentions(FROM_MODEL);
+    for step in sequence.setup() {
+        if checks_field || step.calls(GetItem) {
+            templates.extend(step.defined_variables().map(|name| template(name)));
+        }
+    }
+    for sent in sequence.iter().flat_map(Step::sent) {
+        sent.each_string(&mut |text| {
+            if text.contains("${") {
+                templates.insert(text.to_owned());
+            }
+        });
+    }
+    // Lines of text hide their values, but the check has listed them.
+    sequence.check().each_string(&mut |text| {
+        if text.contains("${") && step::variables(&Value::from(text)).is_empty() {
+            templates.insert(text.to_owned());
+        }
+    });
+    templates.into_iter().collect()
+}
+
+/// A sequence that keeps in variables, and does not check, the outcomes of its writes, the values of `templates` and what its
+/// check finds.
+pub fn question(sequence: &Sequence, templates: &[String]) -> Sequence {
+    let mut steps = sequence.setup().to_vec();
+    for (position, step) in steps.iter_mut().enumerate() {
+        let asks_for_outcome = step.writes_items() && !step.binds() && !has_open_outcome(step);
+        step.leave_group();
+        if asks_for_outcome {
+            step.remove_checks();
+            // A fault changes no outcome, and fits only a call that has to succeed.
+            step.remove_fault();
+            step.change_call(|call| {
+                call.observe = true;
+                call.bind.insert(error_of(position), "/__type".into());
+            });
+        }
+    }
+    steps.push(expected::read_of(sequence.check(), FOUND));
+    steps.push(build::define(TEMPLATES, json!(templates)).into());
+    sequence.with_steps(steps)
+}
+
+/// Whether a correct service may give a write another outcome than the model does.
+fn has_open_outcome(write: &Step) -> bool {
+    let may_lose_race = write.group().is_some() && !write.wants_only_success();
+    may_lose_race || (write.has_alternatives() && !write.polls())
+}
+
+/// Makes a sequence expect what the `variables` of its question hold on the model. `None` if its check has nothing left to look at.
+pub fn answered(
+    mut sequence: Sequence,
+    templates: &[String],
+    variables: &BTreeMap<String, Value>,
+    has_failed_job: bool,
+) -> Result<Option<Completed>, Broken> {
+    let tables = sequence.tables();
+    let invalid_writes = expect_outcomes(&mut sequence, variables);
+    let values = variables.get(TEMPLATES).and_then(Value::as_array);
+    let Some((values, check)) = values.zip(sequence.steps.last_mut()) else {
+        return Err(Broken(format!("the model has not computed {TEMPLATES}")));
+    };
+    let found = variables.get(FOUND).unwrap_or(&Value::Null);
+    if !expected::update(check, found, &Vec::from_iter(values.iter().zip(templates)))? {
+        return Ok(None);
+    }
+    let message = found.text("message").or(found.text("Message"));
+    let rejections = Rejections {
+        message_of_check: message.map(str::to_owned),
+        has_failed_job,
+    };
+    let Some(valid) = sequence.without(&invalid_writes) else {
+        return Ok(None);
+    };
+    Ok(Some(Completed {
+        sequence: tidy::tidied(valid, &tables),
+        rejections,
+    }))
+}
+
+/// Makes each write expect its outcome on the model. Returns the positions of those that an edit has made invalid.
+fn expect_outcomes(
+    sequence: &mut Sequence,
+    variables: &BTreeMap<String, Value>,
+) -> BTreeSet<usize> {
+    let mut invalid = BTreeSet::new();
+    for (position, write) in sequence.iter_mut().enumerate() {
+        let Some(error) = variables.get(&error_of(position)) else {
+            continue;
+        };
+        if !error.is_string() {
+            write.expect_success();
+        } else if write.wants_error() || write.observes() {
+            write.expect_only(build::status(400));
+        } else {
+            invalid.insert(position);
+        }
+    }
+    invalid
+}

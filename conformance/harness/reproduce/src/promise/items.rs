@@ -1,0 +1,209 @@
+//! The clauses about wrong items: those of each recovery path, and those of the live table.
+
+use lookback_cases::bind::Bindings;
+use lookback_cases::finding::{Mismatch, RecoveryPath, Tier};
+use lookback_protocol::number::Number;
+use lookback_protocol::wire::Operation::{
+    DescribeExport, DescribeImport, ExportTableToPointInTime,
+};
+use serde_json::Value;
+
+use super::clauses::FEATURES;
+use crate::edit::sent_items;
+use crate::json::{Json, any_string, children};
+use crate::reproduction::Reproduction;
+use crate::source;
+use crate::step::{self, Step};
+
+/// A double holds this many digits.
+const SHORT_DIGITS: usize = 15;
+/// Three quarters of the largest item.
+const LARGE_ITEM_BYTES: usize = 300 << 10;
+
+fn is_long_number(text: &str) -> bool {
+    let significant = text.trim_matches(['-', '0', '.']);
+    significant.chars().filter(char::is_ascii_digit).count() > SHORT_DIGITS
+}
+
+fn has_long_number(value: &Value) -> bool {
+    any_string(value.at("N"), is_long_number)
+        || any_string(value.at("NS"), is_long_number)
+        || children(value).any(has_long_number)
+}
+
+impl Reproduction {
+    /// Whether the wrong part of the response is the item that `ReturnValues` asks for.
+    pub(super) fn has_wrong_returned_attributes(&self) -> bool {
+        let pointer = self.finding().pointer().unwrap_or_default();
+        pointer.starts_with("/Attributes")
+    }
+
+    /// Whether a live table has returned wrong items.
+    pub(crate) fn has_wrong_live_items(&self) -> bool {
+        let finding = self.finding();
+        (finding.tier() == Some(Tier::Data) || self.has_wrong_returned_attributes())
+            && finding.recovery_path().is_none()
+            && !finding.got.is_error()
+            && !self.check().is_export()
+    }
+
+    /// Whether a live table gets an item wrong only if that has a long number.
+    pub(crate) fn loses_digits(&self) -> bool {
+        self.is_minimal && self.has_wrong_live_items() && has_long_number(&self.check().file())
+    }
+
+    /// The compression of its import, if the failure needs one. The files of an export are compressed in any case.
+    pub(crate) fn compression(&self) -> Option<&'static str> {
+        if self.sequence.calls(ExportTableToPointInTime) {
+            return None;
+        }
+        ["GZIP", "ZSTD"].into_iter().find(|name| self.needs(name))
+    }
+
+    /// The path that has failed to deliver its items.
+    pub(super) fn path_of_items(&self) -> Option<RecoveryPath> {
+        let finding = self.finding();
+        let is_about_items = self.failure.mismatch().is_some()
+            || self.failure.job_failure().is_some()
+            || (finding.tier() == Some(Tier::Data) && self.check().reads_items());
+        if !is_about_items {
+            return None;
+        }
+        if let Some(path) = finding.recovery_path() {
+            return Some(path);
+        }
+        match self.known_operation()? {
+            DescribeExport if self.sequence.mentions("INCREMENTAL_EXPORT") => {
+                Some(RecoveryPath::Incremental)
+            }
+            DescribeExport => Some(RecoveryPath::Export),
+            DescribeImport => Some(RecoveryPath::Import),
+            _ => None,
+        }
+    }
+
+    pub(super) fn clause_of_path(&self, path: RecoveryPath) -> &'static str {
+        let sequence = &self.sequence;
+        let check = self.check();
+        if path == RecoveryPath::Import && check.index().is_some() {
+            return "IMPORT-051";
+        }
+        if check.reads_index() {
+            return "CONSISTENCY-008";
+        }
+        match path {
+            RecoveryPath::PointInTime if sequence.mentions("UseLatestRestorableTime") => {
+                "PITR-RESTORE-008"
+            }
+            RecoveryPath::Export if sequence.has_filter() => "EXPORT-FULL-023",
+            RecoveryPath::Export if sequence.mentions("ExportTime") => "EXPORT-FULL-009",
+            RecoveryPath::Incremental => self.clause_of_records(),
+            RecoveryPath::Import => self.clause_of_import(),
+            _ => path.guarantee_clause(),
+        }
+    }
+
+    /// The clause about the compression or the format of the last import.
+    fn clause_of_import(&self) -> &'static str {
+        if self.compression().is_some() {
+            return "IMPORT-027";
+        }
+        let mut last_first = self.sequence.iter().rev();
+        match last_first.find_map(|step| step.input().text("InputFormat")) {
+            Some("CSV") if self.uploads_quotes() => "IMPORT-053",
+            Some("CSV") if self.sequence.mentions("Delimiter") => "IMPORT-034",
+            Some("CSV") if self.failure.job_failure().is_some() => "IMPORT-032",
+            Some("CSV") => "IMPORT-033",
+            Some("ION") => "IMPORT-031",
+            _ => "IMPORT-030",
+        }
+    }
+
+    fn uploads_quotes(&self) -> bool {
+        let mut uploads = self.sequence.iter().filter(|step| step.is_put());
+        uploads.any(|put| any_string(&source::encoded(put), |text| text.contains('"')))
+    }
+
+    /// The clause about the kind of record that an incremental export has wrong.
+    fn clause_of_records(&self) -> &'static str {
+        if self.sequence.has_filter() {
+            return "EXPORT-INCR-027";
+        }
+        let mut records = self.check().lists().changes.unwrap_or_default().iter();
+        let expected = records.find(|record| self.failure.key() == Some(record.at("keys")));
+        match (self.failure.mismatch(), expected) {
+            // The record of a deletion, of an update, or of an insertion is missing.
+            (Some(Mismatch::Missing), Some(record)) if !record.has("new") => "EXPORT-INCR-014",
+            (Some(Mismatch::Missing), Some(record)) if record.has("old") => "EXPORT-INCR-013",
+            (Some(Mismatch::Missing), Some(_)) if !self.sequence.mentions("NEW_IMAGE") => {
+                "EXPORT-INCR-012"
+            }
+            (Some(Mismatch::Changed | Mismatch::Repeated), _) => {
+                RecoveryPath::Incremental.guarantee_clause()
+            }
+            _ => "CONSISTENCY-007",
+        }
+    }
+
+    pub(super) fn clause_of_live_items(&self) -> &'static str {
+        if self.needs_respelled_key() {
+            return "ITEM-023";
+        }
+        if self.loses_digits() {
+            return "ITEM-007";
+        }
+        self.clause_of_feature().unwrap_or("ITEM-024")
+    }
+
+    /// Whether it needs a key whose number is not written in its normal form, such as `1e2`.
+    fn needs_respelled_key(&self) -> bool {
+        let names = Vec::from_iter(self.sequence.definitions().flat_map(step::key_names));
+        let is_respelled = |text: &str| Number::parse(text).is_ok_and(|it| it.to_string() != text);
+        let has_such_key = |item: &Value| {
+            let mut numbers = names.iter().filter_map(|name| item.get(name)?.text("N"));
+            numbers.any(is_respelled)
+        };
+        self.is_minimal
+            && self
+                .sequence
+                .iter()
+                .filter_map(Step::item)
+                .any(has_such_key)
+    }
+
+    /// Whether its last call gives a key attribute a value of another type than the declared one.
+    pub(super) fn has_mistyped_key(&self) -> bool {
+        let mut attributes = sent_items(self.check()).into_iter().flatten();
+        attributes.any(|(name, value)| match self.sequence.key_type(&name) {
+            Some(declared_type) => !value.has(declared_type),
+            None => false,
+        })
+    }
+
+    /// The clause of the limit that its items have to come near.
+    pub(super) fn clause_of_limit(&self) -> Option<&'static str> {
+        if !self.is_minimal {
+            return None;
+        }
+        for item in self.sequence.iter().filter_map(Step::item) {
+            let Ok(expanded) = Bindings::new().value(item) else {
+                continue;
+            };
+            if expanded.to_string().len() >= LARGE_ITEM_BYTES {
+                return Some("ITEM-006");
+            }
+            if has_long_number(item) {
+                return Some("ITEM-007");
+            }
+        }
+        None
+    }
+
+    /// The clause of the most specific option or operation that the failure needs.
+    pub(super) fn clause_of_feature(&self) -> Option<&'static str> {
+        if let Some((_, clause)) = FEATURES.into_iter().find(|(word, _)| self.needs(word)) {
+            return Some(clause);
+        }
+        (self.is_minimal && self.check().index().is_some()).then_some("ITEM-021")
+    }
+}

@@ -1,0 +1,94 @@
+//! The Python expressions for a part of a response, which may be absent.
+
+use crate::step::Step;
+
+/// What a condition does if a field on the way to its subject is absent.
+#[derive(Clone, Copy, PartialEq)]
+pub enum Absence {
+    /// It may raise an exception, which fails the test as the assertion would.
+    Raises,
+    /// It is just false, because the test goes on in that case.
+    IsFalse,
+}
+
+impl Absence {
+    /// A step with an excuse skips the test if its conditions are false.
+    pub fn in_step(step: &Step) -> Self {
+        match step.excuse() {
+            Some(_) => Self::IsFalse,
+            None => Self::Raises,
+        }
+    }
+}
+
+/// A part of a response.
+#[derive(Clone)]
+pub struct Subject {
+    /// The expression for it, such as `response.get("Table")`. That gives `None` if the part is absent.
+    pub value: String,
+    /// The expression from which its own parts are read, such as `response["Table"]`.
+    pub container: String,
+    /// If it is a field, the condition that it is there.
+    pub presence: Option<String>,
+    pub absence: Absence,
+    /// How many lists it is in. The comprehension over each needs a variable of its own.
+    pub depth: usize,
+}
+
+impl Subject {
+    pub fn named(name: &str, absence: Absence) -> Self {
+        Self {
+            value: name.to_owned(),
+            container: name.to_owned(),
+            presence: None,
+            absence,
+            depth: 0,
+        }
+    }
+
+    /// The same part for a condition that must not raise an exception.
+    pub fn lenient(&self) -> Self {
+        Self {
+            container: self.or("{}"),
+            absence: Absence::IsFalse,
+            ..self.clone()
+        }
+    }
+
+    /// The value, with a default if it is a field that may be absent.
+    pub fn or(&self, default: &str) -> String {
+        if self.presence.is_some()
+            && let Some(open_call) = self.value.strip_suffix(')')
+        {
+            return format!("{open_call}, {default})");
+        }
+        self.value.clone()
+    }
+
+    /// `name` is the Python expression for the name of the field.
+    pub fn field(&self, name: &str) -> Self {
+        let container = &self.container;
+        let field = Self {
+            value: format!("{container}.get({name})"),
+            container: format!("{container}[{name}]"),
+            presence: Some(format!("{name} in {container}")),
+            ..self.clone()
+        };
+        match self.absence {
+            Absence::Raises => field,
+            Absence::IsFalse => field.lenient(),
+        }
+    }
+
+    /// An element of this list, for which `expression` stands.
+    pub fn element(&self, expression: &str) -> Self {
+        Self {
+            depth: self.depth + 1,
+            ..Self::named(expression, self.absence)
+        }
+    }
+
+    pub fn element_at(&self, index: usize) -> Self {
+        self.element(&format!("{}[{index}]", self.container))
+    }
+}

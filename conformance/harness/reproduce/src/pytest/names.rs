@@ -1,0 +1,52 @@
+//! The Python names that a test gives to the tables and variables of its case.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::values::{Encoding, Python};
+use super::{helpers, snake_case};
+
+/// Python's own words, and those that the body of a test uses.
+const RESERVED: &str = "abs all and any as assert async attempt await bool break class continue def del dict elif else except expected export \
+    finally float for found from global i if import in int is isinstance it l lambda len list nonlocal not o or pass raise range reply \
+    response return run sorted str time_s try while with yield";
+
+#[derive(Default)]
+pub struct Names {
+    /// By the name of a variable, or the template of a table's name.
+    by_key: BTreeMap<String, String>,
+    /// The variables that may be null.
+    pub optional: BTreeSet<String>,
+}
+
+impl Names {
+    /// The name for a variable or a table. If it has none yet, that is made from `wish`.
+    pub fn define(&mut self, key: &str, wish: &str) -> String {
+        let mut name = snake_case(wish);
+        if !name.starts_with(|it: char| it.is_ascii_alphabetic()) {
+            name.insert_str(0, "value_");
+        }
+        while self.is_taken(&name) {
+            name.push('_');
+        }
+        self.by_key.entry(key.to_owned()).or_insert(name).clone()
+    }
+
+    fn is_taken(&self, name: &str) -> bool {
+        RESERVED.split(' ').any(|word| word == name)
+            || helpers::is_defined(name)
+            || self.by_key.values().any(|other| other == name)
+    }
+
+    pub fn get(&self, key: &str) -> Option<&str> {
+        self.by_key.get(key).map(String::as_str)
+    }
+
+    /// Writes values with these names.
+    pub fn python(&self, encoding: Encoding) -> Python<'_> {
+        Python {
+            names: self,
+            encoding,
+            now: "now()",
+        }
+    }
+}

@@ -1,0 +1,78 @@
+//! Builds the Python expression for a string from literal text and computed parts.
+
+use crate::pytest::layout::escaped;
+
+/// A longer string is written in parts.
+pub const PART_CHARS_MAX: usize = 72;
+/// Python's parser runs out of stack in a much longer sum.
+const TERMS_MAX: usize = 50;
+
+/// A sum of strings under construction.
+#[derive(Default)]
+pub struct StringSum {
+    terms: Vec<String>,
+    current: Literal,
+}
+
+/// The inside of a string literal, in both forms that it may turn out to need.
+#[derive(Default)]
+struct Literal {
+    plain: String,
+    /// For an f-string, in which braces are doubled.
+    formatted: String,
+    has_field: bool,
+}
+
+impl StringSum {
+    pub fn push_text(&mut self, text: &str) {
+        for letter in text.chars() {
+            if self.current.formatted.len() >= PART_CHARS_MAX {
+                self.end_literal();
+            }
+            let spelled = escaped(&letter.to_string());
+            self.current.plain += &spelled;
+            self.current.formatted += &spelled;
+            if letter == '{' || letter == '}' {
+                self.current.formatted.push(letter);
+            }
+        }
+    }
+
+    /// Adds an expression that is simple enough to stand in an f-string.
+    pub fn push_field(&mut self, expression: &str) {
+        self.current.formatted += &format!("{{{expression}}}");
+        self.current.has_field = true;
+    }
+
+    /// Adds any expression whose value is a string.
+    pub fn push_term(&mut self, term: String) {
+        self.end_literal();
+        self.terms.push(term);
+    }
+
+    fn end_literal(&mut self) {
+        let literal = std::mem::take(&mut self.current);
+        if literal.has_field {
+            self.terms.push(format!("f\"{}\"", literal.formatted));
+        } else if !literal.plain.is_empty() {
+            self.terms.push(format!("\"{}\"", literal.plain));
+        }
+    }
+
+    pub fn finish(mut self) -> String {
+        self.end_literal();
+        let mut terms = self.terms;
+        while terms.len() > TERMS_MAX {
+            terms = terms.chunks(TERMS_MAX).map(sum).collect();
+        }
+        sum(&terms)
+    }
+}
+
+fn sum(terms: &[String]) -> String {
+    match terms {
+        [] => "\"\"".to_owned(),
+        [only] => only.clone(),
+        _ => format!("({})", terms.join(" + ")),
+    }
+}

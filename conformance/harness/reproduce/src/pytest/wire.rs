@@ -1,0 +1,135 @@
+//! The requests that boto3 cannot send, or whose responses it would not show faithfully. They go through the helper `send`.
+
+use lookback_cases::case::{Expectation, Quantity};
+use lookback_cases::finding::{Got, Wanted};
+use lookback_protocol::wire::Operation::ImportTable;
+use serde_json::{Value, json};
+
+use super::conditions::{self, Absence};
+use super::shapes;
+use super::values::{joined, quoted};
+use super::writer::Writer;
+use crate::json::{Json, any_string, operator};
+use crate::step::Step;
+
+/// Whether a step demands something of its response that boto3 does not pass on.
+fn looks_at_wire(step: &Step) -> bool {
+    let Some(expectation) = step.expectation() else {
+        return false;
+    };
+    let is_unusual = |status: &Quantity| !matches!(status.number(), Some(200.0 | 400.0));
+    let looks_at_fields =
+        expectation.body.is_some() || !expectation.absent.is_empty() || step.binds();
+    // boto3 adds fields of its own to a response.
+    let lists_all_fields = matches!(
+        operator(step.expected_body()),
+        Some(("$exactly" | "$members", _))
+    );
+    step.has_alternatives()
+        || expectation.looks_at_http()
+        || expectation.empty.is_some()
+        || expectation.status.as_ref().is_some_and(is_unusual)
+        || (expectation.wants_error() && looks_at_fields)
+        || lists_all_fields
+        || step.expects("SerializationException")
+}
+
+/// Whether boto3 would reject a request, or send another one.
+fn is_beyond_boto3(step: &Step) -> bool {
+    // boto3 makes up a missing token.
+    let is_about_missing_token =
+        step.calls(ImportTable) && !step.input().has("ClientToken") && step.wants_error();
+    step.raw().is_some()
+        || !step.input().is_object()
+        || !shapes::is_known(step)
+        || is_about_missing_token
+}
+
+fn is_time_parameter(name: &str) -> bool {
+    (name.ends_with("Time") && !name.starts_with("Use")) || name.starts_with("TimeRange")
+}
+
+impl Writer<'_> {
+    pub(super) fn needs_wire(&self, step: &Step) -> bool {
+        // boto3 may cut the fraction off a time.
+        let needs_exact_time = self.reads_times && any_string(step.input(), is_time_parameter);
+        // The test goes on with the response, whether or not that is an error.
+        let takes_any_response =
+            (step.observes() && step.binds()) || (step.excuse().is_some() && step.wants_error());
+        is_beyond_boto3(step)
+            || looks_at_wire(step)
+            || needs_exact_time
+            || takes_any_response
+            || self.has_hidden_failure(step)
+    }
+
+    /// boto3 hides unknown fields, nulls, wrong types and the HTTP status of an error.
+    fn has_hidden_failure(&self, step: &Step) -> bool {
+        let Some(finding) = self.finding_of(step) else {
+            return false;
+        };
+        match (&finding.wanted, &finding.got) {
+            (Wanted::NoSuchMember, _) => true,
+            (Wanted::Operator(name, _), Got::Value(_)) if name == "$type" => true,
+            (_, Got::Value(got)) => got.json == "null",
+            (_, got) => step.wants_error() && got.reply().is_some_and(|it| it.status > 400),
+        }
+    }
+
+    /// Sends a request once, checks the reply, and binds the step's variables.
+    pub(super) fn call_on_wire(&mut self, step: &Step, expectation: &Expectation) {
+        self.send(step);
+        if !step.observes() {
+            let conditions = self.wire().of_reply(expectation, Absence::in_step(step));
+            self.require(step, &conditions);
+        }
+        self.bind(step, "reply.body");
+    }
+
+    /// A poll that also checks the responses before its last one: they have to be as `always` says.
+    pub(super) fn watch(
+        &mut self,
+        step: &Step,
+        always: &Expectation,
+        until: &Expectation,
+        limit: &str,
+    ) {
+        self.line(&format!("for _ in polls({limit}):"));
+        self.indented(1, |writer| {
+            writer.send(step);
+            let has_ended = writer.wire().of_reply(until, Absence::IsFalse);
+            writer.line(&format!("if {}:", conditions::all(&has_ended)));
+            writer.line("    break");
+            writer.assert(&writer.wire().of_reply(always, Absence::Raises));
+        });
+        self.assert(&self.wire().of_reply(until, Absence::Raises));
+    }
+
+    /// Leaves the result in `reply`, unless nothing looks at that.
+    fn send(&mut self, step: &Step) {
+        let python = self.wire();
+        let mut arguments = vec![
+            self.client(step),
+            quoted(&step.label()),
+            python.value(&step.wire_body()),
+        ];
+        let mut raw = step.raw().cloned().unwrap_or_default();
+        if let Some(target) = raw.target {
+            raw.headers.insert("X-Amz-Target".to_owned(), target);
+        }
+        if !raw.headers.is_empty() {
+            arguments.push(format!("headers={}", python.value(&json!(raw.headers))));
+        }
+        for (keyword, text) in [("method", raw.method), ("path", raw.path)] {
+            if let Some(text) = text {
+                arguments.push(format!("{keyword}={}", python.value(&Value::from(text))));
+            }
+        }
+        let call = format!("send({})", joined(arguments));
+        if step.observes() && self.used_bindings(step).is_empty() {
+            self.line(&call);
+        } else {
+            self.line(&format!("reply = {call}"));
+        }
+    }
+}

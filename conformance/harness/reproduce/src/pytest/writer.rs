@@ -1,0 +1,182 @@
+//! The state of a test that is being written, and the statements that every kind of step needs.
+
+use std::collections::BTreeSet;
+
+use lookback_cases::finding::{Finding, Got};
+
+use super::conditions::negation;
+use super::delays::THROTTLES;
+use super::layout;
+use super::names::Names;
+use super::values::{Encoding, Python, joined, quoted};
+use crate::json::segments;
+use crate::sequence::Sequence;
+use crate::step::{self, Action, Step};
+use crate::timing::PATIENCE_S;
+
+pub struct Writer<'s> {
+    pub sequence: &'s Sequence,
+    /// What the check has found. `None` for the test of a whole case.
+    finding: Option<&'s Finding>,
+    pub names: Names,
+    /// Whether a time in a response is used or checked.
+    pub reads_times: bool,
+    /// The errors after which the client repeats a request.
+    pub transient_errors: BTreeSet<String>,
+    /// The words for the optional statements of `helpers.py` that no step has by itself.
+    pub words: BTreeSet<String>,
+    used_variables: BTreeSet<String>,
+    /// The indentation of the next line.
+    level: usize,
+    pub text: String,
+}
+
+impl<'s> Writer<'s> {
+    pub fn new(sequence: &'s Sequence, finding: Option<&'s Finding>) -> Self {
+        let is_time = |field: &str| field.ends_with("Time");
+        let reads_times = sequence.any(|step| {
+            step.bound().any(|(_, pointer)| is_time(pointer)) || step.expects_text(is_time)
+        });
+        let mut writer = Self {
+            sequence,
+            finding,
+            names: Names::default(),
+            reads_times,
+            transient_errors: BTreeSet::new(),
+            words: BTreeSet::new(),
+            used_variables: sequence.iter().flat_map(step::variables).collect(),
+            level: 1,
+            text: String::new(),
+        };
+        for error in THROTTLES {
+            if !sequence.mentions(error) && !writer.is_under_test(error) {
+                writer.transient_errors.insert(error.to_owned());
+            }
+        }
+        if reads_times {
+            writer.select_helpers("lookback_times");
+        }
+        writer
+    }
+
+    /// Writes values as boto3 takes and returns them.
+    pub fn boto3(&self) -> Python<'_> {
+        self.names.python(Encoding::Boto3)
+    }
+
+    /// Writes values as they are on the wire.
+    pub fn wire(&self) -> Python<'_> {
+        self.names.python(Encoding::Wire)
+    }
+
+    /// What a step has found, if it is the one that has failed.
+    pub fn finding_of(&self, step: &Step) -> Option<&'s Finding> {
+        if step.marks.is_check {
+            self.finding
+        } else {
+            None
+        }
+    }
+
+    /// Whether the service has wrongly responded with this error.
+    pub fn is_under_test(&self, error: &str) -> bool {
+        let reply = self.finding.and_then(|finding| finding.got.reply());
+        reply.is_some_and(|it| it.error.as_deref() == Some(error))
+    }
+
+    /// Keeps the statements of `helpers.py` that are marked as needed only with this word.
+    pub fn select_helpers(&mut self, word: &str) {
+        self.words.insert(word.to_owned());
+    }
+
+    /// If the check is about work that never ends, neither it nor the clean-up may wait for as long as the service says.
+    pub fn note_stuck(&mut self, step: &Step) {
+        let Some(finding) = self.finding_of(step) else {
+            return;
+        };
+        let is_pending = |status: &str| status.ends_with("ING") || status == "IN_PROGRESS";
+        let is_stuck = match (&finding.got, finding.got.string()) {
+            (Got::Status(status), _) => is_pending(status),
+            (_, Some(status)) => is_pending(&status),
+            (_, None) => matches!(step.action, Action::Table(_)),
+        };
+        if is_stuck {
+            self.select_helpers("lookback_stuck");
+        }
+    }
+
+    pub fn line(&mut self, line: &str) {
+        self.text += &layout::wrapped(line, self.level);
+    }
+
+    /// Indents what `write` adds.
+    pub fn indented(&mut self, levels: usize, write: impl FnOnce(&mut Self)) {
+        self.level += levels;
+        write(self);
+        self.level -= levels;
+    }
+
+    /// Repeats what `write` adds for a step until it holds, if there is a time limit.
+    pub fn polling(&mut self, step: &Step, within_s: Option<f64>, write: impl FnOnce(&mut Self)) {
+        let Some(within_s) = within_s else {
+            return write(self);
+        };
+        // Earlier steps have succeeded on the service, so only the check may use up its time.
+        if step.marks.is_check && within_s > PATIENCE_S {
+            self.line(&format!("for attempt in attempts(patience({within_s})):"));
+        } else {
+            self.line(&format!("for attempt in attempts({within_s}):"));
+        }
+        self.line("    with attempt:");
+        self.indented(2, write);
+    }
+
+    pub fn assert(&mut self, conditions: &[String]) {
+        for condition in conditions {
+            self.line(&format!("assert {condition}"));
+        }
+    }
+
+    /// Asserts the conditions, or skips the test if they fail and the step only sets its scene.
+    pub fn require(&mut self, step: &Step, conditions: &[String]) {
+        match step.excuse() {
+            Some(reason) if !step.polls() && !conditions.is_empty() => {
+                self.line(&format!("if {}:", negation(conditions)));
+                self.indented(1, |it| it.line(&format!("pytest.skip({})", quoted(reason))));
+            }
+            _ => self.assert(conditions),
+        }
+    }
+
+    /// The variables of a step that the test uses, each with its pointer into the response.
+    pub fn used_bindings<'v>(&self, step: &'v Step) -> Vec<(&'v String, &'v String)> {
+        let bindings = step.bound();
+        bindings
+            .filter(|(name, _)| self.used_variables.contains(*name))
+            .collect()
+    }
+
+    /// Assigns the variables of a step. `response` is the Python expression for its response.
+    pub fn bind(&mut self, step: &Step, response: &str) {
+        for (variable, pointer) in self.used_bindings(step) {
+            let path = segments(pointer).into_iter().map(|it| subscript(&it));
+            let value = if step.observes() {
+                // The response may be an error, which lacks the field.
+                self.names.optional.insert(variable.clone());
+                format!("optional({response}, [{}])", joined(path))
+            } else {
+                path.fold(response.to_owned(), |value, key| format!("{value}[{key}]"))
+            };
+            let name = self.names.define(variable, variable);
+            self.line(&format!("{name} = {value}"));
+        }
+    }
+}
+
+/// A segment of a JSON pointer as an index or a key of Python.
+fn subscript(segment: &str) -> String {
+    match segment.parse::<usize>() {
+        Ok(index) => index.to_string(),
+        Err(_) => quoted(segment),
+    }
+}
