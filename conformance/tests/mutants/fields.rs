@@ -18,6 +18,7 @@ use crate::hooks::modified_target::{ModifiedTarget, edit_data_lines, edit_texts}
 use crate::model::unmodified;
 use crate::mutant::{Layer, MutantBuilder};
 use crate::prelude::*;
+use crate::programs::case_of;
 use crate::{runner, trial};
 
 const ID: &str = "recovery/0";
@@ -433,7 +434,7 @@ async fn is_found_and_checked(defect: Mutant, title: &str) {
 
 /// Nothing is reported of a service that is slow, late and approximate wherever it may be.
 async fn any_legal_service_passes() {
-    let drawn = Plan::new(7, 1, true).draw().case(ID.to_owned());
+    let drawn = case_of(&Plan::new(7, 1, true).script(), ID);
     let calls = drawn.source.to_string();
     for operation in ["DescribeContinuousBackups", "ListExports", "ListImports"] {
         assert!(calls.contains(operation), "{operation}");

@@ -10,7 +10,7 @@ use lookback_conformance::case::{Case, load};
 use lookback_conformance::corpus::Corpus;
 use lookback_conformance::run::Verdict;
 use lookback_conformance::target::{RawAnswer, Request, Target, Unreachable};
-use lookback_machine::{Feature, Plan};
+use lookback_machine::{Feature, Plan, Script};
 use lookback_runner::finding::RecoveryPath;
 
 use crate::hooks::modified_target::{Hooks, ModifiedTarget};
@@ -150,11 +150,18 @@ pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
     trials.into_iter().chain(stories).collect()
 }
 
+/// The case that the file of a script gives.
+pub fn case_of(script: &Script, id: &str) -> Case {
+    let mut file = script.case_file("A recovery program", "", "");
+    file.as_object_mut().unwrap().remove("why");
+    load::of_file(id, file).ok().unwrap()
+}
+
 /// Other features would only make the test slower.
-fn program(mut plan: Plan, features: &[Feature]) -> (Case, lookback_machine::Program) {
+fn program(mut plan: Plan, features: &[Feature]) -> (Case, Script) {
     plan.features = features.iter().copied().collect();
-    let program = plan.draw();
-    (program.case("recovery/0".to_owned()), program)
+    let script = plan.script();
+    (case_of(&script, "recovery/0"), script)
 }
 
 fn faithful() -> Mutant {
@@ -180,7 +187,7 @@ fn assert_caught(
         else {
             return false;
         };
-        let case = drawn.ending_at(first).case(whole.id.clone());
+        let case = case_of(&drawn.ending_at(first), &whole.id);
         control::judge(&faithful(), &[&case]).remove(0).verdict == Verdict::Pass
     });
     assert!(is_caught, "no program blames {path:?}");
@@ -217,12 +224,12 @@ fn first_broken_clause(
 ) -> Option<&'static str> {
     let mut plan = Plan::new(7, number, false);
     plan.features = features.iter().copied().collect();
-    let program = plan.draw();
-    let result = control::judge(service, &[&program.case("recovery/0".to_owned())]).remove(0);
+    let script = plan.script();
+    let result = control::judge(service, &[&case_of(&script, "recovery/0")]).remove(0);
     let findings = control::findings(&result);
     let first = findings.iter().filter_map(|it| it.step.index).min();
     assert_eq!(first.is_none(), result.verdict == Verdict::Pass);
-    first.map(|it| program.steps[it].1.clause)
+    first.map(|it| script.origins[it].clause)
 }
 
 fn one_early_program_has_every_retry() {
@@ -329,9 +336,7 @@ fn a_restore_leaves_settings_off() {
 
 fn a_service_may_reject_several_gzip_members() {
     let verdict = |service: Mutant| {
-        let probe = Feature::GzipMembers
-            .probe(false)
-            .case("recovery/0".to_owned());
+        let probe = case_of(&Feature::GzipMembers.script(false), "recovery/0");
         control::judge(&service, &[&probe]).remove(0).verdict
     };
     let fails_the_import = mutant("", "")
@@ -346,10 +351,7 @@ fn a_service_may_reject_several_gzip_members() {
 
 /// Only the definition of the right table says what the index of the copy has to hold.
 fn a_system_backup_is_not_of_a_table_in_another_account() {
-    let mut file = Feature::SystemIndexes
-        .probe(true)
-        .case(String::new())
-        .source;
+    let mut file = case_of(&Feature::SystemIndexes.script(true), "").source;
     let steps = file["steps"].as_array_mut().unwrap();
     let deletion = steps
         .iter()

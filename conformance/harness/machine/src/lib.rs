@@ -17,8 +17,8 @@
 //! The runner judges and blames the program of a [`Script`] like that of any case. No operation depends on a response, and applying
 //! one cannot fail. On a real clock, the state includes the time that is left for waits.
 //!
-//! No expectation depends on what this crate writes: the catalogue stores its stories as data. So that is free to change, and `compat`
-//! keeps the released types. Expectations do depend on the exact steps of the two generators in `lookback_traffic::frozen`.
+//! No expectation depends on what this crate writes: the catalogue stores its stories as data. So that is free to change.
+//! Expectations do depend on the exact steps of the two generators in `lookback_traffic::frozen`.
 //!
 //! The crate is as pure as `model/`, and panics if its own state is inconsistent, because a guess could accuse a
 //! correct service.
@@ -29,7 +29,6 @@
 #![doc(hidden)]
 
 mod apply;
-mod compat;
 mod definition;
 mod describe;
 mod draw;
@@ -59,7 +58,6 @@ pub use feature::Feature;
 pub use goal::{Goal, Group};
 use lookback_cases::finding::RecoveryPath as Path;
 
-pub use compat::{Program, stories};
 use operation::Operation;
 pub use probes::QUICK_PROBE_S;
 pub use script::Origin;

@@ -34,8 +34,6 @@ pub struct Origin {
     pub may_be_empty: bool,
     /// The step that has first compared the items that this one reads again.
     pub first_read: Option<usize>,
-    /// Only in the released [`Program`](crate::Program), whose steps have no field for it.
-    pub fault: Option<lookback_cases::case::fault::Fault>,
 }
 
 impl Script {

@@ -382,9 +382,9 @@ proptest! {
     #[test]
     fn a_program_depends_on_its_plan_alone_and_uses_only_its_features(seed: u64, number in 0..64_u64) {
         let plan = Plan::new(seed, number, true);
-        let fields = plan.draw().fields();
+        let fields = plan.script().file();
         let text = json!(fields).to_string();
-        prop_assert!(fields == plan.draw().fields());
+        prop_assert!(fields == plan.script().file());
         for (feature, word) in [
             (Feature::Imports, "ImportTable"),
             (Feature::Transactions, "TransactWriteItems"),
