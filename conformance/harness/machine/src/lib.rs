@@ -9,7 +9,7 @@
 //! | `apply` | the steps of an allowed operation, and its effect on the state |
 //! | `invariant` | whatever should be recoverable is recovered and compared |
 //! | `describe` | the calls that ask what the service says about them |
-//! | `stories`, `probes` | the fixed lists: those for the catalogue, and one for each [`Feature`] |
+//! | `fixed`, `probes` | the fixed lists: those for the catalogue, and one for each [`Feature`] |
 //! | `draw` | the random ones |
 //! | `goal` | what a run should try at least once, at which some of those aim |
 //! | `script`, `step` | the result: the runner's own program, and what each of its steps checks |
@@ -33,6 +33,7 @@ mod definition;
 mod describe;
 mod draw;
 mod feature;
+mod fixed;
 mod goal;
 mod history;
 mod invariant;
@@ -47,7 +48,6 @@ mod script;
 mod selection;
 mod state;
 mod step;
-mod stories;
 #[cfg(test)]
 mod tests;
 mod write;
@@ -58,14 +58,14 @@ pub use feature::Feature;
 pub use goal::{Goal, Group};
 use lookback_cases::finding::RecoveryPath as Path;
 
+#[doc(hidden)]
+pub use fixed::story_scripts;
 use operation::Operation;
 pub use probes::QUICK_PROBE_S;
 pub use script::Origin;
 #[doc(hidden)]
 pub use script::Script;
 use state::State;
-#[doc(hidden)]
-pub use stories::story_scripts;
 
 /// The usual attribute of the time to live.
 const EXPIRES: &str = "expires_s";

@@ -6,6 +6,7 @@ use lookback_cases::program::{self, Call};
 use serde_json::json;
 
 use crate::definition::{Attribute, CAPACITY_UNITS, Definition, Index};
+use crate::fixed::{CHECK, KEYS, TABLE, import, item, kept_by, key, put};
 use crate::object::{Encoding, Format, Layout};
 use crate::operation::Operation::{
     self, Await, Check, Configure, CreateBackup, CreateTable, DeleteTable, Restore, Wait,
@@ -15,7 +16,6 @@ use crate::options::{Filter, Options};
 use crate::state::expiry::Spelling;
 use crate::state::{BAND_S, EXPIRY_WAIT_S, INSTANT_S, PERIOD_S_MIN, State};
 use crate::step::{BUCKET, body, call, full_name, merged, variable};
-use crate::stories::{CHECK, KEYS, TABLE, import, item, kept_by, key, put};
 use crate::write::{Action, Edit, Route, Write};
 use crate::{EXPIRES, Feature, Machine, Origin, Path, Script};
 

@@ -8,10 +8,10 @@ use proptest::prelude::*;
 use serde_json::{Value, json};
 
 use super::definition::Definition;
+use super::fixed::{CHECK, KEYS, TABLE, item, key, put};
 use super::operation::Operation::*;
 use super::operation::{Overrides, Setting, Source};
 use super::state::DAY_S;
-use super::stories::{CHECK, KEYS, TABLE, item, key, put};
 use super::*;
 
 /// The steps of some operations on a new table.
@@ -171,7 +171,7 @@ fn either_of_two_imported_items_may_win_but_not_their_mixture() {
     };
     let absent = |items| {
         let encoding = object::Encoding::of(object::Format::Json, None);
-        copies(stories::import(encoding, items))[0]["lack"][0].clone()
+        copies(fixed::import(encoding, items))[0]["lack"][0].clone()
     };
     assert_eq!(
         absent(vec![with(&["x"]), with(&["y"])]),
