@@ -1,102 +1,103 @@
-//! The keys, indexes and capacity of a table.
+//! The keys, indexes and capacity of a table, and the fields of requests that ask for them.
 
 use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use super::Item;
-use super::operation::Overrides;
+use crate::attribute::Attribute;
+use crate::operation::Overrides;
 use crate::options::{Options, maxima};
-use crate::step::merged;
+use crate::step::{merged, without_nulls};
+use crate::{Item, Known};
 
-/// Enough for every write of a program, and within the quota of an account for all its tables.
-pub(super) const CAPACITY_UNITS: u64 = 100;
-/// Indexes have more, so that no two numbers of a request are equal.
+/// The names that programs give to their indexes.
+pub(crate) const GLOBAL_INDEX: &str = "index";
+pub(crate) const SECOND_GLOBAL_INDEX: &str = "index2";
+pub(crate) const GLOBAL_INDEXES: [&str; 2] = [GLOBAL_INDEX, SECOND_GLOBAL_INDEX];
+pub(crate) const LOCAL_INDEX: &str = "local";
+
+/// The read capacity of a table: enough for every program, and within the quota of an account for all its tables.
+pub(crate) const CAPACITY_UNITS: u64 = 100;
+/// The read capacity of an index. No two numbers of a request are equal, so that it shows if a service mixes them up.
 const INDEX_UNITS: u64 = 180;
-
-/// An attribute of a key: its name, and `S`, `N` or `B`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Attribute(pub &'static str, pub &'static str);
+/// By how much a write capacity exceeds its read capacity.
+const EXTRA_WRITE_UNITS: u64 = 40;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Index {
-    pub name: &'static str,
-    pub keys: Vec<Attribute>,
-    /// What it projects beside the keys; `None` for everything.
-    pub included: Option<&'static [&'static str]>,
-    pub is_local: bool,
-    /// The read capacity of a global index, if its table is provisioned.
-    pub units: u64,
-    /// Otherwise the offset of its [`maxima`], if it has any.
-    pub maxima: Option<u64>,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Definition {
+pub(crate) struct Definition {
+    /// The partition key, and the sort key if there is one.
     pub keys: Vec<Attribute>,
     pub indexes: Vec<Index>,
-    /// `None` for billing on demand.
+    /// The read capacity, or `None` for billing on demand.
     pub capacity_units: Option<u64>,
 }
 
-impl Attribute {
-    pub fn is_in(&self, item: &Item) -> bool {
-        let value = item.get(self.0).and_then(|it| it.get(self.1));
-        value.is_some_and(|it| it != "")
-    }
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Index {
+    pub name: &'static str,
+    pub keys: Vec<Attribute>,
+    pub projection: Projection,
+    pub is_local: bool,
+    /// The read capacity of a global index, if its table is provisioned.
+    pub units: u64,
+    /// The argument of [`maxima`] for a global index that has any, if its table is billed on demand.
+    pub maxima_offset: Option<u64>,
+}
 
-    /// Whether a table with an index on this attribute takes the item.
-    pub fn admits(&self, item: &Item) -> bool {
-        !item.contains_key(self.0) || self.is_in(item)
-    }
+/// What an index holds of an item beside the keys.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Projection {
+    All,
+    KeysOnly,
+    Include(&'static [&'static str]),
 }
 
 impl Index {
-    pub fn new(name: &'static str, keys: Vec<Attribute>, is_local: bool) -> Self {
+    pub fn global(name: &'static str, keys: Vec<Attribute>) -> Self {
         Self {
             name,
             keys,
-            included: None,
-            is_local,
+            projection: Projection::All,
+            is_local: false,
             units: INDEX_UNITS,
-            maxima: None,
+            maxima_offset: None,
         }
     }
 
-    /// Its name, its keys and its projection.
+    pub fn local(keys: Vec<Attribute>) -> Self {
+        Self {
+            is_local: true,
+            ..Self::global(LOCAL_INDEX, keys)
+        }
+    }
+
+    /// The fields with its name, its keys and its projection.
     pub fn input(&self) -> Value {
-        let projection = match self.included {
-            None => json!({ "ProjectionType": "ALL" }),
-            Some([]) => json!({ "ProjectionType": "KEYS_ONLY" }),
-            Some(names) => json!({ "ProjectionType": "INCLUDE", "NonKeyAttributes": names }),
+        let projection = match self.projection {
+            Projection::All => json!({ "ProjectionType": "ALL" }),
+            Projection::KeysOnly => json!({ "ProjectionType": "KEYS_ONLY" }),
+            Projection::Include(names) => {
+                json!({ "ProjectionType": "INCLUDE", "NonKeyAttributes": names })
+            }
         };
-        json!({ "IndexName": self.name, "KeySchema": key_schema(&self.keys), "Projection": projection })
+        json!({
+            "IndexName": self.name,
+            "KeySchema": key_schema(&self.keys),
+            "Projection": projection,
+        })
+    }
+
+    fn includes(&self, name: &str) -> bool {
+        match self.projection {
+            Projection::All => true,
+            Projection::KeysOnly => false,
+            Projection::Include(names) => names.contains(&name),
+        }
     }
 }
 
-fn throughput(read_units: u64) -> Value {
-    json!({ "ReadCapacityUnits": read_units, "WriteCapacityUnits": read_units + 40 })
-}
-
-fn key_schema(keys: &[Attribute]) -> Value {
-    let keys = keys.iter().zip(["HASH", "RANGE"]);
-    keys.map(|(it, role)| json!({ "AttributeName": it.0, "KeyType": role }))
-        .collect()
-}
-
-pub(super) fn attribute_definitions(attributes: impl IntoIterator<Item = Attribute>) -> Value {
-    let attributes = attributes.into_iter();
-    attributes
-        .map(|it| json!({ "AttributeName": it.0, "AttributeType": it.1 }))
-        .collect()
-}
-
-fn project(item: &Item, is_kept: impl Fn(&str) -> bool) -> Item {
-    let kept = item.iter().filter(|(name, _)| is_kept(name));
-    kept.map(|(name, it)| (name.clone(), it.clone())).collect()
-}
-
 impl Definition {
+    /// A table with these keys and no index, billed on demand.
     pub fn of(keys: &[Attribute]) -> Self {
         Self {
             keys: keys.to_vec(),
@@ -105,118 +106,183 @@ impl Definition {
         }
     }
 
-    pub fn key(&self, item: &Item) -> Option<Item> {
-        let is_complete = self.keys.iter().all(|it| it.is_in(item));
-        is_complete.then(|| project(item, |name| self.keys.iter().any(|it| it.0 == name)))
+    pub fn partition_key(&self) -> Attribute {
+        *self.keys.first().known("a partition key")
     }
 
-    /// Those of the table's key and of the keys of its indexes.
+    pub fn is_provisioned(&self) -> bool {
+        self.capacity_units.is_some()
+    }
+
+    /// The attributes in the keys of the table and of its indexes.
     pub fn attributes(&self) -> BTreeSet<Attribute> {
-        let of_indexes = self.indexes.iter().flat_map(|it| &it.keys);
+        let of_indexes = self.indexes.iter().flat_map(|index| &index.keys);
         self.keys.iter().chain(of_indexes).copied().collect()
     }
 
-    /// What an index holds of an item.
-    pub fn entry(&self, index: &Index, item: &Item) -> Option<Item> {
-        let is_projected = |name: &str| {
-            index.included.is_none_or(|it| it.contains(&name))
-                || self.keys.iter().chain(&index.keys).any(|it| it.0 == name)
-        };
-        let is_indexed = index.keys.iter().all(|it| it.is_in(item));
-        is_indexed.then(|| project(item, is_projected))
+    /// Whether the item has no invalid value for a key of the table or of an index.
+    pub fn admits(&self, item: &Item) -> bool {
+        self.attributes().iter().all(|it| it.admits(item))
     }
 
-    pub fn has_global_index(&self) -> bool {
-        self.indexes.iter().any(|it| !it.is_local)
+    /// The key of an item, if it has a valid one.
+    pub fn key(&self, item: &Item) -> Option<Item> {
+        if !self.keys.iter().all(|key| key.is_in(item)) {
+            return None;
+        }
+        Some(part_of(item, |name| is_among(&self.keys, name)))
     }
 
-    pub fn throughput(&self) -> Value {
-        json!(self.capacity_units.map(throughput))
+    /// What an index holds of an item. `None` if the item lacks one of the index's keys.
+    pub fn index_entry(&self, index: &Index, item: &Item) -> Option<Item> {
+        if !index.keys.iter().all(|key| key.is_in(item)) {
+            return None;
+        }
+        Some(part_of(item, |name| {
+            index.includes(name) || is_among(&self.keys, name) || is_among(&index.keys, name)
+        }))
+    }
+
+    /// Its ProvisionedThroughput, if it is provisioned.
+    pub fn throughput(&self) -> Option<Value> {
+        self.capacity_units.map(throughput)
     }
 
     /// The field that gives a global index its capacity or its maxima, if it has either.
-    pub fn index_capacity(&self, index: &Index) -> Value {
-        match (self.capacity_units, index.maxima) {
-            _ if index.is_local => json!({}),
-            (Some(_), _) => json!({ "ProvisionedThroughput": throughput(index.units) }),
-            (None, Some(offset)) => json!({ "OnDemandThroughput": maxima(offset) }),
-            (None, None) => json!({}),
+    pub fn index_capacity(&self, index: &Index) -> Option<Value> {
+        if index.is_local {
+            return None;
+        }
+        if self.is_provisioned() {
+            return Some(json!({ "ProvisionedThroughput": throughput(index.units) }));
+        }
+        Some(json!({ "OnDemandThroughput": maxima(index.maxima_offset?) }))
+    }
+
+    /// All fields that create an index of this table.
+    pub fn index_input(&self, index: &Index) -> Value {
+        match self.index_capacity(index) {
+            Some(capacity) => merged(index.input(), capacity),
+            None => index.input(),
         }
     }
 
-    pub fn index_input(&self, index: &Index) -> Value {
-        merged(index.input(), self.index_capacity(index))
+    /// The [`Self::index_input`] of each global index, with the maxima that the options ask for.
+    fn global_index_inputs(&self, options: Options) -> Vec<Value> {
+        let global = self.indexes.iter().filter(|index| !index.is_local);
+        let mut inputs = Vec::new();
+        for (position, index) in global.enumerate() {
+            let mut index = index.clone();
+            if options.has_maxima {
+                index.maxima_offset = Some(options.maxima_offset_of_index(position));
+            }
+            inputs.push(self.index_input(&index));
+        }
+        inputs
     }
 
-    fn index_inputs(&self, is_local: bool) -> Vec<Value> {
-        let indexes = self.indexes.iter().filter(|it| it.is_local == is_local);
-        indexes.map(|it| self.index_input(it)).collect()
+    fn local_index_inputs(&self) -> Vec<Value> {
+        let local = self.indexes.iter().filter(|index| index.is_local);
+        local.map(Index::input).collect()
+    }
+
+    /// The OnDemandThroughput of the table, if the options ask for one and its billing mode allows that.
+    fn maxima(&self, options: Options) -> Option<Value> {
+        (options.has_maxima && !self.is_provisioned()).then(|| maxima(options.offset))
     }
 
     /// The request of CreateTable.
     pub fn input(&self, table: &str, options: Options) -> Value {
-        let [global, local] =
-            [false, true].map(|it| Some(self.index_inputs(it)).filter(|it| !it.is_empty()));
-        let required = json!({
+        let billing_mode = if self.is_provisioned() {
+            options.unless_omitted("PROVISIONED")
+        } else {
+            Some("PAY_PER_REQUEST")
+        };
+        let global = self.global_index_inputs(options);
+        let local = self.local_index_inputs();
+        without_nulls(json!({
             "TableName": table,
             "KeySchema": key_schema(&self.keys),
             "AttributeDefinitions": attribute_definitions(self.attributes()),
-            "BillingMode": self.capacity_units.map_or(Some("PAY_PER_REQUEST"), |_| options.usual("PROVISIONED")),
-        });
-        let optional = json!({
+            "BillingMode": billing_mode,
             "ProvisionedThroughput": self.throughput(),
-            "GlobalSecondaryIndexes": global,
-            "LocalSecondaryIndexes": local,
+            "OnDemandThroughput": self.maxima(options),
+            "GlobalSecondaryIndexes": (!global.is_empty()).then_some(global),
+            "LocalSecondaryIndexes": (!local.is_empty()).then_some(local),
             "SSESpecification": options.table_encryption(),
-        });
-        let mut input = merged(required, optional);
-        options.limit(
-            &mut input,
-            self,
-            ["OnDemandThroughput", "GlobalSecondaryIndexes"],
-        );
-        input
+        }))
     }
 
-    /// Becomes the definition of a restored table, and returns the fields that ask for that.
+    /// Turns this into the definition of a restored copy, and returns the fields of the restore that ask for that. Those that
+    /// the request leaves out are null.
     pub fn override_with(&mut self, overrides: &Overrides) -> Value {
-        self.indexes.retain(|it| {
-            let kept = if it.is_local {
-                &overrides.local
-            } else {
-                &overrides.global
-            };
-            kept.as_ref().is_none_or(|names| names.contains(&it.name))
-        });
+        let options = overrides.options;
+        self.indexes.retain(|index| overrides.keeps(index));
+
         // Each global index needs a throughput of its own, which only its override can give (RESTORE-025).
-        let provisions =
-            overrides.provisions && (overrides.global.is_some() || !self.has_global_index());
-        let mode = match (provisions, self.capacity_units) {
-            (true, Some(_)) => overrides.options.usual("PROVISIONED"),
-            (true, None) => Some("PROVISIONED"),
-            (false, _) => overrides.is_on_demand.then_some("PAY_PER_REQUEST"),
+        let inherits_global_index =
+            overrides.global.is_none() && self.indexes.iter().any(|index| !index.is_local);
+        let provisions = overrides.provisions && !inherits_global_index;
+        let billing_mode = if provisions && self.is_provisioned() {
+            options.unless_omitted("PROVISIONED")
+        } else if provisions {
+            Some("PROVISIONED")
+        } else {
+            overrides.is_on_demand.then_some("PAY_PER_REQUEST")
         };
-        // A service that ignores the numbers of an override would give the copy those of its source.
-        let raised = |units| units + 1 + overrides.options.offset / 2;
-        if provisions || overrides.is_on_demand {
-            let units = self.capacity_units.unwrap_or(CAPACITY_UNITS);
-            self.capacity_units = provisions.then(|| raised(units));
+
+        // The numbers differ from those of the source, so that it shows if a service ignores them.
+        let raise = 1 + options.offset / 2;
+        if provisions {
+            self.capacity_units = Some(self.capacity_units.unwrap_or(CAPACITY_UNITS) + raise);
+        } else if overrides.is_on_demand {
+            self.capacity_units = None;
         }
-        for index in self
-            .indexes
-            .iter_mut()
-            .filter(|_| overrides.global.is_some())
-        {
-            (index.units, index.maxima) = (raised(index.units), None);
+        if overrides.global.is_some() {
+            for index in &mut self.indexes {
+                index.units += raise;
+                index.maxima_offset = None;
+            }
         }
-        let mut fields = json!({
-            "GlobalSecondaryIndexOverride": overrides.global.as_ref().map(|_| self.index_inputs(false)),
-            "LocalSecondaryIndexOverride": overrides.local.as_ref().map(|_| self.index_inputs(true)),
-            "BillingModeOverride": mode,
+
+        let global = overrides.global.is_some();
+        let local = overrides.local.is_some();
+        json!({
+            "GlobalSecondaryIndexOverride": global.then(|| self.global_index_inputs(options)),
+            "LocalSecondaryIndexOverride": local.then(|| self.local_index_inputs()),
+            "BillingModeOverride": billing_mode,
             "ProvisionedThroughputOverride": provisions.then(|| self.throughput()),
-        });
-        let names = ["OnDemandThroughputOverride", "GlobalSecondaryIndexOverride"];
-        overrides.options.limit(&mut fields, self, names);
-        fields
+            "OnDemandThroughputOverride": self.maxima(options),
+        })
     }
+}
+
+pub(crate) fn attribute_definitions(attributes: impl IntoIterator<Item = Attribute>) -> Value {
+    attributes
+        .into_iter()
+        .map(|it| json!({ "AttributeName": it.name, "AttributeType": it.kind.name() }))
+        .collect()
+}
+
+fn key_schema(keys: &[Attribute]) -> Value {
+    keys.iter()
+        .zip(["HASH", "RANGE"])
+        .map(|(key, role)| json!({ "AttributeName": key.name, "KeyType": role }))
+        .collect()
+}
+
+fn throughput(read_units: u64) -> Value {
+    json!({ "ReadCapacityUnits": read_units, "WriteCapacityUnits": read_units + EXTRA_WRITE_UNITS })
+}
+
+fn is_among(attributes: &[Attribute], name: &str) -> bool {
+    attributes.iter().any(|attribute| attribute.name == name)
+}
+
+/// The attributes of an item whose names pass a test.
+fn part_of(item: &Item, is_kept: impl Fn(&str) -> bool) -> Item {
+    item.iter()
+        .filter(|(name, _)| is_kept(name))
+        .map(|(name, value)| (name.clone(), value.clone()))
+        .collect()
 }

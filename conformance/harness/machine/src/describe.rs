@@ -1,107 +1,134 @@
-//! Asks the service what it says about its backups, recovery windows, exports and imports.
+//! Asks the service what it says about restored tables, backups, recovery windows, exports and imports.
 //!
-//! Any response will do for most of these steps, because `explore` compares every field of it with the reference model. It sees the other
-//! responses anyway.
+//! Most of these steps accept any response, because `explore` compares every field of every response with the reference model. Only
+//! random programs have them: the catalogue has cases of its own for these responses.
 
-use lookback_cases::program::Action;
-use serde_json::{Value, json};
+use lookback_cases::program::{Action, Call};
+use serde_json::json;
 
-use crate::Machine;
-use crate::step::{body, call, full_name, variable};
+use crate::operation::Name;
+use crate::step::{body, call, call_on_table, full_name, variable, variable_name};
+use crate::{Api, Machine};
 
 /// How many of the oldest backups are described, and how many of the newest.
-const BACKUPS_MAX: usize = 2;
-
-/// Of so many restored tables, one is asked for its point-in-time recovery.
+const DESCRIBED_BACKUP_COUNT: usize = 2;
+/// The largest page of ListExports and ListImports.
+const PAGE_SIZE: usize = 25;
+/// One in about so many restored tables is asked for its point-in-time recovery.
 const RECOVERY_CHECK_INTERVAL: usize = 8;
 
 impl Machine {
-    /// A restore leaves off the settings that DescribeTable does not show. A source has had each, so the service offers it.
-    pub(super) fn check_settings_of_copy(&mut self, table: &str) {
+    /// Checks that a restored table has not inherited the settings that a restore leaves off. Each is read only if some table has had
+    /// it, which shows that the service offers it.
+    pub fn check_settings_of_copy(&mut self, copy: &str) {
         if !self.is_random() {
             return;
         }
         let tables = &self.state.tables;
-        let has_expiry = tables.iter().any(|it| it.expiry_attribute.is_some());
-        let has_recovery = tables.iter().any(|it| it.recovery.is_some())
-            && self.name_count.is_multiple_of(RECOVERY_CHECK_INTERVAL);
-        let has_tags = tables.iter().any(|it| it.requested.get("Tags").is_some());
-        let describe =
-            |operation, is_off| call(operation, json!({ "TableName": table })).expect(body(is_off));
-        if has_expiry {
-            let is_off = json!({ "TimeToLiveDescription": { "TimeToLiveStatus": "DISABLED" } });
-            self.about("restored table", "RESTORED-SETTINGS-010");
-            self.send(describe("DescribeTimeToLive", is_off));
+        let offers_expiry = tables.iter().any(|it| it.expiry_attribute.is_some());
+        let offers_tags = tables.iter().any(|it| it.requested.get("Tags").is_some());
+        let is_turn_of_recovery = self.number_count.is_multiple_of(RECOVERY_CHECK_INTERVAL);
+        if offers_expiry {
+            self.check_no_time_to_live(copy);
         }
-        if has_tags {
-            let number = self.next_number();
-            self.about("restored table", "RESTORED-SETTINGS-012");
-            self.send(
-                describe("DescribeTable", json!({}))
-                    .bind(format!("copy{number}"), "/Table/TableArn"),
-            );
-            let list = call(
-                "ListTagsOfResource",
-                json!({ "ResourceArn": variable("copy", number) }),
-            );
-            self.send(list.expect(body(json!({ "Tags": { "$not": { "$contains": [{}] } } }))));
+        if offers_tags {
+            self.check_no_tags(copy);
         }
-        if has_recovery {
-            let status = json!({ "PointInTimeRecoveryDescription": { "PointInTimeRecoveryStatus": "DISABLED" } });
-            self.about("restored table", "RESTORED-SETTINGS-011");
-            let is_off = json!({ "ContinuousBackupsDescription": status });
-            self.send(describe("DescribeContinuousBackups", is_off));
+        if is_turn_of_recovery && self.has_used_recovery() {
+            self.check_no_recovery(copy);
         }
     }
 
-    pub(super) fn describe_recoveries(&mut self) {
-        // The catalogue's stories are frozen, and have cases of their own for these responses.
-        if !self.program.takes_detours {
+    fn check_no_time_to_live(&mut self, copy: &str) {
+        let is_off = json!({ "TimeToLiveDescription": { "TimeToLiveStatus": "DISABLED" } });
+        self.about("restored table", "RESTORED-SETTINGS-010");
+        self.send(call_on_table(Api::DescribeTimeToLive, copy).expect(body(is_off)));
+    }
+
+    fn check_no_tags(&mut self, copy: &str) {
+        let number = self.next_number();
+        let describe = call_on_table(Api::DescribeTable, copy)
+            .expect(body(json!({})))
+            .bind(variable_name("copy", number), "/Table/TableArn");
+        let input = json!({ "ResourceArn": variable("copy", number) });
+        let has_no_tag = json!({ "Tags": { "$not": { "$contains": [{}] } } });
+        self.about("restored table", "RESTORED-SETTINGS-012");
+        self.send(describe);
+        self.send(call(Api::ListTagsOfResource, input).expect(body(has_no_tag)));
+    }
+
+    fn check_no_recovery(&mut self, copy: &str) {
+        let is_off = json!({
+            "ContinuousBackupsDescription": {
+                "PointInTimeRecoveryDescription": { "PointInTimeRecoveryStatus": "DISABLED" },
+            },
+        });
+        self.about("restored table", "RESTORED-SETTINGS-011");
+        self.send(call_on_table(Api::DescribeContinuousBackups, copy).expect(body(is_off)));
+    }
+
+    /// Whether any table has point-in-time recovery, or had it when it was deleted.
+    fn has_used_recovery(&self) -> bool {
+        self.state.tables.iter().any(|it| it.window.is_some())
+    }
+
+    /// Describes and lists what the program has made so far.
+    pub fn describe_recoveries(&mut self) {
+        if !self.is_random() {
             return;
         }
-        let mut backups = self.state.existing_backups();
-        if backups.len() > 2 * BACKUPS_MAX {
-            backups.drain(BACKUPS_MAX..backups.len() - BACKUPS_MAX);
+        let has_imports = self.program.has_call(Api::ImportTable.name());
+        let mut reads = self.reads_of_backups();
+        if has_imports {
+            reads.push(call(Api::ListImports, json!({ "PageSize": PAGE_SIZE })));
         }
-        // The comparison of fields knows which expiry the service has reported, and demands them until then.
-        backups.extend(self.state.doubtful_backups().iter().rev().take(BACKUPS_MAX));
-        let mut reads = Vec::<(&str, Value)>::new();
-        reads.extend((backups.iter()).map(|it| {
-            (
-                "DescribeBackup",
-                json!({ "BackupArn": variable("backup", *it) }),
-            )
-        }));
-        let has_imports = self.program.has_call("ImportTable");
-        reads.extend(has_imports.then(|| ("ListImports", json!({ "PageSize": 25 }))));
-        for (name, position) in &self.state.names {
-            let (table, arn) = (full_name(name), variable("arn", *position));
-            // Tables of one name may or may not share a listing (SURVIVAL-003).
-            let is_only_one = self
-                .state
-                .tables
-                .iter()
-                .filter(|it| it.name == *name)
-                .count()
-                == 1;
-            let of_table = [
-                (self.state.tables.iter().any(|it| it.recovery.is_some()))
-                    .then(|| ("DescribeContinuousBackups", json!({ "TableName": table }))),
-                (is_only_one && !self.state.backups.is_empty()).then(|| {
-                    (
-                        "ListBackups",
-                        json!({ "TableName": table, "BackupType": "ALL" }),
-                    )
-                }),
-                (!self.state.exports.is_empty())
-                    .then(|| ("ListExports", json!({ "TableArn": arn, "MaxResults": 25 }))),
-                has_imports.then(|| ("ListImports", json!({ "TableArn": arn }))),
-            ];
-            reads.extend(of_table.into_iter().flatten());
+        for name in self.state.table_names() {
+            reads.extend(self.reads_of_table(name));
+            if has_imports {
+                reads.push(call(
+                    Api::ListImports,
+                    json!({ "TableArn": self.arn(name) }),
+                ));
+            }
         }
         self.about("description", "");
-        for (operation, input) in reads {
-            self.push(Action::Call(call(operation, input).observed()));
+        for read in reads {
+            self.push(Action::Call(read.observed()));
         }
+    }
+
+    fn reads_of_backups(&self) -> Vec<Call> {
+        let mut backups = self.state.existing_backups();
+        if backups.len() > 2 * DESCRIBED_BACKUP_COUNT {
+            backups.drain(DESCRIBED_BACKUP_COUNT..backups.len() - DESCRIBED_BACKUP_COUNT);
+        }
+        // The comparison of fields knows which expiry the service has reported for these, and demands them until then.
+        let doubtful = self.state.doubtful_backups();
+        backups.extend(doubtful.iter().rev().take(DESCRIBED_BACKUP_COUNT));
+        let describe = |number| {
+            let input = json!({ "BackupArn": variable("backup", number) });
+            call(Api::DescribeBackup, input)
+        };
+        backups.into_iter().map(describe).collect()
+    }
+
+    /// The reads of a table's recovery window, backups and exports, as far as the program has used those features.
+    fn reads_of_table(&self, name: Name) -> Vec<Call> {
+        let table = full_name(name);
+        let mut reads = Vec::new();
+        if self.has_used_recovery() {
+            reads.push(call_on_table(Api::DescribeContinuousBackups, &table));
+        }
+        // Successive tables of one name may or may not share a listing (SURVIVAL-003).
+        let is_first_of_its_name = self.state.tables_named(name).count() == 1;
+        if is_first_of_its_name && !self.state.backups.is_empty() {
+            let input = json!({ "TableName": table, "BackupType": "ALL" });
+            reads.push(call(Api::ListBackups, input));
+        }
+        if !self.state.exports.is_empty() {
+            let input = json!({ "TableArn": self.arn(name), "MaxResults": PAGE_SIZE });
+            reads.push(call(Api::ListExports, input));
+        }
+        reads
     }
 }

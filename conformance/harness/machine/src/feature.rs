@@ -28,7 +28,7 @@ pub enum Feature {
     Overrides,
     Streams,
     CapacityChanges,
-    /// With the other optional settings of a table: its class, its encryption, its maxima and its tags.
+    /// It also stands for the other optional settings of a table: its class, its encryption, its maxima and its tags.
     DeletionProtection,
     OtherRegions,
     OtherAccounts,
@@ -44,72 +44,84 @@ pub enum Feature {
     RecentRestores,
 }
 
-impl Feature {
-    /// Each feature, after those that it needs, with its name in reports and the percentage of sparse programs that use it.
-    pub(super) const TABLE: [(Self, &str, u64); 33] = [
-        (Self::Backups, "backups", 90),
-        (Self::PointInTime, "point-in-time recovery", 90),
-        (Self::Imports, "imports", 75),
-        (Self::Exports, "exports", 75),
-        (Self::IncrementalExports, "incremental exports", 75),
-        (Self::SystemBackups, "SYSTEM backups", 70),
-        (Self::RecoveryPeriods, "recovery periods", 50),
-        (Self::IonExports, "exports as Ion", 80),
-        (Self::FilteredExports, "filtered exports", 50),
-        (
-            Self::OpenPeriods,
-            "incremental exports without ExportToTime",
-            70,
-        ),
-        (Self::IonImports, "imports of Ion", 80),
-        (Self::CsvImports, "imports of CSV", 80),
-        (Self::ZstdImports, "imports with Zstandard", 70),
-        (Self::Transactions, "transactions", 70),
-        (Self::Tokens, "tokens of transactions", 70),
-        (Self::Arns, "ARNs as table names", 50),
-        (Self::LegacyUpdates, "AttributeUpdates", 50),
-        (Self::GlobalIndexes, "global indexes", 65),
-        (Self::LocalIndexes, "local indexes", 50),
-        (Self::SystemIndexes, "indexes of SYSTEM backups", 70),
-        (Self::IndexChanges, "changes of indexes", 60),
-        (Self::Overrides, "overrides of restores", 70),
-        (Self::Streams, "streams", 50),
-        (Self::CapacityChanges, "changes of capacity", 40),
-        (Self::DeletionProtection, "optional settings of tables", 50),
-        (Self::OtherRegions, "other regions", 25),
-        (Self::OtherAccounts, "other accounts", 20),
-        (Self::TimeToLive, "time to live", 20),
-        (Self::RestoreOptions, "optional fields of restores", 60),
-        (Self::ExportOptions, "optional fields of exports", 60),
-        (Self::ImportOptions, "optional fields of imports", 60),
-        (Self::GzipMembers, "gzip in several members", 70),
-        (Self::ZstdFrames, "Zstandard in several frames", 70),
-    ];
+pub(crate) struct Row {
+    pub feature: Feature,
+    /// Its name in reports.
+    name: &'static str,
+    /// How many of 100 sparse programs use it. Those have a random subset of the features.
+    pub sparse_percent: u64,
+}
 
-    pub fn all() -> impl Iterator<Item = Self> {
-        Self::TABLE.into_iter().map(|it| it.0)
+const fn row(feature: Feature, name: &'static str, sparse_percent: u64) -> Row {
+    Row {
+        feature,
+        name,
+        sparse_percent,
     }
+}
 
+/// The features of programs on any clock, each after those that it needs.
+#[rustfmt::skip]
+pub(crate) const FEATURES: [Row; 33] = [
+    row(Feature::Backups,            "backups",                                  90),
+    row(Feature::PointInTime,        "point-in-time recovery",                   90),
+    row(Feature::Imports,            "imports",                                  75),
+    row(Feature::Exports,            "exports",                                  75),
+    row(Feature::IncrementalExports, "incremental exports",                      75),
+    row(Feature::SystemBackups,      "SYSTEM backups",                           70),
+    row(Feature::RecoveryPeriods,    "recovery periods",                         50),
+    row(Feature::IonExports,         "exports as Ion",                           80),
+    row(Feature::FilteredExports,    "filtered exports",                         50),
+    row(Feature::OpenPeriods,        "incremental exports without ExportToTime", 70),
+    row(Feature::IonImports,         "imports of Ion",                           80),
+    row(Feature::CsvImports,         "imports of CSV",                           80),
+    row(Feature::ZstdImports,        "imports with Zstandard",                   70),
+    row(Feature::Transactions,       "transactions",                             70),
+    row(Feature::Tokens,             "tokens of transactions",                   70),
+    row(Feature::Arns,               "ARNs as table names",                      50),
+    row(Feature::LegacyUpdates,      "AttributeUpdates",                         50),
+    row(Feature::GlobalIndexes,      "global indexes",                           65),
+    row(Feature::LocalIndexes,       "local indexes",                            50),
+    row(Feature::SystemIndexes,      "indexes of SYSTEM backups",                70),
+    row(Feature::IndexChanges,       "changes of indexes",                       60),
+    row(Feature::Overrides,          "overrides of restores",                    70),
+    row(Feature::Streams,            "streams",                                  50),
+    row(Feature::CapacityChanges,    "changes of capacity",                      40),
+    row(Feature::DeletionProtection, "optional settings of tables",              50),
+    row(Feature::OtherRegions,       "other regions",                            25),
+    row(Feature::OtherAccounts,      "other accounts",                           20),
+    row(Feature::TimeToLive,         "time to live",                             20),
+    row(Feature::RestoreOptions,     "optional fields of restores",              60),
+    row(Feature::ExportOptions,      "optional fields of exports",               60),
+    row(Feature::ImportOptions,      "optional fields of imports",               60),
+    row(Feature::GzipMembers,        "gzip in several members",                  70),
+    row(Feature::ZstdFrames,         "Zstandard in several frames",              70),
+];
+
+impl Feature {
     /// The features that matter only on a real clock, because they save waits.
-    pub(super) const OF_REAL_CLOCK: [(Self, &str); 2] = [
-        (Self::NoLag, "exact restores to a point in time"),
-        (Self::RecentRestores, "restores to a recent time"),
-    ];
+    pub(crate) const OF_REAL_CLOCK: [Self; 2] = [Self::NoLag, Self::RecentRestores];
+
+    /// The features of programs on a movable clock, each after those that it needs.
+    pub fn all() -> impl Iterator<Item = Self> {
+        FEATURES.into_iter().map(|row| row.feature)
+    }
 
     /// The features of programs on a real clock.
     pub fn on_real_clock() -> impl Iterator<Item = Self> {
-        let others = Self::OF_REAL_CLOCK.map(|it| it.0);
-        Self::all().chain(others)
+        Self::all().chain(Self::OF_REAL_CLOCK)
     }
 
+    /// Its name in reports.
     pub fn name(self) -> &'static str {
-        let mut rows = Self::TABLE
-            .map(|it| (it.0, it.1))
-            .into_iter()
-            .chain(Self::OF_REAL_CLOCK);
-        rows.find(|it| it.0 == self)
-            .known("the name of a feature")
-            .1
+        match self {
+            Self::NoLag => "exact restores to a point in time",
+            Self::RecentRestores => "restores to a recent time",
+            _ => {
+                let row = FEATURES.iter().find(|row| row.feature == self);
+                row.known("the name of a feature").name
+            }
+        }
     }
 
     /// The features without which a service cannot offer this one.
@@ -150,6 +162,7 @@ impl Feature {
         }
     }
 
+    /// Whether it is one of the recovery paths.
     pub fn is_path(self) -> bool {
         Path::ALL.map(Self::of_path).contains(&self)
     }

@@ -1,72 +1,66 @@
-//! Fixed lists of operations, which the catalogue takes through each path.
+//! The fixed scenarios of the catalogue, each for several recovery paths.
 //!
 //! The catalogue has their steps as data, in `corpus/stories/`. An edit here, or anywhere in this crate, does not change those.
 
-use serde_json::json;
+use crate::draw::{expiry, large_text};
+use crate::machine::Purpose;
+use crate::object::{Encoding, Format};
+use crate::operation::{Operation, Setting};
+use crate::options::Options;
+use crate::sample::{TABLE, import, item, kept_by, key, object, put, with_expiry};
+use crate::state::State;
+use crate::state::expiry::EXPIRES;
+use crate::{Feature, Item, Machine, Path, Script};
 
-use super::definition::{Attribute, Definition};
-use super::draw::{expiry, large_text};
-use super::object::{Encoding, Format, Object};
-use super::operation::Operation::{
-    self, Check, Configure, CreateBackup, CreateTable, DefineExpiry, DeleteTable, Race, Wait,
-};
-use super::operation::{Files, Name, Setting};
-use super::options::Options;
-use super::state::expiry::Spelling;
-use super::state::{BAND_S, State};
-use super::step::variable;
-use super::write::{Action, Write};
-use super::{EXPIRES, Feature, Item, Machine, Path, Script};
+struct Scenario {
+    name: &'static str,
+    operations: fn(Path) -> Vec<Operation>,
+    paths: &'static [Path],
+}
 
-pub(super) const TABLE: Name = "t";
-pub(super) const KEYS: [Attribute; 2] = [Attribute("pk", "S"), Attribute("sk", "N")];
-pub(super) const CHECK: Operation = Check {
-    seed: 0,
-    instant_count: 0,
-};
-
-type Story = fn(Path) -> Vec<Operation>;
-
-/// Each story with its name and its paths.
-const STORIES: [(&str, Story, &[Path]); 3] = [
-    (
-        "races",
-        races,
-        &[
+const SCENARIOS: [Scenario; 3] = [
+    Scenario {
+        name: "races",
+        operations: races,
+        paths: &[
             Path::Backup,
             Path::SystemBackup,
             Path::PointInTime,
             Path::Export,
             Path::Incremental,
         ],
-    ),
-    (
-        "large-text",
-        large_texts,
-        &[Path::Export, Path::Incremental, Path::Import],
-    ),
-    (
-        "time-to-live-off",
-        time_to_live_off,
-        &[Path::Backup, Path::PointInTime],
-    ),
+    },
+    Scenario {
+        name: "large-text",
+        operations: large_texts,
+        paths: &[Path::Export, Path::Incremental, Path::Import],
+    },
+    Scenario {
+        name: "time-to-live-off",
+        operations: time_to_live_off,
+        paths: &[Path::Backup, Path::PointInTime],
+    },
 ];
 
-/// The name of each story on each of its paths, if it takes any, and its program.
-pub fn story_scripts() -> impl Iterator<Item = (String, Script)> {
-    let of_paths = STORIES.into_iter().flat_map(|(name, story, paths)| {
-        paths.iter().map(move |&path| {
-            let machine = Machine::new(State::new([Feature::of_path(path)]));
-            (format!("{}-{name}", word(path)), machine.run(story(path)))
-        })
-    });
-    let of_expiry = expiry::stories()
-        .into_iter()
-        .map(|(name, it)| (name.to_owned(), Machine::new(State::default()).run(it)));
-    of_paths.chain(of_expiry)
+/// Each fixed scenario on each of its paths, with the name of its file in `corpus/stories/`.
+pub fn fixed_scripts() -> Vec<(String, Script)> {
+    let mut scripts = Vec::new();
+    for scenario in SCENARIOS {
+        for &path in scenario.paths {
+            let name = format!("{}-{}", name_of(path), scenario.name);
+            let machine = Machine::new(Purpose::Fixed, State::new([Feature::of_path(path)]));
+            scripts.push((name, machine.run((scenario.operations)(path))));
+        }
+    }
+    // These are about the live table, and take no path.
+    for (name, operations) in expiry::fixed_scenarios() {
+        let machine = Machine::new(Purpose::Fixed, State::default());
+        scripts.push((name.to_owned(), machine.run(operations)));
+    }
+    scripts
 }
 
-fn word(path: Path) -> &'static str {
+fn name_of(path: Path) -> &'static str {
     match path {
         Path::Backup => "backup",
         Path::SystemBackup => "system-backup",
@@ -77,91 +71,47 @@ fn word(path: Path) -> &'static str {
     }
 }
 
-pub(super) fn key(name: &str) -> Item {
-    Item::from_iter([
-        ("pk".to_owned(), json!({ "S": name })),
-        ("sk".to_owned(), json!({ "N": "1" })),
-    ])
+/// Several clients write one item at once. A service that writes its log outside the lock of the item may log another winner than
+/// the table has.
+fn races(path: Path) -> Vec<Operation> {
+    let races = (0..12).map(|number| Operation::Race {
+        table: TABLE,
+        item: key(&format!("race/{number}")),
+        client_count: 4,
+    });
+    let mut operations = kept_by(path, races);
+    operations.push(Operation::check(0));
+    operations
 }
 
-pub(super) fn item(name: &str, text: &str) -> Item {
-    key(name)
-        .into_iter()
-        .chain([("g".to_owned(), json!({ "S": text }))])
-        .collect()
-}
-
-pub(super) fn put(item: Item) -> Operation {
-    Operation::Write(Write::single(TABLE, Action::Put(item)))
-}
-
-/// Creates the table, performs some writes, and lets a path keep the result.
-pub(super) fn kept_by(path: Path, writes: impl IntoIterator<Item = Operation>) -> Vec<Operation> {
-    let mut operations = vec![CreateTable(TABLE, Definition::of(&KEYS))];
-    operations.extend((path != Path::Backup).then_some(Configure(TABLE, Setting::Recovery(None))));
-    if path == Path::Incremental {
-        operations.extend(Operation::quiet_instant(BAND_S));
-    }
-    operations.extend(writes);
-    match path {
-        Path::Backup => operations.extend([Wait(BAND_S), CreateBackup(TABLE), Wait(BAND_S)]),
-        Path::SystemBackup => operations.push(DeleteTable(TABLE)),
-        _ => operations.extend(Operation::quiet_instant(BAND_S)),
+/// Items with long texts of many lines. A service that cuts a file at a line break, or after some bytes, cuts it within a value.
+fn large_texts(path: Path) -> Vec<Operation> {
+    let items: Vec<Item> = (0..5)
+        .map(|number| item(&format!("large/{number}"), &large_text(number, 240_000)))
+        .collect();
+    let mut operations = Vec::new();
+    if path == Path::Import {
+        for format in [Format::Json, Format::Csv] {
+            let object = object(&Encoding::uncompressed(format), items.clone());
+            operations.extend(import(object, Options::default()));
+        }
+    } else {
+        operations.extend(kept_by(path, items.into_iter().map(put)));
+        operations.push(Operation::check(0));
     }
     operations
 }
 
-pub(super) fn import(encoding: Encoding, items: Vec<Item>) -> Vec<Operation> {
-    let prefix = format!("{}/", encoding.format.name());
-    vec![
-        Operation::Upload(Object::new(format!("{prefix}a"), &encoding, items)),
-        Operation::Import(
-            Files::Under(prefix, encoding),
-            Definition::of(&KEYS),
-            None,
-            Options::default(),
-        ),
-        Operation::Await,
-    ]
-}
-
-/// A log that is written outside the lock of an item may have its writes in another order than the table.
-fn races(path: Path) -> Vec<Operation> {
-    let races = (0..12).map(|it| Race(TABLE, key(&format!("race/{it}")), 4));
-    [kept_by(path, races), vec![CHECK]].concat()
-}
-
-/// A file that is cut at a line break or after some bytes is cut within a value.
-fn large_texts(path: Path) -> Vec<Operation> {
-    let items =
-        Vec::from_iter((0..5).map(|it| item(&format!("large/{it}"), &large_text(it, 240_000))));
-    match path {
-        Path::Import => [Format::Json, Format::Csv]
-            .map(|it| import(Encoding::of(it, None), items.clone()))
-            .concat(),
-        _ => [kept_by(path, items.into_iter().map(put)), vec![CHECK]].concat(),
-    }
-}
-
+/// The time to live is turned off after a path has kept the table. That must not cost the path an item.
 fn time_to_live_off(path: Path) -> Vec<Operation> {
-    let (mut lasting, toggle) = (
-        item("a", "first"),
-        Configure(TABLE, Setting::ToggleTimeToLive(EXPIRES)),
-    );
-    lasting.insert(EXPIRES.to_owned(), json!({ "N": variable("expiry", 0) }));
-    let before = [
-        DefineExpiry(1_000_000, Spelling::WHOLE),
+    let toggle = Operation::Configure(TABLE, Setting::ToggleTimeToLive(EXPIRES));
+    let while_on = [
+        Operation::define_expiry(1_000_000),
         toggle.clone(),
-        put(lasting),
+        put(with_expiry(&item("a", "first"))),
         put(item("b", "first")),
     ];
-    let after = vec![
-        put(item("b", "second")),
-        toggle,
-        Check {
-            seed: 0,
-            instant_count: 1,
-        },
-    ];
-    [kept_by(path, before), after].concat()
+    let mut operations = kept_by(path, while_on);
+    operations.extend([put(item("b", "second")), toggle, Operation::check(1)]);
+    operations
 }

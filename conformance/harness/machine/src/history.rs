@@ -1,214 +1,168 @@
-//! The versions of a table's items, and what a read of some interval may therefore return.
+//! The versions of a table's items, and what a read at some time may therefore return.
+//!
+//! All times here are lower bounds, and so are their differences: a slow service only moves two steps further apart. A write that is
+//! far enough from a read by these times is therefore far enough from it on any service.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use lookback_protocol::number::Number;
-use serde_json::{Value, json};
+use crate::Item;
+use crate::canonical::{KeyId, key_id};
+use crate::contents::{Candidates, Contents, Entry};
 
-use super::{Item, Known};
-
-/// What one key may hold, with `None` for no item. There are several where the contract leaves a choice.
-pub(super) type Candidates = Vec<Option<Rc<Item>>>;
-
-pub(super) fn number(value: &Value) -> Option<Number> {
-    value.get("N")?.as_str()?.parse().ok()
+#[derive(Clone, Default)]
+pub(crate) struct History {
+    timelines: BTreeMap<KeyId, Timeline>,
 }
 
-/// The same text for every spelling of a number, and for every order of a set.
-pub(super) fn canonical(value: &Value) -> String {
-    match value.as_object().and_then(|it| it.iter().next()) {
-        Some((kind, Value::Array(list))) if kind == "L" => format!(
-            "L[{}]",
-            Vec::from_iter(list.iter().map(canonical)).join(",")
-        ),
-        Some((set, Value::Array(members))) => {
-            let kind = set.strip_suffix('S').known("the type of a set");
-            let mut members =
-                Vec::from_iter(members.iter().map(|it| canonical(&json!({ kind: it }))));
-            members.sort_unstable();
-            format!("{set}[{}]", members.join(","))
-        }
-        Some((_, Value::Object(map))) => format!(
-            "M[{}]",
-            String::from_iter(
-                map.iter()
-                    .map(|(name, it)| format!("{name:?}:{},", canonical(it)))
-            )
-        ),
-        _ => number(value).map_or_else(|| value.to_string(), |it| it.to_string()),
-    }
-}
-
-pub(super) fn key_id(key: &Item) -> Vec<String> {
-    key.values().map(canonical).collect()
+/// What one key has held.
+#[derive(Clone)]
+struct Timeline {
+    key: Rc<Item>,
+    /// Oldest first. The first is no write, but says that the key began without an item.
+    versions: Vec<Version>,
 }
 
 #[derive(Clone)]
-struct Versions {
-    key: Rc<Item>,
-    /// Each with the time of its write.
-    list: Vec<(i64, Candidates)>,
+struct Version {
+    written_s: i64,
+    candidates: Candidates,
 }
 
-/// Times are lower bounds, and so are their differences. A write that is far enough from a read by them is so on any service.
-#[derive(Clone, Default)]
-pub(super) struct History(BTreeMap<Vec<String>, Versions>);
-
-/// Every key that a table has ever had, with what it may hold.
-#[derive(Clone, Default)]
-pub(super) struct Contents(pub Vec<(Rc<Item>, Candidates)>);
-
-impl History {
-    pub fn record(&mut self, key: &Item, at_s: i64, candidates: Candidates) {
-        let versions = self.0.entry(key_id(key)).or_insert_with(|| Versions {
-            key: Rc::new(key.clone()),
-            list: vec![(i64::MIN, vec![None])],
-        });
-        versions.list.push((at_s, candidates));
-    }
-
-    pub fn latest(&self, key: &Item) -> &[Option<Rc<Item>>] {
-        let last = self.0.get(&key_id(key)).and_then(|it| it.list.last());
-        last.map_or(&[None], |it| &it.1)
-    }
-
-    /// Every item that a key has had.
-    pub fn items_of(&self, key: &Item) -> Vec<Rc<Item>> {
-        let versions = self.0.get(&key_id(key)).into_iter().flat_map(|it| &it.list);
-        versions.flat_map(|it| &it.1).flatten().cloned().collect()
-    }
-
-    pub fn present(&self) -> Contents {
-        self.between(i64::MAX, i64::MAX)
-    }
-
-    /// What a read may return whose instant is less than `tolerance_s` from `at_s`.
-    pub fn around(&self, at_s: i64, tolerance_s: i64) -> Contents {
-        self.between(at_s - tolerance_s + 1, at_s + tolerance_s - 1)
-    }
-
-    pub fn between(&self, from_s: i64, to_s: i64) -> Contents {
-        let entries = self.0.values().map(|Versions { key, list }| {
-            let first = list.partition_point(|it| it.0 < from_s).saturating_sub(1);
-            let held = list.iter().skip(first).take_while(|it| it.0 <= to_s);
-            let mut candidates = Vec::from_iter(held.flat_map(|it| it.1.clone()));
-            candidates.dedup();
-            (key.clone(), candidates)
-        });
-        Contents(entries.collect())
-    }
-
-    pub fn write_count(&self, until_s: i64) -> usize {
-        let counts = self
-            .0
-            .values()
-            .map(|it| it.list.partition_point(|it| it.0 <= until_s) - 1);
-        counts.sum()
-    }
-
-    /// The key and both images of each item that was written in a period. `None` if any of that is uncertain.
-    pub fn changes(&self, from_s: i64, to_s: i64, tolerance_s: i64) -> Option<Vec<Record>> {
-        let [start, end] = [from_s, to_s].map(|it| self.around(it, tolerance_s));
-        (start.is_certain() && end.is_certain()).then_some(())?;
-        let period = from_s - tolerance_s + 1..to_s + tolerance_s;
-        let entries = self.0.values().zip(start.0.into_iter().zip(end.0));
-        let written = entries.filter(|(it, _)| it.list.iter().any(|it| period.contains(&it.0)));
-        let records = written.map(|(_, ((key, mut old), (_, mut new)))| {
-            Some(Record {
-                key,
-                old: old.pop()?,
-                new: new.pop()?,
-            })
-        });
-        records.collect()
-    }
+/// The times from `from_s` to `to_s`, both included. A read sees each item as it was at one of them.
+#[derive(Clone, Copy)]
+pub(crate) struct Interval {
+    pub from_s: i64,
+    pub to_s: i64,
 }
 
-pub(super) struct Record {
+/// An item that was written in a period, as it was at the start and at the end.
+pub(crate) struct Record {
     pub key: Rc<Item>,
     pub old: Option<Rc<Item>>,
     pub new: Option<Rc<Item>>,
 }
 
-/// What a read has to return.
-pub(super) enum Expected {
-    Exactly(Vec<Value>),
-    /// Parts of items, of which some item has each of the first, and no item any of the second.
-    Partly {
-        contain: Vec<Value>,
-        lack: Vec<Value>,
-    },
-}
+impl Interval {
+    /// Later than every write.
+    pub const END: Self = Self {
+        from_s: i64::MAX,
+        to_s: i64::MAX,
+    };
 
-impl Expected {
-    /// The fields `are`, `contain` and `lack` of a step.
-    pub fn into_lists(self) -> [Option<Vec<Value>>; 3] {
-        match self {
-            Self::Exactly(items) => [Some(items), None, None],
-            Self::Partly { contain, lack } => [None, Some(contain), Some(lack)],
+    /// The times that are less than `tolerance_s` from `at_s`.
+    pub fn around(at_s: i64, tolerance_s: i64) -> Self {
+        Self {
+            from_s: at_s - tolerance_s + 1,
+            to_s: at_s + tolerance_s - 1,
         }
     }
 }
 
-impl Contents {
-    pub fn is_certain(&self) -> bool {
-        self.0.iter().all(|it| it.1.len() == 1)
+impl Timeline {
+    fn new(key: &Item) -> Self {
+        let without_item = Version {
+            written_s: i64::MIN,
+            candidates: vec![None],
+        };
+        Self {
+            key: Rc::new(key.clone()),
+            versions: vec![without_item],
+        }
     }
 
-    pub fn certain_items(&self) -> impl Iterator<Item = &Item> {
-        self.0.iter().filter_map(|it| match it.1.as_slice() {
-            [Some(item)] => Some(&**item),
-            _ => None,
-        })
+    /// The candidates of the last version before the interval, and of all versions in it.
+    fn during(&self, interval: Interval) -> Candidates {
+        let earlier_count = self
+            .versions
+            .partition_point(|version| version.written_s < interval.from_s);
+        let mut candidates: Candidates = self
+            .versions
+            .iter()
+            .skip(earlier_count.saturating_sub(1))
+            .take_while(|version| version.written_s <= interval.to_s)
+            .flat_map(|version| version.candidates.clone())
+            .collect();
+        candidates.dedup();
+        candidates
     }
 
-    /// What an index or a filter shows of these items.
-    pub fn view(&self, of_item: impl Fn(&Item) -> Option<Item>) -> Self {
-        let entries = self.0.iter().map(|(key, candidates)| {
-            let shown = candidates
-                .iter()
-                .map(|it| of_item(it.as_ref()?).map(Rc::new));
-            let mut shown = Vec::from_iter(shown);
-            shown.dedup();
-            (key.clone(), shown)
+    fn write_count(&self, until_s: i64) -> usize {
+        let version_count = self.versions.partition_point(|it| it.written_s <= until_s);
+        version_count - 1
+    }
+}
+
+impl History {
+    /// Notes a write, after which the key holds one of the candidates.
+    pub fn record(&mut self, key: &Item, written_s: i64, candidates: Candidates) {
+        let timeline = self
+            .timelines
+            .entry(key_id(key))
+            .or_insert_with(|| Timeline::new(key));
+        timeline.versions.push(Version {
+            written_s,
+            candidates,
         });
-        Self(entries.collect())
     }
 
-    /// What a key would hold if one of its candidates were merged into another, unless a candidate has all those attributes.
-    pub fn mixtures(&self) -> Vec<Item> {
-        let mut mixtures = Vec::new();
-        for (_, candidates) in &self.0 {
-            let items = || candidates.iter().flatten();
-            let pairs = items().flat_map(|old| items().map(move |new| (old, new)));
-            let merged = pairs.map(|(old, new)| {
-                Item::from_iter(Item::clone(old).into_iter().chain(Item::clone(new)))
-            });
-            mixtures.extend(merged.filter(|merged| {
-                items().all(|item| merged.keys().any(|it| !item.contains_key(it)))
-            }));
+    fn versions(&self, key: &Item) -> &[Version] {
+        match self.timelines.get(&key_id(key)) {
+            Some(timeline) => &timeline.versions,
+            None => &[],
         }
-        mixtures
     }
 
-    /// What holds whichever candidates the service has chosen.
-    pub fn expected(&self) -> Expected {
-        if self.is_certain() {
-            return Expected::Exactly(self.certain_items().map(|it| json!(it)).collect());
+    /// What a key may hold after its last write.
+    pub fn latest(&self, key: &Item) -> &[Option<Rc<Item>>] {
+        match self.versions(key).last() {
+            Some(version) => &version.candidates,
+            None => &[None],
         }
-        let common = self.0.iter().filter_map(|(key, candidates)| {
-            let items = Option::<Vec<_>>::from_iter(candidates.iter().map(Option::as_deref))?;
-            let mut common = (*items.first()?).clone();
-            common.retain(|name, value| {
-                key.contains_key(name) || items.iter().all(|it| it.get(name) == Some(value))
-            });
-            Some(common)
+    }
+
+    /// Every item that a key has had, oldest first.
+    pub fn items_of(&self, key: &Item) -> Vec<Rc<Item>> {
+        let candidates = self.versions(key).iter().flat_map(|it| &it.candidates);
+        candidates.flatten().cloned().collect()
+    }
+
+    pub fn present(&self) -> Contents {
+        self.during(Interval::END)
+    }
+
+    pub fn during(&self, interval: Interval) -> Contents {
+        let entries = self.timelines.values().map(|timeline| Entry {
+            key: Rc::clone(&timeline.key),
+            candidates: timeline.during(interval),
         });
-        let absent = self.0.iter().filter(|it| it.1 == [None]).map(|it| &*it.0);
-        Expected::Partly {
-            contain: common.map(Value::from).collect(),
-            lack: absent.map(|it| json!(it)).collect(),
+        Contents {
+            entries: entries.collect(),
         }
+    }
+
+    /// How many writes the table has had up to and including this time.
+    pub fn write_count(&self, until_s: i64) -> usize {
+        let timelines = self.timelines.values();
+        timelines.map(|it| it.write_count(until_s)).sum()
+    }
+
+    /// A record of each item that was written in a period whose ends are only known to `tolerance_s`. `None` if the table's
+    /// contents are uncertain at either end.
+    pub fn records(&self, from_s: i64, to_s: i64, tolerance_s: i64) -> Option<Vec<Record>> {
+        let start = Interval::around(from_s, tolerance_s);
+        let end = Interval::around(to_s, tolerance_s);
+        let period = start.from_s..=end.to_s;
+        let mut records = Vec::new();
+        for timeline in self.timelines.values() {
+            let [old] = <[_; 1]>::try_from(timeline.during(start)).ok()?;
+            let [new] = <[_; 1]>::try_from(timeline.during(end)).ok()?;
+            let mut versions = timeline.versions.iter();
+            if versions.any(|version| period.contains(&version.written_s)) {
+                let key = Rc::clone(&timeline.key);
+                records.push(Record { key, old, new });
+            }
+        }
+        Some(records)
     }
 }

@@ -1,13 +1,31 @@
-//! After a disconnect, the first copy of a request may arrive at any later time. A call therefore keeps that fault only if the rest
-//! of its program does nothing that such a copy could spoil.
+//! Removes the disconnects that could make a correct service fail.
+//!
+//! After a disconnect, the client sends its request again, and the first copy may still arrive at any later time. A call therefore
+//! keeps that fault only if the rest of its program does nothing that such a late copy could spoil.
 
 use lookback_cases::case::fault::Fault;
 use lookback_cases::json::Json;
+use lookback_cases::margins::LAG_WAIT_S;
 use lookback_cases::program::{Action, Call};
 
-/// The token of an export or an import lasts 8 hours. This leaves the rest of them to polls.
+use crate::Api;
+
+/// The token of an export or an import lasts 8 hours. Waits may take this much of them, which leaves the rest to polls.
 const JOB_TOKEN_WAITS_S_MAX: f64 = 3600.0;
 
+pub(crate) fn remove_harmful_disconnects(mut steps: &mut [Action]) {
+    while let [step, later_steps @ ..] = steps {
+        if let Action::Call(call) = step
+            && call.fault == Some(Fault::Disconnect)
+            && (may_disturb_table(call, later_steps) || may_outlive_token(call, later_steps))
+        {
+            call.fault = None;
+        }
+        steps = later_steps;
+    }
+}
+
+/// What a call does to a table.
 #[derive(Clone, Copy, PartialEq)]
 enum Effect {
     Creates,
@@ -17,94 +35,112 @@ enum Effect {
     Occupies,
 }
 
-/// What a call does to which table.
-fn effect(call: &Call) -> Option<(Effect, &str)> {
-    let (effect, name) = match call.call.as_str() {
-        "CreateTable" => (Effect::Creates, "/TableName"),
-        "ImportTable" => (Effect::Creates, "/TableCreationParameters/TableName"),
-        "RestoreTableFromBackup" | "RestoreTableToPointInTime" => {
-            (Effect::Creates, "/TargetTableName")
+impl Effect {
+    /// The effect of a call, and the name of the table that it has it on.
+    fn of(call: &Call) -> Option<(Self, &str)> {
+        let (effect, pointer) = match Api::from_name(&call.call)? {
+            Api::CreateTable => (Self::Creates, "/TableName"),
+            Api::ImportTable => (Self::Creates, "/TableCreationParameters/TableName"),
+            Api::RestoreTableFromBackup | Api::RestoreTableToPointInTime => {
+                (Self::Creates, "/TargetTableName")
+            }
+            Api::DeleteTable => (Self::Deletes, "/TableName"),
+            Api::UpdateTable => (Self::Reshapes, "/TableName"),
+            Api::CreateBackup => (Self::Occupies, "/TableName"),
+            _ => return None,
+        };
+        Some((effect, call.input.text(pointer)?))
+    }
+
+    /// Whether a late copy with this effect could undo or obstruct a later call on the same table.
+    fn conflicts_with(self, later: Self) -> bool {
+        match self {
+            Self::Creates => later == Self::Deletes,
+            Self::Deletes => later == Self::Creates,
+            Self::Reshapes | Self::Occupies => later != Self::Occupies,
         }
-        "DeleteTable" => (Effect::Deletes, "/TableName"),
-        "UpdateTable" => (Effect::Reshapes, "/TableName"),
-        "CreateBackup" => (Effect::Occupies, "/TableName"),
-        _ => return None,
-    };
-    Some((effect, call.input.text(name)?))
+    }
 }
 
-fn may_spoil(copy: &Call, rest: &[Action]) -> bool {
+/// Whether a late copy of a call could undo or obstruct what a later step does to its table.
+fn may_disturb_table(call: &Call, later_steps: &[Action]) -> bool {
+    let Some((effect, table)) = Effect::of(call) else {
+        return false;
+    };
+    let later_calls = later_steps.iter().filter_map(Action::call);
+    later_calls
+        .filter_map(Effect::of)
+        .any(|(later, other)| may_be_same_table(table, other) && effect.conflicts_with(later))
+}
+
+fn may_be_same_table(one: &str, other: &str) -> bool {
     // An ARN is a variable, and may stand for any table.
     let is_arn = |name: &str| name.starts_with("${arn");
-    let conflicts = effect(copy).is_some_and(|(own, table)| {
-        let later = rest.iter().filter_map(|it| effect(it.call()?));
-        let mut later = later.filter(|it| it.1 == table || is_arn(it.1) || is_arn(table));
-        later.any(|(other, _)| match own {
-            Effect::Creates => other == Effect::Deletes,
-            Effect::Deletes => other == Effect::Creates,
-            Effect::Reshapes | Effect::Occupies => other != Effect::Occupies,
-        })
-    });
-    let outlives_token = match copy.call.as_str() {
-        // Its token lasts 10 minutes, for which any job may be polled.
-        "TransactWriteItems" => rest.iter().any(|it| match it {
-            Action::Call(call) => call.until.is_some(),
-            Action::Wait(_) | Action::Table(_) | Action::Export(_) => true,
-            _ => false,
-        }),
-        "ExportTableToPointInTime" | "ImportTable" => {
-            let waits = rest.iter().map(|it| match it {
-                Action::Wait(wait) => wait.length_s(crate::state::LAG_S as f64),
-                _ => 0.0,
-            });
-            waits.sum::<f64>() > JOB_TOKEN_WAITS_S_MAX
-        }
-        _ => false,
-    };
-    conflicts || outlives_token
+    one == other || is_arn(one) || is_arn(other)
 }
 
-pub(super) fn remove_harmful_disconnects(mut steps: &mut [Action]) {
-    while let [step, rest @ ..] = steps {
-        if let Action::Call(call) = step
-            && call.fault == Some(Fault::Disconnect)
-            && may_spoil(call, rest)
-        {
-            call.fault = None;
+/// Whether a late copy could arrive when the service has forgotten its token, and so take effect again.
+fn may_outlive_token(call: &Call, later_steps: &[Action]) -> bool {
+    match Api::from_name(&call.call) {
+        // The token of a transaction lasts only 10 minutes, which any wait or poll may take.
+        Some(Api::TransactWriteItems) => later_steps.iter().any(waits_or_polls),
+        Some(Api::ExportTableToPointInTime | Api::ImportTable) => {
+            later_steps.iter().map(wait_s).sum::<f64>() > JOB_TOKEN_WAITS_S_MAX
         }
-        steps = rest;
+        _ => false,
+    }
+}
+
+fn waits_or_polls(step: &Action) -> bool {
+    match step {
+        Action::Call(call) => call.until.is_some(),
+        Action::Wait(_) | Action::Table(_) | Action::Export(_) => true,
+        _ => false,
+    }
+}
+
+fn wait_s(step: &Action) -> f64 {
+    match step {
+        Action::Wait(wait) => wait.length_s(LAG_WAIT_S),
+        _ => 0.0,
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use lookback_cases::program::build;
-    use serde_json::json;
+    use lookback_cases::program::build::wait;
 
     use super::*;
+    use crate::Api::{
+        CreateBackup, CreateTable, DeleteTable, ImportTable, Scan, TransactWriteItems, UpdateTable,
+    };
+    use crate::step::call_on_table;
+
+    /// Whether a call on the table `a` keeps its disconnect before another step.
+    fn stays(operation: Api, later: Action) -> bool {
+        let mut first = call_on_table(operation, "a");
+        first.fault = Some(Fault::Disconnect);
+        let mut steps = [Action::Call(first), later];
+        remove_harmful_disconnects(&mut steps);
+        steps[0].fault().is_some()
+    }
+
+    fn step(operation: Api, table: &str) -> Action {
+        Action::Call(call_on_table(operation, table))
+    }
 
     #[test]
     fn a_disconnect_stays_only_where_a_late_copy_is_harmless() {
-        let call = |operation, table| Call::new(operation, json!({ "TableName": table }));
-        let later = |operation, table| Action::Call(call(operation, table));
-        for (operation, later, stays) in [
-            ("DeleteTable", later("CreateTable", "a"), false),
-            ("DeleteTable", later("CreateTable", "b"), true),
-            ("CreateTable", later("DeleteTable", "a"), false),
-            ("CreateTable", later("UpdateTable", "a"), true),
-            ("UpdateTable", later("UpdateTable", "a"), false),
-            ("CreateBackup", later("DeleteTable", "a"), false),
-            ("CreateBackup", later("CreateBackup", "a"), true),
-            ("TransactWriteItems", build::wait(1.0), false),
-            ("TransactWriteItems", later("Scan", "a"), true),
-            ("ImportTable", build::wait(86_400.0), false),
-            ("ImportTable", build::wait(60.0), true),
-        ] {
-            let mut first = call(operation, "a");
-            first.fault = Some(Fault::Disconnect);
-            let mut steps = [Action::Call(first), later];
-            remove_harmful_disconnects(&mut steps);
-            assert_eq!(steps[0].fault().is_some(), stays, "{steps:?}");
-        }
+        assert!(!stays(DeleteTable, step(CreateTable, "a")));
+        assert!(stays(DeleteTable, step(CreateTable, "b")));
+        assert!(!stays(CreateTable, step(DeleteTable, "a")));
+        assert!(stays(CreateTable, step(UpdateTable, "a")));
+        assert!(!stays(UpdateTable, step(UpdateTable, "a")));
+        assert!(!stays(CreateBackup, step(DeleteTable, "a")));
+        assert!(stays(CreateBackup, step(CreateBackup, "a")));
+        assert!(!stays(TransactWriteItems, wait(1.0)));
+        assert!(stays(TransactWriteItems, step(Scan, "a")));
+        assert!(!stays(ImportTable, wait(86_400.0)));
+        assert!(stays(ImportTable, wait(60.0)));
     }
 }

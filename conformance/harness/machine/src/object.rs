@@ -1,4 +1,4 @@
-//! The objects that imports read.
+//! The objects that imports read: how their items are written, and what a table gets from them.
 
 use std::collections::BTreeSet;
 
@@ -6,20 +6,22 @@ use lookback_cases::case::files::{Compress, FLUSH};
 use lookback_cases::case::{PutStep, ion_line};
 use serde_json::{Value, json};
 
-use super::definition::Definition;
 use crate::Item;
+use crate::attribute::Scalar;
+use crate::canonical::type_and_content;
+use crate::definition::Definition;
 use crate::options::Options;
-use crate::step::{BUCKET, merged};
+use crate::step::{BUCKET, without_nulls};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Format {
+pub(crate) enum Format {
     Json,
     Ion,
     Csv,
 }
 
 impl Format {
-    /// The name in requests.
+    /// Its name in requests.
     pub fn name(self) -> &'static str {
         match self {
             Self::Json => "DYNAMODB_JSON",
@@ -29,27 +31,50 @@ impl Format {
     }
 }
 
-/// The fields of an ImportTable that say how to read its objects.
+/// What an ImportTable has to be told in order to read its objects.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Encoding {
+pub(crate) struct Encoding {
     pub format: Format,
     pub compression: Option<Compress>,
+    /// For CSV. `None` leaves it to the default, a comma.
     pub delimiter: Option<char>,
+    /// For CSV, the names of the columns. Without them, each object begins with a header row.
     pub header_list: Option<Vec<&'static str>>,
 }
 
-#[derive(Clone, Debug)]
-pub(super) struct Object {
-    pub key: String,
-    pub encoding: Encoding,
-    /// For CSV, their attributes are strings and numbers.
-    pub items: Vec<Item>,
-    pub layout: Layout,
+impl Encoding {
+    pub fn uncompressed(format: Format) -> Self {
+        Self::new(format, None)
+    }
+
+    pub fn new(format: Format, compression: Option<Compress>) -> Self {
+        Self {
+            format,
+            compression,
+            delimiter: None,
+            header_list: None,
+        }
+    }
+
+    /// The fields of an ImportTable. Those that the request leaves out are null.
+    pub fn input(&self, options: Options) -> Value {
+        let compression = match self.compression {
+            Some(compression) => Some(compression.name()),
+            None => options.if_stated("NONE"),
+        };
+        let has_csv_options = self.delimiter.is_some() || self.header_list.is_some();
+        let csv = json!({ "Delimiter": self.delimiter, "HeaderList": self.header_list });
+        json!({
+            "InputFormat": self.format.name(),
+            "InputCompressionType": compression,
+            "InputFormatOptions": has_csv_options.then(|| json!({ "Csv": without_nulls(csv) })),
+        })
+    }
 }
 
-/// The freedom that a writer has within an encoding.
+/// The choices that a writer has within an encoding, and that no import is told about.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Layout {
+pub(crate) struct Layout {
     pub reverses_columns: bool,
     pub ends_rows_with_crlf: bool,
     pub omits_last_line_feed: bool,
@@ -59,52 +84,13 @@ pub(super) struct Layout {
     pub is_flushed: bool,
 }
 
-/// Empty if the item lacks the attribute, or has a value that CSV cannot hold.
-fn cell<'a>(item: &'a Item, column: &str) -> &'a str {
-    let text = || item.get(column)?.as_object()?.values().next()?.as_str();
-    text().unwrap_or("")
-}
-
-/// A row as in RFC 4180 (IMPORT-053).
-fn csv_row(cells: &[&str], delimiter: char, quotes_all: bool) -> String {
-    let cells = cells.iter().map(|it| {
-        match (quotes_all && !it.is_empty()) || it.contains([delimiter, '"', '\r', '\n']) {
-            true => format!("\"{}\"", it.replace('"', "\"\"")),
-            false => (*it).to_owned(),
-        }
-    });
-    Vec::from_iter(cells).join(&delimiter.to_string())
-}
-
-fn ascii_json(value: &Value) -> String {
-    let escaped = |unit: u16| match u8::try_from(unit) {
-        Ok(byte @ ..0x80) => char::from(byte).to_string(),
-        _ => format!("\\u{unit:04x}"),
-    };
-    value.to_string().encode_utf16().map(escaped).collect()
-}
-
-impl Encoding {
-    pub fn of(format: Format, compression: Option<Compress>) -> Self {
-        Self {
-            format,
-            compression,
-            delimiter: None,
-            header_list: None,
-        }
-    }
-
-    pub fn input(&self, options: Options) -> Value {
-        let csv = merged(
-            json!({ "Delimiter": self.delimiter }),
-            json!({ "HeaderList": self.header_list }),
-        );
-        json!({
-            "InputFormat": self.format.name(),
-            "InputCompressionType": self.compression.map(Compress::name).or(options.stated("NONE")),
-            "InputFormatOptions": (csv != json!({})).then(|| json!({ "Csv": csv })),
-        })
-    }
+#[derive(Clone, Debug)]
+pub(crate) struct Object {
+    pub key: String,
+    pub encoding: Encoding,
+    /// For CSV, their attributes are strings and numbers.
+    pub items: Vec<Item>,
+    pub layout: Layout,
 }
 
 impl Object {
@@ -117,100 +103,167 @@ impl Object {
         }
     }
 
-    fn columns(&self) -> Vec<&str> {
-        self.encoding.header_list.clone().unwrap_or_else(|| {
-            let names = self.items.iter().flat_map(Item::keys).map(String::as_str);
-            let names = BTreeSet::from_iter(names).into_iter();
-            if self.layout.reverses_columns {
-                names.rev().collect()
-            } else {
-                names.collect()
-            }
-        })
-    }
-
-    /// Its items as a table gets them. Only the keys give a cell of CSV its type (IMPORT-033).
+    /// Its items as a table with this definition gets them.
     pub fn imported(&self, definition: &Definition) -> Vec<Item> {
         if self.encoding.format != Format::Csv {
             return self.items.clone();
         }
-        let (attributes, columns) = (definition.attributes(), self.columns());
-        let kind = |name| {
-            attributes
-                .iter()
-                .find(|it| it.0 == name)
-                .map_or("S", |it| it.1)
+        let keys = definition.attributes();
+        let columns = self.columns();
+        let imported_row = |item: &Item| {
+            let mut imported = Item::new();
+            for &column in &columns {
+                let text = cell(item, column);
+                // Only a key gives a cell its type. Every other cell is a string (IMPORT-033).
+                let key = keys.iter().find(|key| key.name == column);
+                let kind = key.map_or(Scalar::S, |key| key.kind);
+                if !text.is_empty() {
+                    imported.insert(column.to_owned(), kind.value(text));
+                }
+            }
+            imported
         };
-        let items = self.items.iter().map(|item| {
-            let filled = columns.iter().filter(|it| !cell(item, it).is_empty());
-            filled
-                .map(|&it| (it.to_owned(), json!({ kind(it): cell(item, it) })))
-                .collect()
-        });
-        items.collect()
+        self.items.iter().map(imported_row).collect()
     }
 
-    /// Whether it is compressed in two parts.
+    /// Whether it is compressed in two parts: gzip members or Zstandard frames.
     pub fn has_parts(&self) -> bool {
         self.layout.is_flushed && self.encoding.compression.is_some()
     }
 
     /// Whether a cell of CSV needs quotes, or has them anyway.
     pub fn has_quotes(&self) -> bool {
-        let needs_quotes = |item: &Item| {
-            let special = [self.encoding.delimiter.unwrap_or(','), '"', '\r', '\n'];
-            item.keys().any(|it| cell(item, it).contains(special))
+        let has_hard_cell = |item: &Item| {
+            let mut cells = item.keys().map(|column| cell(item, column));
+            cells.any(|text| self.needs_quotes(text))
         };
-        self.layout.escapes_all || self.items.iter().any(needs_quotes)
+        self.layout.escapes_all || self.items.iter().any(has_hard_cell)
     }
 
-    /// A reader may take an object with a zero among its first bytes for UTF-16.
+    /// Whether it has a zero among its first bytes, from which a reader may conclude that it is UTF-16.
     pub fn begins_like_utf_16(&self) -> bool {
-        let PutStep { text, lines, .. } = self.step();
-        let start = text
-            .as_deref()
-            .or_else(|| lines.as_ref()?.first()?.as_str());
-        start.is_some_and(|it| it.bytes().take(4).any(|it| it == 0))
+        let step = self.step();
+        let start = match (&step.text, &step.lines) {
+            (Some(text), _) => Some(text.as_str()),
+            (None, Some(lines)) => lines.first().and_then(Value::as_str),
+            (None, None) => None,
+        };
+        start.is_some_and(|text| text.bytes().take(4).any(|byte| byte == 0))
     }
 
+    /// The step that uploads it.
     pub fn step(&self) -> PutStep {
-        let (
-            Self {
-                encoding, layout, ..
-            },
-            columns,
-        ) = (self, self.columns());
-        let is_csv = encoding.format == Format::Csv;
-        let has_crlf = is_csv && layout.ends_rows_with_crlf;
-        let row = |cells: &[&str]| {
-            let row = csv_row(cells, encoding.delimiter.unwrap_or(','), layout.escapes_all);
-            Value::from(row + if has_crlf { "\r" } else { "" })
-        };
-        let mut lines =
-            Vec::from_iter((is_csv && encoding.header_list.is_none()).then(|| row(&columns)));
-        lines.extend(self.items.iter().map(|item| match encoding.format {
-            Format::Csv => row(&Vec::from_iter(columns.iter().map(|it| cell(item, it)))),
-            Format::Ion => ion_line(&json!(item)).into(),
-            Format::Json if layout.escapes_all => ascii_json(&json!({ "Item": item })).into(),
-            Format::Json => json!({ "Item": item }),
-        }));
-        let count = lines.len();
-        if self.has_parts() && count > 1 {
-            lines.insert(count / 2, json!({ FLUSH: true }));
-        }
-        let text = (layout.omits_last_line_feed && !has_crlf && lines.len() == count).then(|| {
-            let texts = lines
-                .iter()
-                .map(|it| it.as_str().map_or_else(|| it.to_string(), str::to_owned));
-            Vec::from_iter(texts).join("\n")
-        });
-        PutStep {
+        let mut step = PutStep {
             put: self.key.clone(),
             bucket: BUCKET.to_owned(),
-            lines: text.is_none().then_some(lines),
-            text,
-            compress: encoding.compression,
+            lines: None,
+            text: None,
+            compress: self.encoding.compression,
             note: None,
+        };
+        // The runner ends each of a step's `lines` with a line feed, and uploads its `text` as it is.
+        let mut lines = self.lines();
+        if self.has_parts() && lines.len() > 1 {
+            lines.insert(lines.len() / 2, json!({ FLUSH: true }));
+            step.lines = Some(lines);
+        } else if self.layout.omits_last_line_feed && !self.has_crlf() {
+            let texts: Vec<String> = lines.iter().map(text_of_line).collect();
+            step.text = Some(texts.join("\n"));
+        } else {
+            step.lines = Some(lines);
+        }
+        step
+    }
+
+    /// Each line as a step has it: as text, or as JSON that the runner prints.
+    fn lines(&self) -> Vec<Value> {
+        let items = self.items.iter();
+        match self.encoding.format {
+            Format::Csv => self.csv_rows(),
+            Format::Ion => items.map(|it| ion_line(&json!(it)).into()).collect(),
+            Format::Json if self.layout.escapes_all => items
+                .map(|item| ascii_json(&json!({ "Item": item })).into())
+                .collect(),
+            Format::Json => items.map(|item| json!({ "Item": item })).collect(),
         }
     }
+
+    fn csv_rows(&self) -> Vec<Value> {
+        let columns = self.columns();
+        let mut rows = Vec::new();
+        if self.encoding.header_list.is_none() {
+            rows.push(self.csv_row(&columns));
+        }
+        for item in &self.items {
+            let cells: Vec<&str> = columns.iter().map(|column| cell(item, column)).collect();
+            rows.push(self.csv_row(&cells));
+        }
+        rows
+    }
+
+    /// A row as in RFC 4180 (IMPORT-053), without its line feed.
+    fn csv_row(&self, cells: &[&str]) -> Value {
+        let mut texts = Vec::new();
+        for &text in cells {
+            if self.needs_quotes(text) || (self.layout.escapes_all && !text.is_empty()) {
+                texts.push(format!("\"{}\"", text.replace('"', "\"\"")));
+            } else {
+                texts.push(text.to_owned());
+            }
+        }
+        let mut row = texts.join(&self.delimiter().to_string());
+        if self.has_crlf() {
+            row.push('\r');
+        }
+        row.into()
+    }
+
+    fn columns(&self) -> Vec<&str> {
+        if let Some(header_list) = &self.encoding.header_list {
+            return header_list.clone();
+        }
+        let names = self.items.iter().flat_map(Item::keys).map(String::as_str);
+        let sorted: BTreeSet<&str> = names.collect();
+        if self.layout.reverses_columns {
+            sorted.into_iter().rev().collect()
+        } else {
+            sorted.into_iter().collect()
+        }
+    }
+
+    fn delimiter(&self) -> char {
+        self.encoding.delimiter.unwrap_or(',')
+    }
+
+    fn needs_quotes(&self, text: &str) -> bool {
+        text.contains([self.delimiter(), '"', '\r', '\n'])
+    }
+
+    fn has_crlf(&self) -> bool {
+        self.encoding.format == Format::Csv && self.layout.ends_rows_with_crlf
+    }
+}
+
+/// The text of an item in a column of CSV. Empty if the item lacks the attribute, or has a value that CSV cannot hold.
+fn cell<'a>(item: &'a Item, column: &str) -> &'a str {
+    match item.get(column).and_then(type_and_content) {
+        Some((_, Value::String(text))) => text,
+        _ => "",
+    }
+}
+
+fn text_of_line(line: &Value) -> String {
+    match line {
+        Value::String(text) => text.clone(),
+        json => json.to_string(),
+    }
+}
+
+/// JSON in which every character beyond ASCII is escaped.
+fn ascii_json(value: &Value) -> String {
+    let escaped = |unit: u16| match u8::try_from(unit) {
+        Ok(byte) if byte.is_ascii() => char::from(byte).to_string(),
+        _ => format!("\\u{unit:04x}"),
+    };
+    value.to_string().encode_utf16().map(escaped).collect()
 }

@@ -1,191 +1,178 @@
-//! What a story or a random program can do.
+//! What a fixed or a random program can do. `precondition` says when each operation is possible, and `apply` performs it.
 
-use lookback_cases::case::fault::Fault;
+use lookback_cases::case::fault::{Fault, Load};
 use lookback_cases::case::step::OtherCaller;
+use serde_json::{Value, json};
 
-use serde_json::Value;
-
-use super::Item;
-use super::definition::{Definition, Index};
-use super::object::{Encoding, Object};
-use super::options::{Filter, Options};
-use super::state::expiry::Spelling;
-use super::write::Write;
+use crate::Item;
+use crate::definition::{Definition, Index};
+use crate::object::{Encoding, Format, Object};
+use crate::options::Options;
+use crate::selection::Filter;
+use crate::state::expiry::Spelling;
+use crate::write::{ItemAction, Write};
 
 /// The end of a table's name, after the prefix of the case.
-pub(super) type Name = &'static str;
-/// Backups, instants and exports are each numbered from 0, in the order of their creation.
-pub(super) type Number = usize;
+pub(crate) type Name = &'static str;
+/// Backups, instants and exports are each numbered from 0, in the order of their creation. Tokens are numbered from 1.
+pub(crate) type Number = usize;
 
 #[derive(Clone, Debug)]
-pub(super) enum Operation {
-    CreateTable(Name, Definition),
-    /// The same with options, and with further fields of the request.
-    CreateTableWith(Name, Definition, Options, Value),
+pub(crate) enum Operation {
+    CreateTable {
+        name: Name,
+        definition: Definition,
+        options: Options,
+        /// Further fields of the request, such as tags.
+        fields: Value,
+    },
     DeleteTable(Name),
     Configure(Name, Setting),
     /// A table of the same name comes and goes in another region or account.
     Namesake(Name, OtherCaller),
+
     Write(Write),
     /// A write that the service has to reject as a whole, because its last change is invalid.
     InvalidWrite(Write),
-    /// So many clients each write their version of one item, all at once.
-    Race(Name, Item, usize),
-    /// Other clients write while the request of an operation waits for its response.
-    Overlap(Box<Operation>, Writers),
-    /// Sends a transaction, an export or an import again, with its token. Tokens are numbered from 1.
+    /// Several clients each write their version of one item, all at once.
+    Race {
+        table: Name,
+        item: Item,
+        client_count: usize,
+    },
+    /// Other clients write while the request of an operation waits for its response. The operation is the deletion of a table, a
+    /// change of a setting, a backup, a restore or an export.
+    Overlap {
+        operation: Box<Operation>,
+        writers: Writers,
+    },
+
+    CreateBackup(Name),
+    DeleteBackup(Number),
+    /// Starts a restore.
+    Restore {
+        source: Source,
+        /// Without a name, the copy is only compared, and no later operation uses it.
+        name: Option<Name>,
+        overrides: Overrides,
+    },
+    Export(Export),
+    Upload(Object),
+    Import(Import),
+    /// Waits for the jobs that have started, and compares their results.
+    Await,
+
+    /// Sends the transaction, the export or the import with this token again.
     Repeat(Number),
     /// Sends another request with a token that the service still knows.
     ReuseToken(Number),
-    /// Lists the backups of a table, and the exports and imports that have a token, with so many on a page.
-    ListJobs(Name, Option<usize>),
-    /// A first attempt at an export or an import, which fails for lack of its bucket.
-    Fail(Box<Operation>),
+    /// A first attempt at an export, which has to fail because it names a missing bucket.
+    FailExport(Export),
+    /// A first attempt at an import, which has to fail because it names a missing bucket.
+    FailImport(Import),
+    /// Exports a table to a missing bucket, and accepts whatever the service makes of that.
+    StrayExport(Name),
     Restart(Restart),
+
+    /// Waits for so many seconds.
     Wait(i64),
     /// Waits until the latest restorable time has reached the present.
     AwaitRestorable,
     /// Saves the present as the next instant.
     SaveInstant,
-    /// Waits until exactly so many seconds after an instant, and makes that time the next instant of one table.
-    SaveInstantAfter(Name, Number, i64),
+    /// Waits until exactly so many seconds after the instant `from`, and saves that time as the next instant, for one table only.
+    SaveInstantAfter {
+        table: Name,
+        from: Number,
+        seconds: i64,
+    },
     /// Keeps later operations from using an instant of a table.
-    ForgetInstant(Name, Number),
-    /// Defines the next time to live, this many seconds from now.
-    DefineExpiry(i64, Spelling),
+    ForgetInstant {
+        table: Name,
+        instant: Number,
+    },
+    /// Defines the next time that items can have as their time to live.
+    DefineExpiry {
+        ahead_s: i64,
+        spelling: Spelling,
+    },
+
     /// Reads the key of an item that has expired, which shows whether the service deletes any.
-    SeeExpiry(Name, Item),
+    SeeExpiry {
+        table: Name,
+        key: Item,
+    },
     /// Compares a table with its expected items.
     CheckTable(Name),
-    /// The same after a wait in which items may have expired.
+    /// Compares a table and its time to live, after a wait in which items may have expired.
     CheckExpiry(Name),
-    /// Writes an item with this key, restores the latest restorable time, and holds the two times against each other.
-    CheckReportedTime(Name, Item),
-    CreateBackup(Name),
-    DeleteBackup(Number),
-    /// Starts a restore. Without a name, the copy is only compared.
-    Restore(Source, Option<Name>, Overrides),
-    Export(Export),
-    /// An export to a bucket that does not exist, whatever the service makes of it.
-    FailingExport(Name),
-    Upload(Object),
-    Import(Files, Definition, Option<Name>, Options),
-    /// Waits for the jobs that have started, and compares their results.
-    Await,
-    /// The part of the invariant that is about the past of one table.
+    /// Writes an item with this key, restores the latest restorable time, and compares the copy with the time that is reported.
+    CheckReportedTime {
+        table: Name,
+        key: Item,
+    },
+    /// Lists the backups of a table, and the exports and imports that were sent with a token.
+    ListJobs {
+        table: Name,
+        page_size: Option<usize>,
+    },
+    /// Checks the part of the invariant that is about the past of one table, with so many earlier instants.
     CheckPast {
         table: Name,
         seed: u64,
         instant_count: usize,
     },
-    /// Checks the invariant, with so many earlier instants of each table.
+    /// Checks the invariant, with up to so many earlier instants of each table.
     Check {
         seed: u64,
         instant_count: usize,
     },
 }
 
-/// Makes the load on a table of this name.
-pub(crate) type Writer = fn(String) -> lookback_cases::case::fault::Load;
-
-#[derive(Clone, Debug)]
-pub(super) struct Restart {
-    pub fault: Fault,
-    /// Whether all descriptions have to stay the same, for which they first get time to settle.
-    pub compares: bool,
-    /// The operation by which clients write until the service stops, and the table that they fill.
-    pub load: Option<(Writer, Definition)>,
-}
-
-#[derive(Clone, Debug)]
-pub(super) struct Writers {
-    pub writes: Vec<Write>,
-    /// Otherwise one client spreads them over the first half second of the request.
-    pub at_once: bool,
-}
-
-#[derive(Clone, Debug)]
-pub(super) enum Setting {
-    /// Turns point-in-time recovery on, with this period in days.
-    Recovery(Option<i64>),
-    NoRecovery,
-    /// Turns it on for this attribute, or off for the one that has it.
-    ToggleTimeToLive(&'static str),
-    /// Creates a global index, or deletes the one of its name. With `true`, the request defines only the keys of the index.
-    ToggleIndex(Index, bool),
-    /// With this StreamViewType.
-    ToggleStream(&'static str),
-    ToggleProtection,
-    /// Gives the table and its indexes the billing mode and the capacity of this definition.
-    Capacity(Definition),
-    /// The field of UpdateTable for its class, its encryption or its maxima.
-    Field(Value),
-}
-
-#[derive(Clone, Copy, Debug)]
-pub(super) enum Source {
-    Backup(Number),
-    Instant(Name, Number),
-    Latest(Name),
-}
-
-#[derive(Clone, Debug, Default)]
-pub(super) struct Overrides {
-    /// The names of the indexes that the copy keeps, of those that its source has.
-    pub global: Option<Vec<&'static str>>,
-    pub local: Option<Vec<&'static str>>,
-    pub provisions: bool,
-    /// Otherwise, whether it asks for billing on demand.
-    pub is_on_demand: bool,
-    pub options: Options,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Export {
-    pub table: Name,
-    pub scope: Scope,
-    pub prefix: Option<&'static str>,
-    pub is_ion: bool,
-    /// Whether the request leaves the end of its period to the service.
-    pub is_open_ended: bool,
-    pub filter: Option<Filter>,
-    pub options: Options,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Scope {
-    Present,
-    Instant(Number),
-    Period {
-        from: Number,
-        to: Number,
-        has_old_images: bool,
-    },
-}
-
-/// What an import reads.
-#[derive(Clone, Debug)]
-pub(super) enum Files {
-    /// An empty prefix stands for the whole bucket.
-    Under(String, Encoding),
-    OfExport(Number),
-}
-
-impl Export {
-    pub fn plain(table: Name, scope: Scope) -> Self {
-        Self {
-            table,
-            scope,
-            prefix: Some("out"),
-            is_ion: false,
-            is_open_ended: false,
-            filter: None,
+impl Operation {
+    /// A CreateTable without options.
+    pub fn create_table(name: Name, definition: Definition) -> Self {
+        Self::CreateTable {
+            name,
+            definition,
             options: Options::default(),
+            fields: json!({}),
         }
     }
-}
 
-impl Operation {
+    /// Turns point-in-time recovery on, without naming a period.
+    pub fn enable_recovery(table: Name) -> Self {
+        Self::Configure(table, Setting::Recovery { period_days: None })
+    }
+
+    /// A PutItem, an UpdateItem or a DeleteItem.
+    pub fn single_write(table: Name, action: ItemAction) -> Self {
+        Self::Write(Write::single(table, action))
+    }
+
+    /// A restore without overrides, whose copy is only compared.
+    pub fn restore(source: Source) -> Self {
+        Self::Restore {
+            source,
+            name: None,
+            overrides: Overrides::default(),
+        }
+    }
+
+    /// A time to live in whole seconds.
+    pub fn define_expiry(ahead_s: i64) -> Self {
+        let spelling = Spelling::WHOLE;
+        Self::DefineExpiry { ahead_s, spelling }
+    }
+
+    /// A check of the invariant that makes the same choices in every program.
+    pub fn check(instant_count: usize) -> Self {
+        Self::Check {
+            seed: 0,
+            instant_count,
+        }
+    }
+
     /// An instant with no write for so long on either side.
     pub fn quiet_instant(margin_s: i64) -> [Self; 3] {
         [
@@ -194,4 +181,206 @@ impl Operation {
             Self::Wait(margin_s),
         ]
     }
+}
+
+#[derive(Clone, Debug)]
+pub(crate) enum Setting {
+    /// Turns point-in-time recovery on, or changes its period.
+    Recovery {
+        period_days: Option<i64>,
+    },
+    NoRecovery,
+    /// Turns the time to live on for this attribute. If it is on already, turns it off.
+    ToggleTimeToLive(&'static str),
+    /// Creates a global index. If the table has one of its name, deletes that.
+    ToggleIndex {
+        index: Index,
+        /// Whether AttributeDefinitions has only the keys of the new index, instead of all that the table then uses.
+        defines_only_own_keys: bool,
+    },
+    /// Turns the stream on with this StreamViewType. If it is on already, turns it off.
+    ToggleStream(&'static str),
+    ToggleProtection,
+    /// Gives the table and its indexes the billing mode and the capacity of this definition.
+    Capacity(Definition),
+    /// The field of UpdateTable for the table's class, its encryption or its maxima.
+    Field(Value),
+}
+
+/// What other clients send beside a request.
+#[derive(Clone, Debug)]
+pub(crate) struct Writers {
+    pub writes: Vec<Write>,
+    /// Whether each write has its own client. Otherwise one client spreads them over the first half second of the request.
+    pub at_once: bool,
+}
+
+/// What a restore brings back.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Source {
+    Backup(Number),
+    Instant {
+        table: Name,
+        instant: Number,
+    },
+    /// A table at its latest restorable time.
+    Latest(Name),
+}
+
+/// How a restored copy differs from its source.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Overrides {
+    /// The names of the global indexes that the copy keeps. `None` leaves the field out, which keeps all.
+    pub global: Option<Vec<&'static str>>,
+    /// The same for local indexes.
+    pub local: Option<Vec<&'static str>>,
+    /// Whether the request gives the copy a capacity.
+    pub provisions: bool,
+    /// Whether it asks for billing on demand, unless it gives a capacity.
+    pub is_on_demand: bool,
+    pub options: Options,
+}
+
+impl Overrides {
+    pub fn keeps(&self, index: &Index) -> bool {
+        let kept = if index.is_local {
+            &self.local
+        } else {
+            &self.global
+        };
+        kept.as_ref().is_none_or(|it| it.contains(&index.name))
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Export {
+    pub table: Name,
+    pub scope: Scope,
+    pub prefix: Option<&'static str>,
+    /// DynamoDB JSON or Ion.
+    pub format: Format,
+    /// Whether the request leaves the end of its period to the service.
+    pub is_open_ended: bool,
+    pub filter: Option<Filter>,
+    pub options: Options,
+}
+
+impl Export {
+    /// An export as DynamoDB JSON, without a filter or options.
+    pub fn plain(table: Name, scope: Scope) -> Self {
+        Self {
+            table,
+            scope,
+            prefix: Some("out"),
+            format: Format::Json,
+            is_open_ended: false,
+            filter: None,
+            options: Options::default(),
+        }
+    }
+
+    pub fn in_format(self, format: Format) -> Self {
+        Self { format, ..self }
+    }
+}
+
+/// What an export holds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Scope {
+    /// All items, at the time of the request.
+    Present,
+    /// All items, at an earlier instant.
+    Instant(Number),
+    /// The changes between two instants.
+    Period(Period),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Period {
+    pub from: Number,
+    pub to: Number,
+    pub has_old_images: bool,
+}
+
+impl Scope {
+    /// The changes between two instants, with old and new images.
+    pub fn between(from: Number, to: Number) -> Self {
+        Self::Period(Period {
+            from,
+            to,
+            has_old_images: true,
+        })
+    }
+
+    pub fn is_incremental(self) -> bool {
+        matches!(self, Self::Period(_))
+    }
+
+    /// The latest instant that it names.
+    pub fn last_instant(self) -> Option<Number> {
+        match self {
+            Self::Present => None,
+            Self::Instant(instant) => Some(instant),
+            Self::Period(period) => Some(period.to),
+        }
+    }
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Import {
+    pub files: Files,
+    pub definition: Definition,
+    /// Without a name, the new table is only compared, and no later operation uses it.
+    pub name: Option<Name>,
+    pub options: Options,
+}
+
+impl Import {
+    /// An import without options, whose table is only compared.
+    pub fn plain(files: Files, definition: Definition) -> Self {
+        Self {
+            files,
+            definition,
+            name: None,
+            options: Options::default(),
+        }
+    }
+}
+
+/// What an import reads.
+#[derive(Clone, Debug)]
+pub(crate) enum Files {
+    Uploaded(Location),
+    OfExport(Number),
+}
+
+/// Objects in the bucket, and how to read them.
+#[derive(Clone, Debug)]
+pub(crate) struct Location {
+    /// Empty for the whole bucket.
+    pub prefix: String,
+    pub encoding: Encoding,
+}
+
+impl Files {
+    pub fn under(prefix: String, encoding: Encoding) -> Self {
+        Self::Uploaded(Location { prefix, encoding })
+    }
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Restart {
+    pub fault: Fault,
+    /// Whether all descriptions have to stay the same, for which they first get time to settle.
+    pub compares_descriptions: bool,
+    pub load: Option<RestartLoad>,
+}
+
+/// Writes that go on until the service stops.
+#[derive(Clone, Debug)]
+pub(crate) struct RestartLoad {
+    /// The variant of [`Load`], which takes the name of the table.
+    pub writes_to: fn(String) -> Load,
+    /// The table that is created for them.
+    pub definition: Definition,
 }

@@ -1,89 +1,83 @@
-//! The optional fields of new tables, restores, exports and imports that change no item, and the filter of an export, which does.
+//! The optional fields of new tables, restores, exports and imports. None of them changes an item.
 
-use lookback_traffic::rng::SeededRng;
 use serde_json::{Value, json};
 
-use crate::definition::Definition;
-use crate::selection::Selection;
-use crate::step::merged;
-
-/// The quota of a table, so that no request of a program is throttled.
+/// The quota of a table. Maxima lie just below it, so that no request of a program is throttled.
 const REQUEST_UNITS_MAX: u64 = 40_000;
-/// Each request takes those that it has a field for.
+
+/// Each request uses those options that it has a field for.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Options {
+pub(crate) struct Options {
     pub defaults: Defaults,
     pub encryption: Option<Encryption>,
     pub names_bucket_owner: bool,
     /// Whether a table that is billed on demand gets maxima, and its global indexes too.
     pub has_maxima: bool,
-    /// Below 10. It is added to the numbers of the request, so that they differ from those of others.
+    /// A number below 10 that shifts the capacities of the request, so that they differ from those of other requests.
     pub offset: u64,
 }
 
-/// What a request does with the fields that have a default.
+/// Which of the fields that have a default a request sends anyway.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) enum Defaults {
-    /// It has those that most clients send.
+pub(crate) enum Defaults {
+    /// Those that most clients send.
     #[default]
     Usual,
+    /// All.
     Stated,
+    /// None.
     Omitted,
 }
 
-/// Only keys that every account has.
+/// The key that encrypts a table or the files of an export. Every account has these.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Encryption {
+pub(crate) enum Encryption {
+    /// The request asks for what it would get anyway.
     Default,
+    /// The KMS key that AWS manages.
     ManagedKey,
-    /// The same key, by its alias.
+    /// The managed key, named by its alias.
     NamedKey,
 }
 
 impl Options {
-    /// Every field at once, and no field that can be left out.
-    pub const EXTREMES: [Self; 2] = [
-        Self {
-            defaults: Defaults::Stated,
-            encryption: Some(Encryption::NamedKey),
-            names_bucket_owner: true,
-            has_maxima: true,
-            offset: 0,
-        },
-        Self {
-            defaults: Defaults::Omitted,
-            encryption: None,
-            names_bucket_owner: false,
-            has_maxima: false,
-            offset: 0,
-        },
-    ];
+    /// Every optional field at once.
+    pub const FULLEST: Self = Self {
+        defaults: Defaults::Stated,
+        encryption: Some(Encryption::NamedKey),
+        names_bucket_owner: true,
+        has_maxima: true,
+        offset: 0,
+    };
 
-    /// A default that is usually left out.
-    pub fn stated<T>(self, default: T) -> Option<T> {
+    /// No field that can be left out.
+    pub const SHORTEST: Self = Self {
+        defaults: Defaults::Omitted,
+        encryption: None,
+        names_bucket_owner: false,
+        has_maxima: false,
+        offset: 0,
+    };
+
+    /// The value of a field that most clients leave to its default.
+    pub fn if_stated<T>(self, default: T) -> Option<T> {
         (self.defaults == Defaults::Stated).then_some(default)
     }
 
-    /// A default that is usually sent.
-    pub fn usual<T>(self, default: T) -> Option<T> {
-        (self.defaults != Defaults::Omitted).then_some(default)
+    /// The value of a field that most clients send, although they need not.
+    pub fn unless_omitted<T>(self, value: T) -> Option<T> {
+        (self.defaults != Defaults::Omitted).then_some(value)
     }
 
     pub fn bucket_owner(self) -> Option<&'static str> {
         self.names_bucket_owner.then_some("${account}")
     }
 
-    /// An SSESpecification, or null.
-    pub fn table_encryption(self) -> Value {
-        json!(self.encryption.map(|it| match it {
-            Encryption::Default => json!({ "Enabled": false }),
-            Encryption::ManagedKey => json!({ "Enabled": true }),
-            Encryption::NamedKey =>
-                json!({ "Enabled": true, "SSEType": "KMS", "KMSMasterKeyId": "alias/aws/dynamodb" }),
-        }))
+    pub fn table_encryption(self) -> Option<Value> {
+        self.encryption.map(Encryption::sse_specification)
     }
 
-    /// The fields of an export.
+    /// The fields of an export that choose its encryption.
     pub fn file_encryption(self) -> Value {
         match self.encryption {
             None => json!({}),
@@ -95,50 +89,27 @@ impl Options {
         }
     }
 
-    /// Sets the maxima of a new table in the first of these fields, and those of the global indexes that the second lists.
-    pub fn limit(self, input: &mut Value, definition: &Definition, [table, indexes]: [&str; 2]) {
-        if !self.has_maxima || definition.capacity_units.is_some() {
-            return;
+    /// The argument of [`maxima`] for the global index at this position. It differs from those of the table and its other indexes.
+    pub fn maxima_offset_of_index(self, position: usize) -> u64 {
+        10 * (position as u64 + 1) + self.offset
+    }
+}
+
+impl Encryption {
+    /// The SSESpecification of a table.
+    pub fn sse_specification(self) -> Value {
+        match self {
+            Self::Default => json!({ "Enabled": false }),
+            Self::ManagedKey => json!({ "Enabled": true }),
+            Self::NamedKey => {
+                json!({ "Enabled": true, "SSEType": "KMS", "KMSMasterKeyId": "alias/aws/dynamodb" })
+            }
         }
-        let indexes = input.get_mut(indexes).and_then(Value::as_array_mut);
-        for (index, position) in indexes.into_iter().flatten().zip(1..) {
-            let own = maxima(10 * position + self.offset);
-            *index = merged(index.take(), json!({ "OnDemandThroughput": own }));
-        }
-        *input = merged(input.take(), json!({ table: maxima(self.offset) }));
     }
 }
 
 /// An OnDemandThroughput. The numbers for different `offset`s below 1,000 are all different.
-pub(super) fn maxima(offset: u64) -> Value {
+pub(crate) fn maxima(offset: u64) -> Value {
     let units = REQUEST_UNITS_MAX - offset;
     json!({ "MaxReadRequestUnits": units, "MaxWriteRequestUnits": units - 1_000 })
-}
-
-/// The expressions of a FilterSpecification (EXPORT-FULL-023). It has at least one.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Filter {
-    pub has_condition: bool,
-    /// An item has to be in one partition, which many keys of a program share.
-    pub has_key_condition: bool,
-    pub has_projection: bool,
-    /// Draws its expressions. Without one, it has a plain condition and a plain projection.
-    pub seed: Option<u64>,
-}
-
-impl Filter {
-    pub fn selection(self, definition: &Definition) -> Selection {
-        let (keys, parts) = (&definition.keys, [self.has_condition, self.has_projection]);
-        let selection = match self.seed {
-            Some(seed) => Selection::any(&mut SeededRng::new(seed, 0), parts, keys),
-            None => {
-                let plain = json!({ "FilterExpression": "attribute_exists(g)", "ProjectionExpression": "a, g" });
-                Selection::of(plain).keeping(keys)
-            }
-        };
-        match keys.first().filter(|_| self.has_key_condition) {
-            Some(hash) => selection.in_partition(hash.0, &crate::draw::plain(hash.1, 1)),
-            None => selection,
-        }
-    }
 }

@@ -1,156 +1,186 @@
-//! Whether the state allows an operation. One that the service has to reject is allowed too, as long as that is certain.
+//! Whether the state allows an operation: whether it is certain what a correct service does with it. So a request that has to be
+//! rejected is allowed too.
 //!
-//! On a real clock, an operation whose waits do not fit into the time that is left is not possible.
+//! On a real clock, an operation is not allowed if its waits do not fit into the time that is left.
 
 use crate::Feature;
-use crate::operation::{Export, Files, Name, Operation, Scope, Setting, Source};
-use crate::state::tokens::{Kind, Memory, Sent};
-use crate::state::{BAND_S, INSTANT_S, JOB_S_MAX, State, TIME_TO_LIVE_CHANGE_S};
+use crate::operation::{Export, Files, Import, Name, Number, Operation, Scope, Setting, Source};
+use crate::state::State;
+use crate::state::tables::Table;
+use crate::state::tokens::{Memory, SentKind};
+use crate::time::{BAND_S, INSTANT_S, JOB_S_MAX, TIME_TO_LIVE_CHANGE_S};
 
 /// The class of a table may change twice in 30 days (TABLE-020). Its encryption and its billing mode may do so more often.
-const RATIONED_MAX: usize = 2;
+const RATIONED_CHANGES_MAX: usize = 2;
 
-pub(super) fn allows(state: &State, operation: &Operation) -> bool {
-    let is_free = |name: Option<Name>| name.is_none_or(|it| state.table(it).is_none());
-    match *operation {
-        Operation::CreateTable(name, _) | Operation::CreateTableWith(name, ..) => {
-            is_free(Some(name))
-        }
-        Operation::SaveInstant
-        | Operation::DefineExpiry(..)
-        | Operation::Await
-        | Operation::Restart(_)
-        | Operation::Check { .. } => true,
-        Operation::DeleteTable(name) => state.table(name).is_some_and(|it| {
-            it.is_protected() || state.can_wait(state.left_s(state.previous_deletion_s(it), BAND_S))
-        }),
-        Operation::Configure(name, ref setting) => allows_setting(state, name, setting),
+pub(crate) fn allows(state: &State, operation: &Operation) -> bool {
+    match operation {
+        Operation::CreateTable { name, .. } => !state.has_table(name),
+        Operation::DeleteTable(name) => allows_deletion(state, name),
+        Operation::Configure(name, setting) => state
+            .table(name)
+            .is_some_and(|table| allows_setting(state, table, setting)),
+        // The other table borrows one of this table's keys.
         Operation::Namesake(name, _) => state
             .table(name)
-            .is_some_and(|it| !it.history.present().0.is_empty()),
-        Operation::Write(ref write) => state.results_of(write).is_some() && write.has_request(),
-        Operation::InvalidWrite(ref write) => state.rejects(write) && write.has_request(),
-        Operation::Race(name, ref item, _) => state.key_of_race(name, item).is_some(),
-        Operation::Overlap(ref operation, _) => allows(state, operation),
-        Operation::Repeat(number) => {
-            let sent = state.tokens.get(&number);
-            sent.is_some_and(|it| allows_repetition(state, it))
+            .is_some_and(|table| !table.history.present().entries.is_empty()),
+
+        Operation::Write(write) => state.results_of(write).is_some() && write.has_request(),
+        Operation::InvalidWrite(write) => state.rejects(write) && write.has_request(),
+        Operation::Race { table, item, .. } => state.key_of_race(table, item).is_some(),
+        Operation::Overlap { operation, .. } => allows(state, operation),
+
+        Operation::DeleteBackup(number) => state.on_demand_backups().contains(number),
+        Operation::Restore { source, name, .. } => {
+            is_free(state, *name) && allows_restore(state, *source)
         }
-        Operation::ReuseToken(number) => {
-            let sent = state.tokens.get(&number);
-            sent.and_then(|it| state.memory_of(it)) == Some(Memory::Knows)
+        Operation::Export(export) | Operation::FailExport(export) => allows_export(state, *export),
+        Operation::Upload(object) => !object.begins_like_utf_16(),
+        Operation::Import(import) => allows_import(state, import),
+
+        Operation::Repeat(token) => allows_repetition(state, *token),
+        Operation::ReuseToken(token) => {
+            let sent = state.tokens.get(token);
+            sent.is_some_and(|sent| state.memory_of(sent) == Memory::Knows)
         }
-        Operation::Fail(ref job) => {
-            matches!(
-                **job,
-                Operation::Export(_) | Operation::Import(Files::Under(..), _, Some(_), _)
-            ) && allows(state, job)
+        Operation::FailImport(import) => {
+            let is_uploaded = matches!(import.files, Files::Uploaded(_));
+            is_uploaded && import.name.is_some() && allows_import(state, import)
         }
-        Operation::CheckReportedTime(name, _) => {
-            allows_restore(state, Source::Latest(name))
+        Operation::StrayExport(table) => state.window(table).is_some() && state.can_wait(JOB_S_MAX),
+
+        Operation::Wait(seconds) => state.can_wait(*seconds),
+        Operation::AwaitRestorable => state.can_wait(state.lag_s()),
+        Operation::SaveInstantAfter {
+            table,
+            from,
+            seconds,
+        } => allows_instant_after(state, table, *from, *seconds),
+
+        Operation::SeeExpiry { table, key } => state
+            .table(table)
+            .is_some_and(|table| table.history.latest(key) == [None]),
+        Operation::CheckReportedTime { table, .. } => {
+            allows_restore(state, Source::Latest(table))
                 && state.can_wait(state.lag_s() + 2 * BAND_S)
         }
-        Operation::SeeExpiry(name, ref key) => state
-            .table(name)
-            .is_some_and(|it| it.history.latest(key) == [None]),
-        Operation::ListJobs(name, _)
-        | Operation::CheckTable(name)
-        | Operation::CheckExpiry(name) => state.table(name).is_some(),
-        Operation::Wait(seconds) => state.can_wait(seconds),
-        Operation::AwaitRestorable => state.can_wait(state.lag_s()),
-        // However slow the requests were, every write so far has to lie before that instant.
-        Operation::SaveInstantAfter(name, from, seconds) => {
-            state.recoverable(name, from).is_some_and(|start| {
-                state.now.s_max + BAND_S < start.s_max + seconds
-                    && state.can_wait(state.left_s(Some(start.s_min + seconds), BAND_S))
-            })
+
+        Operation::CreateBackup(table)
+        | Operation::CheckTable(table)
+        | Operation::CheckExpiry(table)
+        | Operation::ListJobs { table, .. } => state.has_table(table),
+        Operation::ForgetInstant { table, .. } | Operation::CheckPast { table, .. } => {
+            state.window(table).is_some()
         }
-        Operation::CreateBackup(name) => state.table(name).is_some(),
-        Operation::DeleteBackup(number) => {
-            state.has_backup(number) == Some(true)
-                && state.backups.get(number).is_some_and(|it| !it.is_system)
-        }
-        Operation::Restore(source, name, _) => is_free(name) && allows_restore(state, source),
-        Operation::Export(export) => allows_export(state, export),
-        Operation::FailingExport(name) => {
-            state.recovery(name).is_some() && state.can_wait(JOB_S_MAX)
-        }
-        Operation::Upload(ref object) => !object.begins_like_utf_16(),
-        Operation::Import(ref files, ref definition, name, _) => {
-            is_free(name) && state.imported(files, definition).is_some()
-        }
-        Operation::ForgetInstant(table, _) | Operation::CheckPast { table, .. } => {
-            state.recovery(table).is_some()
-        }
+        Operation::Await
+        | Operation::Restart(_)
+        | Operation::SaveInstant
+        | Operation::DefineExpiry { .. }
+        | Operation::Check { .. } => true,
     }
 }
 
-fn allows_repetition(state: &State, sent: &Sent) -> bool {
-    match (&sent.kind, state.memory_of(sent)) {
-        (Kind::Transaction(_), Some(Memory::Knows)) => true,
-        (Kind::Transaction(write), Some(Memory::HasForgotten)) => state.results_of(write).is_some(),
-        (Kind::Export(export, ..), Some(Memory::Knows))
-        | (Kind::Export(export, _, Some(_)), Some(Memory::HasForgotten)) => {
-            allows_export(state, *export)
-        }
-        (Kind::Import(..), Some(Memory::Knows)) => true,
-        // A table has to be in the way of a new import.
-        (Kind::Import(name, table, _), _) => {
-            name.is_some_and(|it| state.table(it).is_some()) && !state.is_making(table)
-        }
-        _ => false,
-    }
+/// Whether a new table can have this name. One without a name gets a unique one.
+fn is_free(state: &State, name: Option<Name>) -> bool {
+    name.is_none_or(|name| !state.has_table(name))
 }
 
-fn allows_setting(state: &State, name: Name, setting: &Setting) -> bool {
-    state.table(name).is_some_and(|table| match setting {
-        Setting::Recovery(_) | Setting::ToggleStream(_) => true,
-        Setting::NoRecovery => table.recovery.is_some(),
+fn allows_deletion(state: &State, name: Name) -> bool {
+    let Some(table) = state.table(name) else {
+        return false;
+    };
+    // A protected table rejects the request at once. Another may have to wait until its SYSTEM backup can be told from an earlier one.
+    table.is_protected() || state.can_wait_after(state.previous_deletion_s(table), BAND_S)
+}
+
+fn allows_setting(state: &State, table: &Table, setting: &Setting) -> bool {
+    let has_ration = table.rationed_change_count < RATIONED_CHANGES_MAX;
+    match setting {
+        Setting::Recovery { .. } | Setting::ToggleStream(_) => true,
+        Setting::NoRecovery => table.window.is_some(),
         Setting::ToggleTimeToLive(_) => {
-            let before_s = state.left_s(table.time_to_live_changed_s, TIME_TO_LIVE_CHANGE_S);
-            state.can_wait(
-                before_s + i64::from(table.expiry_attribute.is_some()) * TIME_TO_LIVE_CHANGE_S,
-            )
+            // The previous change has to end first. If this one turns it off, the program waits for its end too.
+            let before_s = state.remaining_s(table.time_to_live_changed_s, TIME_TO_LIVE_CHANGE_S);
+            let turns_off = table.expiry_attribute.is_some();
+            let after_s = if turns_off { TIME_TO_LIVE_CHANGE_S } else { 0 };
+            state.can_wait(before_s + after_s)
         }
-        Setting::ToggleIndex(..) => table.shape.is_complete,
+        Setting::ToggleIndex { .. } => table.shape.is_complete,
         // On a real clock, there may be no time to end the protection, or to clean up after it.
-        Setting::ToggleProtection => state.wait_s_left.is_none(),
-        Setting::Capacity(new) => {
-            table.shape.is_complete
-                && (new.capacity_units.is_some() || table.rationed_count < RATIONED_MAX)
-        }
-        Setting::Field(_) => table.rationed_count < RATIONED_MAX,
-    })
+        Setting::ToggleProtection => !state.has_real_clock(),
+        Setting::Capacity(new) => table.shape.is_complete && (new.is_provisioned() || has_ration),
+        Setting::Field(_) => has_ration,
+    }
 }
 
 fn allows_restore(state: &State, source: Source) -> bool {
     match source {
-        Source::Backup(number) => state.has_backup(number) == Some(true),
-        Source::Instant(name, instant) => state.recoverable(name, instant).is_some_and(|at| {
-            state.is_restorable(at.s_min)
-                || (state.has(Feature::RecentRestores) && at.s_min + INSTANT_S <= state.now.s_min)
-        }),
-        Source::Latest(name) => state
-            .recovery(name)
-            .is_some_and(|it| state.is_restorable(it.since_s)),
+        Source::Backup(number) => state.has_backup(number),
+        Source::Instant { table, instant } => {
+            let Some(time) = state.time_in_window(table, instant) else {
+                return false;
+            };
+            let is_past = time.s_min + INSTANT_S <= state.now.s_min;
+            state.is_restorable(time.s_min) || (is_past && state.has(Feature::RecentRestores))
+        }
+        Source::Latest(table) => state
+            .window(table)
+            .is_some_and(|window| state.is_restorable(window.since_s)),
     }
 }
 
 fn allows_export(state: &State, export: Export) -> bool {
+    let table = export.table;
+    let is_restorable = |instant| {
+        let time = state.time_in_window(table, instant);
+        time.is_some_and(|time| state.is_restorable(time.s_min))
+    };
     match export.scope {
-        Scope::Present => state.recovery(export.table).is_some(),
-        Scope::Instant(it) => state
-            .recoverable(export.table, it)
-            .is_some_and(|at| state.is_restorable(at.s_min)),
-        Scope::Period { from, to, .. } => {
-            state
-                .period(export.table, from, to)
-                .is_some_and(|[_, to_s]| {
-                    state.is_restorable(to_s)
-                        && (!export.is_open_ended
-                            || (state.may_end_now(export.table, from, to_s)
-                                && state.can_wait(BAND_S)))
-                })
+        Scope::Present => state.window(table).is_some(),
+        Scope::Instant(instant) => is_restorable(instant),
+        Scope::Period(period) => {
+            if !state.is_valid_period(table, period.from, period.to) || !is_restorable(period.to) {
+                return false;
+            }
+            // A wait follows an open-ended export, so that the next write is certain to be outside its period.
+            !export.is_open_ended
+                || (state.may_end_now(table, period.from, period.to) && state.can_wait(BAND_S))
         }
     }
+}
+
+fn allows_import(state: &State, import: &Import) -> bool {
+    is_free(state, import.name) && state.imported(import).is_some()
+}
+
+fn allows_repetition(state: &State, token: Number) -> bool {
+    let Some(sent) = state.tokens.get(&token) else {
+        return false;
+    };
+    match (&sent.kind, state.memory_of(sent)) {
+        (SentKind::Transaction(_) | SentKind::Import(_), Memory::Knows) => true,
+        (SentKind::Export(sent), Memory::Knows) => allows_export(state, sent.export),
+
+        // With a forgotten token, the request is a new one.
+        (SentKind::Transaction(write), Memory::HasForgotten) => state.results_of(write).is_some(),
+        (SentKind::Export(sent), Memory::HasForgotten) => {
+            let has_failed = sent.number.is_none();
+            !has_failed && allows_export(state, sent.export)
+        }
+        (SentKind::Transaction(_) | SentKind::Export(_), Memory::Uncertain) => false,
+
+        // A new import changes nothing as long as a table has its name.
+        (SentKind::Import(sent), Memory::Uncertain | Memory::HasForgotten) => {
+            !is_free(state, sent.name) && !state.is_making(&sent.full_name)
+        }
+    }
+}
+
+fn allows_instant_after(state: &State, table: Name, from: Number, seconds: i64) -> bool {
+    let Some(start) = state.time_in_window(table, from) else {
+        return false;
+    };
+    let end = start.plus(seconds);
+    // However slow the requests were, every write so far has to lie before the new instant.
+    state.now.s_max + BAND_S < end.s_max && state.can_wait_after(Some(end.s_min), BAND_S)
 }

@@ -1,7 +1,5 @@
 //! What the machine writes: a program, and what each of its steps checks.
 
-use std::collections::BTreeSet;
-
 use lookback_cases::json::Json;
 use lookback_cases::program::{Action, Program, build};
 use serde_json::{Value, json};
@@ -22,7 +20,7 @@ pub struct Origin {
     pub operation: usize,
     /// What is checked, such as "SYSTEM backup".
     pub subject: String,
-    /// The id of the clause that justifies the expectation.
+    /// The id of the clause that justifies the expectation. Empty if the step demands nothing.
     pub clause: &'static str,
     /// The path by which the items are being recovered.
     pub path: Option<Path>,
@@ -44,7 +42,26 @@ impl Script {
         file
     }
 
-    /// Up to and including this step.
+    /// Its whole case file. A failure is reported under `clause`, unless that is empty.
+    pub fn case_file(&self, title: &str, clause: &str, why: &str) -> Value {
+        let mut file = self.file();
+        file.set("title", title);
+        file.set("clauses", self.clauses(clause));
+        file.set("why", why);
+        file
+    }
+
+    /// Its program, with the id and the clauses that the runner reports it under.
+    pub fn named(&self, id: String) -> Program {
+        let problems = self.program.problems();
+        assert!(problems.is_empty(), "a program is invalid: {problems:?}");
+        let mut program = self.program.clone();
+        program.id = id;
+        program.clauses = self.clauses("");
+        program
+    }
+
+    /// Its steps up to and including the one at `last`.
     #[must_use]
     pub fn ending_at(&self, last: usize) -> Self {
         let mut script = self.clone();
@@ -53,7 +70,7 @@ impl Script {
         script
     }
 
-    /// The same without its faults. The steps keep their positions.
+    /// The same script without its faults. A restart becomes an empty wait, so that all steps keep their positions.
     #[must_use]
     pub fn without_faults(&self) -> Self {
         let mut script = self.clone();
@@ -67,28 +84,15 @@ impl Script {
         script
     }
 
-    /// `first` unless it is empty, and then the clauses of the steps, from the last to the first.
+    /// `first` unless it is empty, and then the clauses of the steps from the last to the first, each once.
     fn clauses(&self, first: &str) -> Vec<String> {
-        let own = self.origins.iter().rev().map(|it| it.clause as &str);
-        let mut seen = BTreeSet::from([""]);
-        let new = [first].into_iter().chain(own).filter(|it| seen.insert(it));
-        new.map(str::to_owned).collect()
-    }
-
-    /// Its case file. A failure is reported under `clause`, unless that is empty.
-    pub fn case_file(&self, title: &str, clause: &str, why: &str) -> Value {
-        let mut file = self.file();
-        file.set("title", title);
-        file.set("clauses", self.clauses(clause));
-        file.set("why", why);
-        file
-    }
-
-    /// The program with the id and the clauses that the runner reports it under.
-    pub fn named(&self, id: String) -> Program {
-        let (mut program, problems) = (self.program.clone(), self.program.problems());
-        assert!(problems.is_empty(), "a program is invalid: {problems:?}");
-        (program.id, program.clauses) = (id, self.clauses(""));
-        program
+        let of_steps = self.origins.iter().rev().map(|it| it.clause as &str);
+        let mut clauses: Vec<String> = Vec::new();
+        for clause in std::iter::once(first).chain(of_steps) {
+            if !clause.is_empty() && !clauses.iter().any(|listed| listed == clause) {
+                clauses.push(clause.to_owned());
+            }
+        }
+        clauses
     }
 }

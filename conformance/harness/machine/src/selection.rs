@@ -1,4 +1,6 @@
-//! Filters and projections, from the generator of item programs, and what they leave of an item.
+//! The filters, projections and key conditions of reads and exports, and what they leave of an item.
+//!
+//! The expressions come from the generator of item programs, and are evaluated by the protocol's own parser.
 
 use std::collections::BTreeMap;
 
@@ -11,139 +13,222 @@ use lookback_traffic::program::read_expressions;
 use lookback_traffic::rng::SeededRng;
 use serde_json::{Value, json};
 
-use crate::definition::Attribute;
-use crate::history::canonical;
+use crate::attribute::Attribute;
+use crate::canonical::canonical;
+use crate::definition::Definition;
 use crate::{Item, Known};
 
-/// The expressions of a Query, a Scan or a filtered export.
-pub(super) struct Selection {
-    /// The fields of the request.
-    pub input: Value,
-    /// The partition key and its value, if it has a key condition.
-    partition: Option<(&'static str, String)>,
+const NAMES: &str = "ExpressionAttributeNames";
+const VALUES: &str = "ExpressionAttributeValues";
+
+/// Which expressions a read has, beside its key condition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Expressions {
+    pub has_filter: bool,
+    pub has_projection: bool,
 }
 
-/// A value as a service gets it. `None` if it depends on a response.
-pub(super) fn resolved(value: &Value) -> Option<AttributeValue> {
-    let item = json!({ "v": Bindings::new().value(value).ok()? });
-    let item: AnswerItem = serde_json::from_value(item).ok()?;
-    item.get("v").cloned()
+/// The FilterSpecification of an export (EXPORT-FULL-023). It has at least one expression.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Filter {
+    pub expressions: Expressions,
+    /// Whether it selects one partition, which many keys of a program share.
+    pub has_key_condition: bool,
+    /// The seed that draws its expressions. Without one, it has a plain filter and a plain projection.
+    pub seed: Option<u64>,
+}
+
+impl Filter {
+    /// Its expressions for a table with this definition.
+    pub fn selection(self, definition: &Definition) -> Selection {
+        let keys = &definition.keys;
+        let selection = match self.seed {
+            Some(seed) => Selection::any(&mut SeededRng::new(seed, 0), self.expressions, keys),
+            None => Selection::plain().also_projecting(keys),
+        };
+        if !self.has_key_condition {
+            return selection;
+        }
+        let key = definition.partition_key();
+        selection.in_partition(key.name, &key.kind.plain(1))
+    }
+}
+
+/// The expressions of a Query, a Scan or a filtered export.
+pub(crate) struct Selection {
+    /// The fields of the request.
+    pub input: Value,
+    /// What its key condition selects, if it has one.
+    partition: Option<Partition>,
+}
+
+struct Partition {
+    key_name: &'static str,
+    canonical_value: String,
 }
 
 impl Selection {
-    pub fn of(input: Value) -> Self {
+    fn of(input: Value) -> Self {
         Self {
             input,
             partition: None,
         }
     }
 
-    /// A filter names none of the `keys`, since a Query forbids that. A projection keeps them, so that items can be told apart.
-    pub fn any(
-        rng: &mut SeededRng,
-        [has_filter, has_projection]: [bool; 2],
-        keys: &[Attribute],
-    ) -> Self {
+    /// It has no expression, and so returns every item whole.
+    pub fn everything() -> Self {
+        Self::of(json!({}))
+    }
+
+    fn plain() -> Self {
+        Self::of(json!({
+            "FilterExpression": "attribute_exists(g)",
+            "ProjectionExpression": "a, g",
+        }))
+    }
+
+    /// Draws expressions. The filter names none of the `keys`, since a Query forbids that. The projection keeps them, so that items
+    /// can be told apart.
+    pub fn any(rng: &mut SeededRng, expressions: Expressions, keys: &[Attribute]) -> Self {
         loop {
-            let drawn = Self::of(read_expressions(rng, has_filter, has_projection)).keeping(keys);
-            let spares_keys = |filter: Option<Condition<'_>>, _: Option<Projection<'_>>| {
-                filter.is_none_or(|filter| !keys.iter().any(|it| filter.mentions(it.0)))
-            };
-            if drawn.parsed(spares_keys) == Some(true) {
+            let input = read_expressions(rng, expressions.has_filter, expressions.has_projection);
+            let drawn = Self::of(input).also_projecting(keys);
+            let filters_by_key = drawn.with_parsed(|parsed| parsed.filters_by_any_of(keys));
+            if filters_by_key == Some(false) {
                 return drawn;
             }
         }
     }
 
     /// Adds attributes to its projection, if it has one.
-    pub fn keeping(mut self, attributes: &[Attribute]) -> Self {
-        for (number, Attribute(name, _)) in attributes.iter().enumerate() {
+    fn also_projecting(mut self, attributes: &[Attribute]) -> Self {
+        for (number, attribute) in attributes.iter().enumerate() {
             if let Some(Value::String(paths)) = self.input.get_mut("ProjectionExpression") {
-                paths.push_str(&format!(", #p{number}"));
-                self.define(format!("#p{number}"), json!(name));
+                let placeholder = format!("#p{number}");
+                paths.push_str(&format!(", {placeholder}"));
+                self.define(NAMES, &placeholder, json!(attribute.name));
             }
         }
         self
     }
 
-    /// Gives a placeholder its name or its value.
-    pub fn define(&mut self, placeholder: String, meaning: Value) {
-        let field = match placeholder.starts_with('#') {
-            true => "ExpressionAttributeNames",
-            false => "ExpressionAttributeValues",
-        };
-        let mut all = self.input.unset(field).unwrap_or(json!({}));
-        all.set(&placeholder, meaning);
-        self.input.set(field, all);
-    }
-
-    pub fn in_partition(mut self, name: &'static str, value: &Value) -> Self {
+    /// Adds a key condition that selects one partition.
+    pub fn in_partition(mut self, key_name: &'static str, value: &Value) -> Self {
         self.input.set("KeyConditionExpression", "#k = :k");
-        self.define("#k".to_owned(), json!(name));
-        self.define(":k".to_owned(), value.clone());
-        self.partition = Some((name, canonical(value)));
+        self.define(NAMES, "#k", json!(key_name));
+        self.define(VALUES, ":k", value.clone());
+        self.partition = Some(Partition {
+            key_name,
+            canonical_value: canonical(value),
+        });
         self
     }
 
-    /// `None` if an expression is invalid.
-    fn parsed<T>(
-        &self,
-        read: impl FnOnce(Option<Condition<'_>>, Option<Projection<'_>>) -> T,
-    ) -> Option<T> {
-        let names = self.input.fields("ExpressionAttributeNames");
-        let names =
-            names.map(|(placeholder, it)| Some((placeholder.clone(), it.as_str()?.to_owned())));
-        // Only a key condition can have a value that depends on a response.
-        let values = self.input.fields("ExpressionAttributeValues");
-        let values =
-            values.filter_map(|(placeholder, it)| Some((placeholder.clone(), resolved(it)?)));
-        let (names, values) = (
-            Option::<BTreeMap<_, _>>::from_iter(names)?,
-            BTreeMap::from_iter(values),
-        );
-        let mut placeholders = Placeholders::new(
-            Some(&names).filter(|it| !it.is_empty()),
-            Some(&values).filter(|it| !it.is_empty()),
-        )
-        .ok()?;
-        let filter = self.input.text("FilterExpression");
-        let filter =
-            filter.map(|it| Condition::parse(ExpressionKind::Filter, it, &mut placeholders));
-        let paths = self.input.text("ProjectionExpression");
-        let projection = paths.map(|it| Projection::parse(it, &mut placeholders));
-        Some(read(filter.transpose().ok()?, projection.transpose().ok()?))
+    /// Extends the condition of [`Self::in_partition`] by one on the sort key. [`Self::view`] does not evaluate that part.
+    pub fn compare_sort_key(&mut self, key_name: &str, comparator: &str, bound: Value) {
+        let condition = format!("#k = :k AND #r {comparator} :r");
+        self.input.set("KeyConditionExpression", condition);
+        self.define(NAMES, "#r", json!(key_name));
+        self.define(VALUES, ":r", bound);
     }
 
-    /// What it returns of an item.
-    pub fn view(&self, item: &Item) -> Option<Item> {
-        if let Some((name, value)) = &self.partition {
-            (canonical(item.get(*name)?) == *value).then_some(())?;
-        }
-        let view = self.parsed(|filter, projection| {
-            let is_read = |name: &str| {
-                filter.iter().any(|it| it.mentions(name))
-                    || projection
-                        .iter()
-                        .flat_map(Projection::attributes)
-                        .any(|it| it == name)
-            };
-            let read = item.iter().filter(|it| is_read(it.0));
-            let read = Attributes::from_iter(
-                read.filter_map(|(name, it)| Some((name.clone(), resolved(it)?))),
-            );
-            filter
-                .is_none_or(|it| it.holds(Some(&read)))
-                .then_some(())?;
-            let Some(projection) = projection else {
-                return Some(item.clone());
-            };
-            // A whole value keeps its spelling, by which other steps know it.
-            let parts = projection.project(&read).into_iter().map(|(name, part)| {
-                let whole = item.get(&name).filter(|_| read.get(&name) == Some(&part));
-                (name, whole.cloned().unwrap_or(json!(part)))
-            });
-            Some(parts.collect())
-        });
-        view.known("a valid expression")
+    /// Gives a placeholder its meaning, in the field of names or of values.
+    fn define(&mut self, field: &str, placeholder: &str, meaning: Value) {
+        let mut meanings = self.input.unset(field).unwrap_or(json!({}));
+        meanings.set(placeholder, meaning);
+        self.input.set(field, meanings);
     }
+
+    /// What it returns of an item. `None` if it does not select the item.
+    pub fn view(&self, item: &Item) -> Option<Item> {
+        if let Some(partition) = &self.partition
+            && canonical(item.get(partition.key_name)?) != partition.canonical_value
+        {
+            return None;
+        }
+        self.with_parsed(|parsed| parsed.view(item))
+            .known("a valid expression")
+    }
+
+    /// Parses its filter and its projection, which borrow their placeholders, and passes them on. `None` if either is invalid.
+    fn with_parsed<T>(&self, read: impl FnOnce(Parsed<'_>) -> T) -> Option<T> {
+        let mut names = BTreeMap::new();
+        for (placeholder, name) in self.input.fields(NAMES) {
+            names.insert(placeholder.clone(), name.as_str()?.to_owned());
+        }
+        let mut values = BTreeMap::new();
+        for (placeholder, value) in self.input.fields(VALUES) {
+            // Only the value of a key condition can depend on a response, and that condition is not parsed.
+            if let Some(value) = resolved(value) {
+                values.insert(placeholder.clone(), value);
+            }
+        }
+        let names = (!names.is_empty()).then_some(&names);
+        let values = (!values.is_empty()).then_some(&values);
+        let placeholders = &mut Placeholders::new(names, values).ok()?;
+
+        let filter = match self.input.text("FilterExpression") {
+            Some(text) => Some(Condition::parse(ExpressionKind::Filter, text, placeholders).ok()?),
+            None => None,
+        };
+        let projection = match self.input.text("ProjectionExpression") {
+            Some(text) => Some(Projection::parse(text, placeholders).ok()?),
+            None => None,
+        };
+        Some(read(Parsed { filter, projection }))
+    }
+}
+
+struct Parsed<'a> {
+    filter: Option<Condition<'a>>,
+    projection: Option<Projection<'a>>,
+}
+
+impl Parsed<'_> {
+    fn filters_by(&self, name: &str) -> bool {
+        self.filter.as_ref().is_some_and(|it| it.mentions(name))
+    }
+
+    fn filters_by_any_of(&self, attributes: &[Attribute]) -> bool {
+        attributes.iter().any(|it| self.filters_by(it.name))
+    }
+
+    fn projects(&self, name: &str) -> bool {
+        let mut projected = self.projection.iter().flat_map(Projection::attributes);
+        projected.any(|it| it == name)
+    }
+
+    /// What the projection leaves of an item. `None` if the filter rejects it.
+    fn view(&self, item: &Item) -> Option<Item> {
+        let mentioned: Attributes = item
+            .iter()
+            .filter(|(name, _)| self.filters_by(name) || self.projects(name))
+            .filter_map(|(name, value)| Some((name.clone(), resolved(value)?)))
+            .collect();
+        if let Some(filter) = &self.filter
+            && !filter.holds(Some(&mentioned))
+        {
+            return None;
+        }
+        let Some(projection) = &self.projection else {
+            return Some(item.clone());
+        };
+        let mut view = Item::new();
+        for (name, part) in projection.project(&mentioned) {
+            // A value that is projected whole keeps its spelling in the program, by which other steps know it.
+            let value = match item.get(&name) {
+                Some(whole) if mentioned.get(&name) == Some(&part) => whole.clone(),
+                _ => json!(part),
+            };
+            view.insert(name, value);
+        }
+        Some(view)
+    }
+}
+
+/// A value as a service gets it, with templates such as `${repeat:…}` expanded. `None` if it depends on a response.
+pub(crate) fn resolved(value: &Value) -> Option<AttributeValue> {
+    let item = json!({ "v": Bindings::new().value(value).ok()? });
+    let item: AnswerItem = serde_json::from_value(item).ok()?;
+    item.get("v").cloned()
 }

@@ -1,56 +1,120 @@
-//! The names and requests that the steps of the machine have in common.
+//! The names, requests and steps that many operations have in common.
 
-use lookback_cases::case::{ExportStep, ItemsStep};
-pub(super) use lookback_cases::program::build::{body, error, pages, status};
+use lookback_cases::case::{Expectation, ExportStep, ItemsStep, OneOrMany};
+pub(crate) use lookback_cases::program::build::{body, status};
 use lookback_cases::program::{Action, Call, build};
 use serde_json::{Value, json};
 
-use crate::history::Expected;
+use crate::Api;
+use crate::contents::Expected;
+use crate::operation::Number;
 
 /// The bucket of exports and imports.
-pub(super) const BUCKET: &str = "${files}";
+pub(crate) const BUCKET: &str = "${files}";
+/// The service's time when a step runs.
+pub(crate) const NOW: &str = "${now}";
 
-pub(super) fn full_name(name: &str) -> String {
+/// A name with the prefix that the runner gives to everything that a case creates.
+pub(crate) fn full_name(name: &str) -> String {
     format!("${{case}}-{name}")
 }
 
-pub(super) fn variable(kind: &str, number: usize) -> String {
+/// The name of a bucket that does not exist.
+pub(crate) fn missing_bucket() -> String {
+    full_name("no-such-bucket")
+}
+
+/// The name under which a step sets a variable, such as `backup0`.
+pub(crate) fn variable_name(kind: &str, number: usize) -> String {
+    format!("{kind}{number}")
+}
+
+/// The text by which later steps refer to a variable, such as `${backup0}`.
+pub(crate) fn variable(kind: &str, number: usize) -> String {
     format!("${{{kind}{number}}}")
 }
 
-/// Merges two JSON objects, and drops the fields that are null.
-pub(super) fn merged(mut object: Value, more: Value) -> Value {
-    if let (Value::Object(fields), Value::Object(more)) = (&mut object, more) {
-        fields.extend(more);
+/// The step that computes a [`variable`].
+pub(crate) fn define(kind: &str, number: usize, value: Value) -> Action {
+    build::define(variable_name(kind, number), value)
+}
+
+/// The expression for so many seconds after a time. Only [`define`] can evaluate it.
+pub(crate) fn seconds_after(time: &str, seconds: i64) -> Value {
+    json!({ "$add": [time, seconds] })
+}
+
+/// A JSON object without those of its fields that are null.
+pub(crate) fn without_nulls(mut object: Value) -> Value {
+    if let Value::Object(fields) = &mut object {
         fields.retain(|_, value| !value.is_null());
     }
     object
 }
 
+/// The fields of two JSON objects, without those that are null. Where both have a field, the second one counts.
+pub(crate) fn merged(mut object: Value, more: Value) -> Value {
+    if let (Value::Object(fields), Value::Object(more)) = (&mut object, more) {
+        fields.extend(more);
+    }
+    without_nulls(object)
+}
+
 /// A call that has to succeed. The fields of `input` that are null are not sent.
-pub(super) fn call(operation: &str, input: Value) -> Call {
-    Call::new(operation, merged(json!({}), input))
+pub(crate) fn call(operation: Api, input: Value) -> Call {
+    call_by_name(operation.name(), input)
 }
 
-/// Defines one [`variable`].
-pub(super) fn define(kind: &str, number: usize, value: Value) -> Action {
-    build::define(format!("{kind}{number}"), value)
+/// Like [`call`], for the name that a step has, or for one that [`Api`] lacks.
+pub(crate) fn call_by_name(operation: &str, input: Value) -> Call {
+    Call::new(operation, without_nulls(input))
 }
 
-pub(super) fn scan(table: &str, index: Option<&str>, expected: Expected) -> Action {
-    let [are, contain, lack] = expected.into_lists();
-    Action::Items(ItemsStep {
+/// A call whose only field is the full name of a table.
+pub(crate) fn call_on_table(operation: Api, table: &str) -> Call {
+    call(operation, json!({ "TableName": table }))
+}
+
+/// A strongly consistent GetItem.
+pub(crate) fn get_item(table: &str, key: &crate::Item) -> Call {
+    let input = json!({ "TableName": table, "Key": key, "ConsistentRead": true });
+    call(Api::GetItem, input)
+}
+
+/// Expects the error of this name.
+pub(crate) fn error(name: &str) -> Expectation {
+    build::error(OneOrMany::One(name.to_owned()))
+}
+
+/// Expects the error of a table that does not exist.
+pub(crate) fn no_such_table() -> Expectation {
+    error("ResourceNotFoundException")
+}
+
+/// Follows a Query or a Scan to its last page, and matches all its items with a pattern.
+pub(crate) fn pages_of_items(operation: Api, input: Value, pattern: Option<Value>) -> Action {
+    build::pages(operation.name(), input, build::PAGES_OF_ITEMS, pattern)
+}
+
+/// Scans a table or one of its indexes, and compares the items.
+pub(crate) fn scan(table: &str, index: Option<&str>, expected: Expected) -> Action {
+    let mut step = ItemsStep {
         items: table.to_owned(),
         index: index.map(str::to_owned),
-        are,
-        contain,
-        lack,
         ..ItemsStep::default()
-    })
+    };
+    match expected {
+        Expected::Exactly(items) => step.are = Some(items),
+        Expected::Partly { contain, lack } => {
+            step.contain = Some(contain);
+            step.lack = Some(lack);
+        }
+    }
+    Action::Items(step)
 }
 
 /// Reads the files of an export, and checks only that they are sound.
-pub(super) fn files_of(export: usize) -> ExportStep {
+pub(crate) fn files_of(export: Number) -> ExportStep {
     ExportStep {
         export: variable("export", export),
         ..ExportStep::default()

@@ -23,7 +23,7 @@ impl Finding {
         if let Some((goal @ Goal::Refusal(operation, _), _)) =
             goals.find(|it| Some(*it.1.start()) == self.step)
         {
-            story.title = story.title.replacen(operation, &goal.to_string(), 1);
+            story.title = story.title.replacen(operation.name(), &goal.to_string(), 1);
         }
         match (&self.heading, &self.fault) {
             (Some(heading), _) => story.title.clone_from(heading),

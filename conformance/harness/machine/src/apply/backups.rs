@@ -1,142 +1,80 @@
-//! Backups, and restores from them or to a point in time.
+//! On-demand backups: their creation, the wait for them, and their deletion.
 
 use lookback_cases::program::Call;
 use serde_json::json;
 
-use super::WITHIN_S;
-use crate::operation::{Name, Number, Overrides, Source};
-use crate::state::{BAND_S, Backup, CHANGE_S_MAX, JOB_S_MAX, Job, Snapshot};
-use crate::step::{body, call, full_name, merged, status, variable};
-use crate::{Feature, Known, Machine, Path};
+use crate::operation::{Name, Number, Writers};
+use crate::state::backups::{Backup, BackupKind};
+use crate::state::jobs::Job;
+use crate::step::{body, call, full_name, variable, variable_name};
+use crate::time::{BAND_S, CHANGE_S_MAX, JOB_S_MAX, POLL_S_MAX};
+use crate::{Api, Known, Machine, Path};
 
-/// Enough for two restores, and no more than a run on AWS allows a step.
+/// The errors with which a service may put a request off. The last is for the first seconds of a table (PITR-CFG-002).
+const BUSY_ERRORS: [&str; 3] = [
+    "BackupInUseException",
+    "TableInUseException",
+    "ContinuousBackupsUnavailableException",
+];
+/// How long such a request is repeated: enough for two restores, and no more than a run on AWS allows a step.
 const BUSY_S_MAX: i64 = 7_200;
+/// The names of backups need not be unique, so this many in a row share one.
+const BACKUPS_PER_NAME: usize = 3;
 
 impl Machine {
-    /// A request that a running job may hold up.
-    fn beside_jobs(&mut self, step: Call) -> Call {
+    /// Lets a request about a backup be repeated for as long as a running job may hold it up.
+    pub fn retried_while_busy(&mut self, request: Call) -> Call {
         if self.state.jobs.is_empty() {
-            return step;
+            return request;
         }
-        self.state.pass(0, JOB_S_MAX);
-        // The last is for the first seconds of a table (PITR-CFG-002).
-        let errors = [
-            "BackupInUseException",
-            "TableInUseException",
-            "ContinuousBackupsUnavailableException",
-        ];
-        step.retried(&errors, BUSY_S_MAX)
+        self.state.may_take(JOB_S_MAX);
+        request.retried(&BUSY_ERRORS, BUSY_S_MAX)
     }
 
-    pub(super) fn create_backup(&mut self, name: Name) {
-        let (number, created) = (self.state.backups.len(), self.state.now);
+    pub fn create_backup(&mut self, name: Name, writers: Option<&Writers>) {
+        let number = self.state.backups.len();
+        let now = self.state.now;
         self.state.backups.push(Backup {
-            snapshot: Snapshot::around(self.state.position(name), created.s_min, BAND_S),
+            snapshot: self.state.snapshot(name, now.s_min, BAND_S),
             shape: self.state.existing(name).shape.clone(),
-            created,
-            is_system: false,
-            period_days: None,
+            created: now,
+            kind: BackupKind::OnDemand,
             deleted_s: None,
         });
-        // Names need not be unique.
-        let backup_name = format!("${{unique:nightly:{}}}", number / 3);
-        let step = call(
-            "CreateBackup",
-            json!({ "TableName": full_name(name), "BackupName": backup_name }),
-        );
-        let step =
-            self.beside_jobs(step.bind(format!("backup{number}"), "/BackupDetails/BackupArn"));
+
+        let backup_name = format!("${{unique:nightly:{}}}", number / BACKUPS_PER_NAME);
+        let input = json!({ "TableName": full_name(name), "BackupName": backup_name });
+        let request = call(Api::CreateBackup, input)
+            .bind(variable_name("backup", number), "/BackupDetails/BackupArn");
+        let request = self.retried_while_busy(request);
         self.about_path(Path::Backup, "backup", "BACKUP-CREATE-008");
-        self.request(step);
-        self.state.pass(0, CHANGE_S_MAX);
+        self.send_amid(request, writers);
+        self.state.may_take(CHANGE_S_MAX);
         self.state.jobs.push(Job::Backup(number));
     }
 
-    pub(super) fn await_backup(&mut self, number: Number) {
-        self.about_path(Path::Backup, "backup", "BACKUP-CREATE-008");
-        let available =
+    /// Polls a backup until it is available.
+    pub fn await_backup(&mut self, number: Number) {
+        let is_available =
             json!({ "BackupDescription": { "BackupDetails": { "BackupStatus": "AVAILABLE" } } });
-        let step = call(
-            "DescribeBackup",
-            json!({ "BackupArn": variable("backup", number) }),
-        );
-        self.send(step.until(body(available), WITHIN_S));
-        self.state.pass(0, WITHIN_S);
+        let describe = call_on_backup(Api::DescribeBackup, number);
+        self.about_path(Path::Backup, "backup", "BACKUP-CREATE-008");
+        self.send(describe.until(body(is_available), POLL_S_MAX));
+        self.state.may_take(POLL_S_MAX);
     }
 
-    pub(super) fn delete_backup(&mut self, number: Number) {
-        let step = call(
-            "DeleteBackup",
-            json!({ "BackupArn": variable("backup", number) }),
-        );
+    pub fn delete_backup(&mut self, number: Number) {
         let backup = self.state.backups.get_mut(number).known("a backup");
-
         backup.deleted_s = Some(self.state.now.s_min);
-        let step = self.beside_jobs(step);
+        let request = self.retried_while_busy(call_on_backup(Api::DeleteBackup, number));
         self.about("deletion of a backup", "BACKUP-DELETE-001");
-        self.request(step);
+        self.send(request);
     }
+}
 
-    pub(super) fn restore(&mut self, source: Source, name: Option<Name>, overrides: &Overrides) {
-        let target = self.target_name(name);
-        let (mut step, (snapshot, mut shape)) = match source {
-            Source::Backup(number) => {
-                let input =
-                    json!({ "BackupArn": variable("backup", number), "TargetTableName": target });
-                let step = call("RestoreTableFromBackup", input);
-                let backup = self.state.backups.get(number).known("a backup").clone();
-                match backup.is_system {
-                    true => {
-                        self.about_path(Path::SystemBackup, "SYSTEM backup", "SYSTEM-BACKUP-007")
-                    }
-                    false => self.about_path(Path::Backup, "backup", "CONSISTENCY-001"),
-                }
-                (step, (backup.snapshot, backup.shape))
-            }
-            Source::Instant(table, _) | Source::Latest(table) => {
-                let instant = match source {
-                    Source::Instant(_, number) => Some(number),
-                    _ => None,
-                };
-                let by_arn = self.has(Feature::Arns) && self.name_count.is_multiple_of(3);
-                let input = json!({
-                    "SourceTableName": (!by_arn).then(|| full_name(table)),
-                    "SourceTableArn": by_arn.then(|| self.arn(table)),
-                    "TargetTableName": target,
-                    "RestoreDateTime": instant.map(|it| variable("instant", it)),
-                    "UseLatestRestorableTime": instant.map_or(Some(true), |_| overrides.options.stated(false)),
-                });
-                let subject = instant.map_or("latest restorable time", |_| "point in time");
-                self.about_path(Path::PointInTime, subject, "PITR-RESTORE-011");
-                let mut step = call("RestoreTableToPointInTime", input);
-                if self.is_probe && self.has(Feature::RecentRestores) {
-                    step = step
-                        .expect(status(200))
-                        .or_unsupported("a time after the latest restorable one is rejected");
-                }
-                (step, self.state.past(table, instant))
-            }
-        };
-        let encryption =
-            json!({ "SSESpecificationOverride": overrides.options.table_encryption() });
-        step.plain.input = merged(step.plain.input, encryption);
-        if shape.is_complete {
-            step.plain.input = merged(step.plain.input, shape.definition.override_with(overrides));
-        }
-        // No program writes to a copy without a name.
-        if let (Some(units), None) = (
-            step.input
-                .pointer_mut("/ProvisionedThroughputOverride/WriteCapacityUnits"),
-            name,
-        ) {
-            *units = 1.into();
-        }
-        let copy = self.new_table(target, name, shape);
-        if matches!(source, Source::Backup(_)) {
-            step = self.beside_jobs(step);
-            self.origin.clause = "RESTORE-002";
-        }
-        self.request(step);
-        self.state.jobs.push(Job::Restore(copy, snapshot));
-    }
+fn call_on_backup(operation: Api, number: Number) -> Call {
+    call(
+        operation,
+        json!({ "BackupArn": variable("backup", number) }),
+    )
 }

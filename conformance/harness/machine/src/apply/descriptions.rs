@@ -3,161 +3,206 @@
 use lookback_cases::json::Json;
 use serde_json::{Value, json};
 
-use crate::Machine;
+use crate::definition::{Definition, Index};
 use crate::operation::Name;
-use crate::state::{STALE_S, Table};
-use crate::step::{body, call, full_name, merged};
+use crate::state::tables::Table;
+use crate::step::{body, call, full_name, merged, without_nulls};
+use crate::time::DESCRIPTION_STALE_S;
+use crate::{Api, Machine};
 
-/// A pattern, or its opposite.
-fn only_if(holds: bool, pattern: Value) -> Value {
-    if holds {
-        pattern
-    } else {
-        json!({ "$not": pattern })
-    }
-}
-
-/// The clause of a field of CreateTable or UpdateTable, and the field of DescribeTable that shows it, with its pattern.
-fn description<'f>(field: &'f str, value: &Value) -> Option<(&'static str, &'f str, Value)> {
-    const INFREQUENT: &str = "STANDARD_INFREQUENT_ACCESS";
-    Some(match field {
-        "KeySchema" => ("TABLE-001", field, value.clone()),
-        "AttributeDefinitions" => ("TABLE-001", field, json!({ "$contains": value })),
-        "ProvisionedThroughput" | "OnDemandThroughput" => ("TABLE-005", field, value.clone()),
-        "BillingMode" => {
-            let on_demand = json!({ field: "PAY_PER_REQUEST" });
-            (
-                "TABLE-006",
-                "BillingModeSummary",
-                only_if(value != "PROVISIONED", on_demand),
-            )
-        }
-        "StreamSpecification" => {
-            let stream = merged(value.clone(), json!({ "StreamEnabled": true }));
-            (
-                "TABLE-024",
-                field,
-                only_if(value.at("StreamEnabled") == true, stream),
-            )
-        }
-        "SSESpecification" => {
-            let managed = json!({ "Status": "ENABLED", "SSEType": "KMS" });
-            (
-                "TABLE-025",
-                "SSEDescription",
-                only_if(value.at("Enabled") == true, managed),
-            )
-        }
-        "TableClass" => (
-            "TABLE-020",
-            "TableClassSummary",
-            only_if(value == INFREQUENT, json!({ field: INFREQUENT })),
-        ),
-        "DeletionProtectionEnabled" => ("TABLE-015", field, only_if(value == true, json!(true))),
-        _ => return None,
-    })
-}
-
-impl Table {
-    /// Each read of a setting: its operation, its clause, and the pattern of its response.
-    fn descriptions(&self) -> Vec<(&'static str, &'static str, Value)> {
-        let fields = self.requested.fields("");
-        let mut fields = Vec::from_iter(fields.filter_map(|(name, it)| description(name, it)));
-        // The indexes that a copy inherits are compared with the reference model.
-        let definition = &self.shape.definition;
-        for index in definition.indexes.iter().filter(|_| self.is_created()) {
-            let (mut input, mut capacity) = (index.input(), definition.index_capacity(index));
-            if let Some(names) = input.pointer_mut("/Projection/NonKeyAttributes") {
-                *names = json!({ "$unordered": names });
-            }
-            let (clause, field) = match index.is_local {
-                true => ("TABLE-008", "LocalSecondaryIndexes"),
-                false => ("TABLE-011", "GlobalSecondaryIndexes"),
-            };
-            fields.push((clause, field, json!({ "$contains": [input] })));
-            if capacity != json!({}) {
-                capacity.set("IndexName", index.name);
-                fields.push(("TABLE-005", field, json!({ "$contains": [capacity] })));
-            }
-        }
-        let of_table = |(clause, field, it): (_, &str, _)| {
-            ("DescribeTable", clause, json!({ "Table": { field: it } }))
-        };
-        let mut reads = Vec::from_iter(fields.into_iter().map(of_table));
-        if let Some(tags) = self.requested.get("Tags") {
-            reads.push((
-                "ListTagsOfResource",
-                "TAG-001",
-                json!({ "Tags": { "$unordered": tags } }),
-            ));
-        }
-        if let Some(asked) = self.requested.get("TimeToLiveSpecification") {
-            let setting = match asked.at("Enabled") == true {
-                true => json!({ "AttributeName": asked.at("AttributeName") }),
-                false => json!({ "TimeToLiveStatus": "DISABLED" }),
-            };
-            reads.push((
-                "DescribeTimeToLive",
-                "TTL-001",
-                json!({ "TimeToLiveDescription": setting }),
-            ));
-        }
-        if let Some(asked) = self.requested.get("PointInTimeRecoverySpecification") {
-            let status = if self.recovery.is_some() {
-                "ENABLED"
-            } else {
-                "DISABLED"
-            };
-            let setting = merged(
-                json!({ "PointInTimeRecoveryStatus": status }),
-                json!({ "RecoveryPeriodInDays": asked.get("RecoveryPeriodInDays") }),
-            );
-            let setting = json!({ "ContinuousBackupsDescription": { "PointInTimeRecoveryDescription": setting } });
-            reads.push(("DescribeContinuousBackups", "PITR-CFG-015", setting));
-        }
-        reads
-    }
-}
+const INFREQUENT_ACCESS: &str = "STANDARD_INFREQUENT_ACCESS";
 
 impl Machine {
-    /// Notes the fields of a request that sets up or changes a table. One that is null no longer applies.
-    pub(super) fn note_settings(&mut self, name: Name, fields: Value) {
+    /// Notes the fields of a request that creates or changes a table. A field that is null no longer applies.
+    pub fn note_settings(&mut self, name: Name, fields: Value) {
         let now_s = self.state.now.s_min;
         let table = self.state.existing_mut(name);
         table.requested = merged(table.requested.take(), fields);
         table.unread_since_s = Some(now_s);
     }
 
-    /// Waits until no description is stale, if there is time.
-    pub(crate) fn settle(&mut self) {
-        let changed_s = self
-            .state
-            .tables
-            .iter()
-            .filter_map(|it| it.unread_since_s)
-            .max();
-        if self.state.can_wait(self.state.left_s(changed_s, STALE_S)) {
-            self.wait_after(changed_s, STALE_S);
+    /// Waits until no description may be stale, if there is time for that.
+    pub fn settle(&mut self) {
+        let tables = self.state.tables.iter();
+        let changed_s = tables.filter_map(|table| table.unread_since_s).max();
+        if self.state.can_wait_after(changed_s, DESCRIPTION_STALE_S) {
+            self.wait_after(changed_s, DESCRIPTION_STALE_S);
         }
     }
 
-    /// Compares the settings of all tables with the state, or only of those that have changed since they were last read.
-    pub(crate) fn check_settings(&mut self, of_all: bool) {
-        for name in Vec::from_iter(self.state.names.keys().copied()) {
-            let table = self.state.existing(name);
-            let is_settled = self.state.left_s(table.unread_since_s, STALE_S) == 0;
-            if !(self.is_random() && is_settled && (of_all || table.unread_since_s.is_some())) {
-                continue;
-            }
-            for (operation, clause, pattern) in table.descriptions() {
-                let input = match operation {
-                    "ListTagsOfResource" => json!({ "ResourceArn": self.arn(name) }),
-                    _ => json!({ "TableName": full_name(name) }),
-                };
-                self.about("setting of a table", clause);
-                self.send(call(operation, input).expect(body(pattern)));
-            }
-            self.state.existing_mut(name).unread_since_s = None;
+    pub fn check_all_settings(&mut self) {
+        for name in self.state.table_names() {
+            self.check_settings(name);
         }
     }
+
+    /// Checks the tables whose settings have changed since they were last read.
+    pub fn check_changed_settings(&mut self) {
+        for name in self.state.table_names() {
+            if self.state.existing(name).unread_since_s.is_some() {
+                self.check_settings(name);
+            }
+        }
+    }
+
+    /// Only a random program reads settings back, and only once their descriptions cannot be stale.
+    fn check_settings(&mut self, name: Name) {
+        let table = self.state.existing(name);
+        let stale_s = self
+            .state
+            .remaining_s(table.unread_since_s, DESCRIPTION_STALE_S);
+        if !self.is_random() || stale_s > 0 {
+            return;
+        }
+        for read in reads_of_settings(table) {
+            let input = match read.operation {
+                Api::ListTagsOfResource => json!({ "ResourceArn": self.arn(name) }),
+                _ => json!({ "TableName": full_name(name) }),
+            };
+            self.about("setting of a table", read.clause);
+            self.send(call(read.operation, input).expect(body(read.pattern)));
+        }
+        self.state.existing_mut(name).unread_since_s = None;
+    }
+}
+
+/// The read of one setting.
+struct Read {
+    operation: Api,
+    clause: &'static str,
+    /// What its response has to match.
+    pattern: Value,
+}
+
+impl Read {
+    /// The read of one field of DescribeTable.
+    fn of_table(clause: &'static str, field: &str, pattern: Value) -> Self {
+        Self {
+            operation: Api::DescribeTable,
+            clause,
+            pattern: json!({ "Table": { field: pattern } }),
+        }
+    }
+}
+
+fn reads_of_settings(table: &Table) -> Vec<Read> {
+    let mut reads = Vec::new();
+    for (field, value) in table.requested.fields("") {
+        reads.extend(read_of_field(field, value));
+    }
+    // The indexes that a copy inherits are compared with the reference model instead.
+    if table.is_created() {
+        for index in &table.definition().indexes {
+            reads.extend(reads_of_index(table.definition(), index));
+        }
+    }
+    reads.extend(read_of_tags(table));
+    reads.extend(read_of_time_to_live(table));
+    reads.extend(read_of_recovery(table));
+    reads
+}
+
+/// The read that shows a field of CreateTable or UpdateTable, if DescribeTable does.
+fn read_of_field(field: &str, value: &Value) -> Option<Read> {
+    let read = match field {
+        "KeySchema" => Read::of_table("TABLE-001", field, value.clone()),
+        "AttributeDefinitions" => Read::of_table("TABLE-001", field, json!({ "$contains": value })),
+        "ProvisionedThroughput" | "OnDemandThroughput" => {
+            Read::of_table("TABLE-005", field, value.clone())
+        }
+        "BillingMode" => {
+            let on_demand = json!({ "BillingMode": "PAY_PER_REQUEST" });
+            let pattern = matches_only_if(value != "PROVISIONED", on_demand);
+            Read::of_table("TABLE-006", "BillingModeSummary", pattern)
+        }
+        "StreamSpecification" => {
+            let enabled = merged(value.clone(), json!({ "StreamEnabled": true }));
+            let pattern = matches_only_if(value.at("StreamEnabled") == true, enabled);
+            Read::of_table("TABLE-024", field, pattern)
+        }
+        "SSESpecification" => {
+            let managed_key = json!({ "Status": "ENABLED", "SSEType": "KMS" });
+            let pattern = matches_only_if(value.at("Enabled") == true, managed_key);
+            Read::of_table("TABLE-025", "SSEDescription", pattern)
+        }
+        "TableClass" => {
+            let infrequent = json!({ "TableClass": INFREQUENT_ACCESS });
+            let pattern = matches_only_if(value == INFREQUENT_ACCESS, infrequent);
+            Read::of_table("TABLE-020", "TableClassSummary", pattern)
+        }
+        "DeletionProtectionEnabled" => Read::of_table(
+            "TABLE-015",
+            field,
+            matches_only_if(value == true, json!(true)),
+        ),
+        _ => return None,
+    };
+    Some(read)
+}
+
+/// The pattern if a setting is on, and otherwise its opposite. A service may show a default in several ways, or leave it out.
+fn matches_only_if(is_on: bool, pattern: Value) -> Value {
+    if is_on {
+        pattern
+    } else {
+        json!({ "$not": pattern })
+    }
+}
+
+/// One read for its keys and its projection, and one for its capacity if it has any.
+fn reads_of_index(definition: &Definition, index: &Index) -> Vec<Read> {
+    let (clause, field) = if index.is_local {
+        ("TABLE-008", "LocalSecondaryIndexes")
+    } else {
+        ("TABLE-011", "GlobalSecondaryIndexes")
+    };
+    let has_index = |pattern: Value| json!({ "$contains": [pattern] });
+    let mut described = index.input();
+    if let Some(names) = described.pointer_mut("/Projection/NonKeyAttributes") {
+        *names = json!({ "$unordered": names });
+    }
+    let mut reads = vec![Read::of_table(clause, field, has_index(described))];
+    if let Some(mut capacity) = definition.index_capacity(index) {
+        capacity.set("IndexName", index.name);
+        reads.push(Read::of_table("TABLE-005", field, has_index(capacity)));
+    }
+    reads
+}
+
+fn read_of_tags(table: &Table) -> Option<Read> {
+    let tags = table.requested.get("Tags")?;
+    Some(Read {
+        operation: Api::ListTagsOfResource,
+        clause: "TAG-001",
+        pattern: json!({ "Tags": { "$unordered": tags } }),
+    })
+}
+
+fn read_of_time_to_live(table: &Table) -> Option<Read> {
+    let requested = table.requested.get("TimeToLiveSpecification")?;
+    let description = if requested.at("Enabled") == true {
+        json!({ "AttributeName": requested.at("AttributeName") })
+    } else {
+        json!({ "TimeToLiveStatus": "DISABLED" })
+    };
+    Some(Read {
+        operation: Api::DescribeTimeToLive,
+        clause: "TTL-001",
+        pattern: json!({ "TimeToLiveDescription": description }),
+    })
+}
+
+fn read_of_recovery(table: &Table) -> Option<Read> {
+    let requested = table.requested.get("PointInTimeRecoverySpecification")?;
+    let description = without_nulls(json!({
+        "PointInTimeRecoveryStatus": if table.window.is_some() { "ENABLED" } else { "DISABLED" },
+        "RecoveryPeriodInDays": requested.get("RecoveryPeriodInDays"),
+    }));
+    Some(Read {
+        operation: Api::DescribeContinuousBackups,
+        clause: "PITR-CFG-015",
+        pattern: json!({
+            "ContinuousBackupsDescription": { "PointInTimeRecoveryDescription": description },
+        }),
+    })
 }

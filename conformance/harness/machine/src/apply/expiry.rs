@@ -3,69 +3,78 @@
 use lookback_cases::program::build::absent;
 use serde_json::json;
 
-use crate::operation::Name;
-use crate::state::TIME_TO_LIVE_CHANGE_S;
+use crate::operation::{Name, Writers};
 use crate::state::expiry::Spelling;
-use crate::step::{body, call, full_name};
-use crate::{Item, Machine};
+use crate::step::{NOW, body, call, call_on_table, full_name, get_item};
+use crate::time::TIME_TO_LIVE_CHANGE_S;
+use crate::{Api, Item, Machine};
 
 impl Machine {
-    pub(super) fn toggle_time_to_live(&mut self, name: Name, attribute: &'static str) {
+    /// Turns the time to live on for `attribute`. If it is on already, for whichever attribute, turns it off.
+    pub fn toggle_time_to_live(
+        &mut self,
+        name: Name,
+        attribute: &'static str,
+        writers: Option<&Writers>,
+    ) {
         let table = self.state.existing(name);
-        let (is_on, attribute) = match table.expiry_attribute {
-            Some(current) => (false, current),
-            None => (true, attribute),
-        };
+        let turns_on = table.expiry_attribute.is_none();
+        let attribute = table.expiry_attribute.unwrap_or(attribute);
+        // A service rejects a change while the previous one is in progress.
         self.wait_after(table.time_to_live_changed_s, TIME_TO_LIVE_CHANGE_S);
+
         let now_s = self.state.now.s_min;
         let table = self.state.existing_mut(name);
-        (table.expiry_attribute, table.time_to_live_changed_s) = (Some(attribute), Some(now_s));
-        self.state.pass(0, 0);
-        let specification = json!({ "AttributeName": attribute, "Enabled": is_on });
+        table.expiry_attribute = Some(attribute);
+        table.time_to_live_changed_s = Some(now_s);
+        // Items that are due already may be deleted from now on.
+        self.state.refresh();
+
+        let specification = json!({ "AttributeName": attribute, "Enabled": turns_on });
         self.note_settings(name, json!({ "TimeToLiveSpecification": specification }));
+        let input =
+            json!({ "TableName": full_name(name), "TimeToLiveSpecification": specification });
         self.about("time to live", "TTL-001");
-        self.request(call(
-            "UpdateTimeToLive",
-            json!({ "TableName": full_name(name), "TimeToLiveSpecification": specification }),
-        ));
-        if !is_on {
+        self.send_amid(call(Api::UpdateTimeToLive, input), writers);
+
+        if !turns_on {
+            // Deletions may go on until the change has ended.
             self.wait(TIME_TO_LIVE_CHANGE_S);
             self.state.existing_mut(name).expiry_attribute = None;
         }
     }
 
-    pub(super) fn define_expiry(&mut self, ahead_s: i64, spelling: Spelling) {
-        let (number, time) = (self.state.expiries.len(), self.state.now.plus(ahead_s));
-        self.define_seconds("expiry", number, "${now}", ahead_s);
+    /// Defines the next time that items can have as their time to live.
+    pub fn define_expiry(&mut self, ahead_s: i64, spelling: Spelling) {
+        let number = self.state.expiries.len();
+        let time = self.state.now.plus(ahead_s);
+        self.define_whole_seconds("expiry", number, NOW, ahead_s);
         self.state.expiries.insert(spelling.text(number), time);
     }
 
-    /// A service that has accepted a time to live offers it, so an item that stays is a defect. Only the probe reports that.
-    pub(super) fn see_expiry(&mut self, name: Name, key: &Item) {
-        let input = json!({ "TableName": full_name(name), "Key": key, "ConsistentRead": true });
-        let is_gone = absent("/Item/pk");
+    /// Reads an item that has to be gone.
+    pub fn see_expiry(&mut self, name: Name, key: &Item) {
+        let mut read = get_item(&full_name(name), key).expect(absent("/Item/pk"));
+        // A service that has accepted the setting offers it, so an item that stays is a defect. The probe reports that once, and other
+        // programs just end here.
+        if !self.is_probe() {
+            read = read.or_unsupported("expired items are not deleted");
+        }
         self.about("time to live", "TTL-006");
-        self.send(match call("GetItem", input).expect(is_gone) {
-            step if self.is_probe => step,
-            step => step.or_unsupported("expired items are not deleted"),
-        });
+        self.send(read);
     }
 
-    pub(super) fn check_expiry(&mut self, name: Name) {
-        let attribute = self.state.existing(name).expiry_attribute;
-        let (setting, clause) = match attribute {
-            Some(it) => (
-                json!({ "TimeToLiveStatus": "ENABLED", "AttributeName": it }),
-                "TTL-006",
-            ),
-            None => (json!({ "TimeToLiveStatus": "DISABLED" }), "TTL-001"),
+    /// Compares the items of a table, and checks that its time to live is still as it was set.
+    pub fn check_expiry(&mut self, name: Name) {
+        let description = if let Some(attribute) = self.state.existing(name).expiry_attribute {
+            self.check_table(name, "time to live", "TTL-006");
+            json!({ "TimeToLiveStatus": "ENABLED", "AttributeName": attribute })
+        } else {
+            self.check_table(name, "time to live", "TTL-001");
+            json!({ "TimeToLiveStatus": "DISABLED" })
         };
-        self.check_table(name, "time to live", clause);
+        let describe = call_on_table(Api::DescribeTimeToLive, &full_name(name));
         self.about("setting of the time to live", "TTL-001");
-        let describe = call(
-            "DescribeTimeToLive",
-            json!({ "TableName": full_name(name) }),
-        );
-        self.send(describe.expect(body(json!({ "TimeToLiveDescription": setting }))));
+        self.send(describe.expect(body(json!({ "TimeToLiveDescription": description }))));
     }
 }

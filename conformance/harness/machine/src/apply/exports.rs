@@ -1,143 +1,157 @@
-//! Full and incremental exports.
+//! Full and incremental exports: their requests, and the comparison of their files.
 
+use lookback_cases::case::ExportStep;
 use lookback_cases::program::{Action, Call};
 use serde_json::{Value, json};
 
-use crate::operation::{Export, Name, Number, Scope};
-use crate::state::tokens::Kind;
-use crate::state::{BAND_S, Exported, JOB_S_MAX, Job, Snapshot};
-use crate::step::{BUCKET, body, call, files_of, full_name, merged, variable};
-use crate::{Known, Machine, Path};
+use super::retries::Token;
+use crate::contents::Expected;
+use crate::object::Format;
+use crate::operation::{Export, Number, Period, Scope, Writers};
+use crate::state::exports::Exported;
+use crate::state::jobs::Job;
+use crate::state::tokens::{SentExport, SentKind};
+use crate::step::{BUCKET, body, call, files_of, merged, variable, variable_name, without_nulls};
+use crate::time::BAND_S;
+use crate::{Api, Known, Machine, Path};
 
 impl Machine {
-    fn about_export(&mut self, export: Export) {
-        let (path, kind, clause) = match (export.scope, export.filter) {
-            (Scope::Period { .. }, _) => (Path::Incremental, "incremental", "EXPORT-INCR-011"),
-            (_, Some(_)) => (Path::Export, "filtered", "EXPORT-FULL-023"),
-            (_, None) => (Path::Export, "full", "EXPORT-FULL-010"),
+    /// Starts an export.
+    pub fn export(&mut self, export: Export, token: Token, writers: Option<&Writers>) {
+        let number = self.state.exports.len();
+        let mut request = self.export_request(export, &token);
+        let sent = SentExport {
+            export,
+            arn: variable("export", number),
+            number: Some(number),
         };
-        self.about_path(
-            path,
-            &format!("{kind} export as {}", export.format().name()),
-            clause,
-        );
-    }
+        self.remember(token, &request, SentKind::Export(sent));
 
-    pub(super) fn export_request(&self, export: Export, token: &str) -> Call {
-        let options = export.options;
-        let times = match export.scope {
-            Scope::Present => json!({}),
-            Scope::Instant(it) => json!({ "ExportTime": variable("instant", it) }),
-            Scope::Period {
-                from,
-                to,
-                has_old_images,
-            } => {
-                let end = (!export.is_open_ended).then(|| variable("instant", to));
-                let view = match has_old_images {
-                    true => options.stated("NEW_AND_OLD_IMAGES"),
-                    false => Some("NEW_IMAGE"),
-                };
-                let period = merged(
-                    json!({ "ExportFromTime": variable("instant", from) }),
-                    json!({ "ExportToTime": end, "ExportViewType": view }),
-                );
-                json!({ "ExportType": "INCREMENTAL_EXPORT", "IncrementalExportSpecification": period })
-            }
-        };
-        let (definition, format) = (
-            &self.state.existing(export.table).shape.definition,
-            export.format().name(),
+        request = request.bind(
+            variable_name("export", number),
+            "/ExportDescription/ExportArn",
         );
-        let input = json!({
-            "TableArn": self.arn(export.table),
-            "S3Bucket": BUCKET,
-            "S3BucketOwner": options.bucket_owner(),
-            "S3Prefix": export.prefix,
-            "ExportFormat": if export.is_ion { Some(format) } else { options.usual(format) },
-            "ExportType": options.stated("FULL_EXPORT"),
-            "FilterSpecification": export.filter.map(|it| it.selection(definition).input),
-            "ClientToken": options.usual(token),
-        });
-        let input = merged(merged(input, times), options.file_encryption());
-        call("ExportTableToPointInTime", input)
-    }
-
-    pub(super) fn export(&mut self, export: Export) {
-        let (name, number, token) = (export.table, self.state.exports.len(), self.token());
-        let at = match export.scope {
-            Scope::Present => self.state.now,
-            Scope::Instant(it) | Scope::Period { to: it, .. } => self.state.instant(it),
-        };
-        let request = self.export_request(export, &token);
-        if request.input.get("ClientToken").is_some() {
-            let kind = Kind::Export(export, variable("export", number), Some(number));
-            self.remember(token, &request, kind);
-        }
-        let mut step = request.bind(format!("export{number}"), "/ExportDescription/ExportArn");
         if export.filter.is_some() {
+            // A service that does not know filters ignores the field, and would export all items.
             let echo = json!({ "ExportDescription": { "FilterSpecification": { "$any": true } } });
-            step = step
+            request = request
                 .expect(body(echo))
                 .or_unsupported("the response has no FilterSpecification");
         }
+
+        let time = match export.scope.last_instant() {
+            Some(instant) => self.state.instant(instant),
+            None => self.state.now,
+        };
         self.state.exports.push(Exported {
             request: export,
-            snapshot: Snapshot::around(self.state.position(name), at.s_min, BAND_S),
+            snapshot: self.state.snapshot(export.table, time.s_min, BAND_S),
             records: self.state.records(export),
             first_read: None,
             created: self.state.now,
         });
         self.use_bucket();
         self.about_export(export);
-        self.request(step);
+        self.send_amid(request, writers);
         self.state.jobs.push(Job::Export(number));
         if export.is_open_ended {
+            // The next write has to lie outside the period, whichever end the service has given it.
             self.wait(BAND_S);
         }
     }
 
-    /// The catalogue checks how it fails. Here it only has to leave later exports alone.
-    pub(super) fn failing_export(&mut self, name: Name) {
-        let input = json!({ "TableArn": self.arn(name), "S3Bucket": full_name("no-such-bucket"), "S3Prefix": "out" });
-        self.about("failing export", "");
-        self.send(call("ExportTableToPointInTime", input).observed());
-        self.wait(JOB_S_MAX);
+    pub(super) fn export_request(&self, export: Export, token: &Token) -> Call {
+        let options = export.options;
+        let definition = self.state.existing(export.table).definition();
+        let format = match export.format {
+            Format::Json => options.unless_omitted(Format::Json.name()),
+            other => Some(other.name()),
+        };
+        let common = json!({
+            "TableArn": self.arn(export.table),
+            "S3Bucket": BUCKET,
+            "S3BucketOwner": options.bucket_owner(),
+            "S3Prefix": export.prefix,
+            "ExportFormat": format,
+            "FilterSpecification": export.filter.map(|it| it.selection(definition).input),
+            "ClientToken": options.unless_omitted(&token.text),
+        });
+        let of_scope = match export.scope {
+            Scope::Present => json!({ "ExportType": options.if_stated("FULL_EXPORT") }),
+            Scope::Instant(instant) => json!({
+                "ExportType": options.if_stated("FULL_EXPORT"),
+                "ExportTime": variable("instant", instant),
+            }),
+            Scope::Period(period) => json!({
+                "ExportType": "INCREMENTAL_EXPORT",
+                "IncrementalExportSpecification": incremental_specification(export, period),
+            }),
+        };
+        let input = merged(merged(common, of_scope), options.file_encryption());
+        call(Api::ExportTableToPointInTime, input)
     }
 
-    pub(crate) fn read_export(&mut self, number: Number) {
-        let (export, mut step) = (self.state.export(number), files_of(number));
-        let may_be_empty = match (export.request.scope, &export.records) {
-            (_, Some(records)) => {
-                step.changes = Some(json!(records));
-                records.is_empty()
-            }
-            (Scope::Period { .. }, None) => {
-                step.bind = [(format!("records{number}"), "/records".to_owned())].into();
-                true
-            }
-            _ => {
-                let contents = self.state.exported_items(export);
-                [step.are, step.contain, step.lack] = contents
-                    .expected()
-                    .into_lists()
-                    .map(|it| it.map(Value::Array));
-                contents.certain_items().next().is_none()
-            }
+    fn about_export(&mut self, export: Export) {
+        let (path, kind, clause) = if export.scope.is_incremental() {
+            (Path::Incremental, "incremental", "EXPORT-INCR-011")
+        } else if export.filter.is_some() {
+            (Path::Export, "filtered", "EXPORT-FULL-023")
+        } else {
+            (Path::Export, "full", "EXPORT-FULL-010")
         };
-        let first_read = export.first_read;
+        let subject = format!("{kind} export as {}", export.format.name());
+        self.about_path(path, &subject, clause);
+    }
+
+    /// Compares the files of an export with what it has to hold, for the first time or again.
+    pub fn read_export(&mut self, number: Number) {
+        let export = self.state.export(number);
+        let mut step = files_of(number);
+        let may_be_empty = if let Some(records) = &export.records {
+            step.changes = Some(json!(records));
+            records.is_empty()
+        } else if export.request.scope.is_incremental() {
+            // Its records are uncertain. They are kept, so that a later step can compare them with those of other exports.
+            step.bind = [(variable_name("records", number), "/records".to_owned())].into();
+            true
+        } else {
+            let contents = self.state.exported_items(export);
+            expect_items(&mut step, contents.expected());
+            contents.has_no_certain_item()
+        };
+
         self.about_export(export.request);
-        self.state
-            .exports
-            .get_mut(number)
-            .known("an export")
-            .first_read
-            .get_or_insert(self.program.steps.len());
-        if first_read.is_some() {
-            self.origin.first_read = first_read;
+        let export = self.state.exports.get_mut(number).known("an export");
+        if export.first_read.is_some() {
+            self.origin.first_read = export.first_read;
             self.origin.subject = "export, read again".to_owned();
             self.origin.clause = "SURVIVAL-011";
+        } else {
+            export.first_read = Some(self.program.steps.len());
         }
         self.compare(Action::Export(step), may_be_empty);
+    }
+}
+
+fn incremental_specification(export: Export, period: Period) -> Value {
+    let view = if period.has_old_images {
+        export.options.if_stated("NEW_AND_OLD_IMAGES")
+    } else {
+        Some("NEW_IMAGE")
+    };
+    without_nulls(json!({
+        "ExportFromTime": variable("instant", period.from),
+        "ExportToTime": (!export.is_open_ended).then(|| variable("instant", period.to)),
+        "ExportViewType": view,
+    }))
+}
+
+fn expect_items(step: &mut ExportStep, expected: Expected) {
+    match expected {
+        Expected::Exactly(items) => step.are = Some(items.into()),
+        Expected::Partly { contain, lack } => {
+            step.contain = Some(contain.into());
+            step.lack = Some(lack.into());
+        }
     }
 }

@@ -1,106 +1,157 @@
-//! Faults. The runner tries a call again until it has taken effect, so a fault changes nothing in the expected state but the time.
+//! Faults of requests, and restarts of the service.
+//!
+//! The runner repeats a call until it has taken effect, so a fault changes nothing in the expected state but the time.
+
+use std::collections::BTreeSet;
 
 use lookback_cases::case::fault::{Fault, RestartInput};
 use lookback_cases::case::operations::Access;
 use lookback_cases::program::{self, Action, Call};
 use serde_json::{Value, json};
 
-use crate::definition::Definition;
-use crate::operation::Restart;
-use crate::state::{CHANGE_S_MAX, JOB_S_MAX, STALE_S};
-use crate::step::{call, full_name};
-use crate::{Feature, Machine};
+use crate::operation::{Restart, RestartLoad};
+use crate::options::Options;
+use crate::step::{call, call_on_table, full_name};
+use crate::time::{CHANGE_S_MAX, DESCRIPTION_STALE_S, JOB_S_MAX};
+use crate::{Api, Feature, Machine};
 
 /// The time allowed for a restart.
 const RESTART_S: i64 = 240;
-/// How many of the latest backups, exports and imports a restart has to describe as before.
-const JOBS_MAX: usize = 12;
-/// For each field that a program keeps an ARN of, the operation that takes it.
-const DESCRIBED: [(&str, &str); 3] = [
-    ("BackupArn", "DescribeBackup"),
-    ("ExportArn", "DescribeExport"),
-    ("ImportArn", "DescribeImport"),
+/// How many of the latest backups, exports and imports have to be described as before a restart.
+const DESCRIBED_JOBS_MAX: usize = 12;
+/// The field with the ARN of each kind of job, and the operation that describes it.
+const JOB_DESCRIPTIONS: [(&str, Api); 3] = [
+    ("BackupArn", Api::DescribeBackup),
+    ("ExportArn", Api::DescribeExport),
+    ("ImportArn", Api::DescribeImport),
 ];
 
+/// A fault for the next request of an operation that it fits.
+#[derive(Clone, Copy)]
+pub(crate) struct PlannedFault {
+    pub fault: Fault,
+    pub operation: Api,
+}
+
 impl Machine {
-    /// The fault of a request that is about to be sent.
-    pub(super) fn fault_of(&mut self, step: &Call) -> Option<Fault> {
-        let (fault, _) = self.disturbance.filter(|it| it.1 == step.call)?;
-        // Beside another job, a retry could not tell whose table or backup is in use.
-        let is_alone = Access::of(&step.call).writes_items() || self.state.jobs.is_empty();
-        let is_checked = step.expect.as_ref().is_some_and(|it| it.body.is_some());
-        if is_checked || !is_alone || !fault.fits(step) {
+    /// Uses up the planned fault, if it fits a request that is about to be sent.
+    pub fn take_fault_for(&mut self, request: &Call) -> Option<Fault> {
+        let PlannedFault { fault, operation } = self.planned_fault?;
+        if request.call != operation.name() || !fault.fits(request) {
             return None;
         }
-        self.disturbance = None;
+        // The response to a repeated request may have another body.
+        if request.expect.as_ref().is_some_and(|it| it.body.is_some()) {
+            return None;
+        }
+        // Beside another job, a repeated request could not tell whose table or backup is in use.
+        if !self.state.jobs.is_empty() && !Access::of(operation.name()).writes_items() {
+            return None;
+        }
+
+        self.planned_fault = None;
         if fault.shutdown().is_some() {
-            // Its token may come to stand for a job that has failed.
-            let token = step.input.get("ClientToken");
-            (self.state.tokens).retain(|_, it| token.is_none_or(|token| *token != it.token));
-            self.state.pass(0, RESTART_S + 2 * JOB_S_MAX);
-        } else if step.call == "CreateBackup" {
-            self.state.pass(0, JOB_S_MAX);
+            // The stop may fail the job, for which its token would then stand. So no later operation repeats it.
+            if let Some(token) = request.input.get("ClientToken") {
+                self.state.tokens.retain(|_, sent| *token != sent.token);
+            }
+            self.state.may_take(RESTART_S + 2 * JOB_S_MAX);
+        } else if operation == Api::CreateBackup {
+            // The repeated request may have to wait for the backup of the first.
+            self.state.may_take(JOB_S_MAX);
         }
         Some(fault)
     }
 
-    pub(super) fn restart(&mut self, restart: &Restart) {
-        let compares = restart.compares && self.state.can_wait(STALE_S);
-        if compares {
-            self.wait(STALE_S);
+    pub fn restart(&mut self, restart: &Restart) {
+        let mut input = RestartInput {
+            keeps: None,
+            load: None,
+        };
+        if restart.compares_descriptions && self.state.can_wait(DESCRIPTION_STALE_S) {
+            self.wait(DESCRIPTION_STALE_S);
+            input.keeps = Some(self.reads_to_compare());
         }
-        let keeps = compares.then(|| self.descriptions());
-        let table = full_name(&format!("busy{}", self.next_number()));
-        if let Some((_, definition)) = &restart.load {
-            self.create_for_load(&table, definition);
+        let busy_table = full_name(&format!("busy{}", self.next_number()));
+        if let Some(load) = &restart.load {
+            self.create_busy_table(&busy_table, load);
+            input.load = Some((load.writes_to)(busy_table.clone()));
         }
-        let load = restart.load.as_ref().map(|it| it.0(table.clone()));
+
+        let fault = restart.fault;
         self.about("restart", "");
-        let (fault, input) = (restart.fault, RestartInput { keeps, load });
         self.push(Action::Restart(program::Restart { fault, input }));
-        self.state.pass(0, RESTART_S);
-        // What the service said before the restart may have been damaged by an earlier one.
+        self.state.may_take(RESTART_S);
+
+        // The step compares descriptions only with those from before it, which an earlier restart may have damaged already.
         self.settle();
-        self.check_settings(true);
+        self.check_all_settings();
         if restart.load.is_some() {
-            self.about("deletion of a table", "TABLE-012");
-            self.send(call("DeleteTable", json!({ "TableName": table })));
-            self.await_table(&table, "GONE", CHANGE_S_MAX);
+            self.delete_busy_table(&busy_table);
         }
     }
 
-    /// Nobody knows which items it will have, so it is no part of the state.
-    fn create_for_load(&mut self, table: &str, definition: &Definition) {
+    /// Creates the table that clients write to until the service stops. Its items are not known, so it is no part of the state.
+    fn create_busy_table(&mut self, table: &str, load: &RestartLoad) {
+        let input = load.definition.input(table, Options::default());
         self.about("new table", "TABLE-001");
-        self.send(call(
-            "CreateTable",
-            definition.input(table, Default::default()),
-        ));
+        self.send(call(Api::CreateTable, input));
         self.await_table(table, "ACTIVE", CHANGE_S_MAX);
     }
 
-    /// The reads of all that the program has made, and of what it has deleted.
-    fn descriptions(&self) -> Vec<Value> {
+    fn delete_busy_table(&mut self, table: &str) {
+        self.about("deletion of a table", "TABLE-012");
+        self.send(call_on_table(Api::DeleteTable, table));
+        self.await_table(table, "GONE", CHANGE_S_MAX);
+    }
+
+    /// The reads whose responses a restart must not change: those of what the program has made, and of what it has deleted.
+    fn reads_to_compare(&self) -> Vec<Value> {
+        let mut reads = self.reads_of_all_tables();
+        reads.extend(self.reads_of_latest_jobs());
+        let mut seen = BTreeSet::new();
+        reads.retain(|read| seen.insert(read.to_string()));
+        reads
+    }
+
+    fn reads_of_all_tables(&self) -> Vec<Value> {
         let mut reads = Vec::new();
         for table in &self.state.tables {
             let by_name = json!({ "TableName": full_name(table.name) });
-            reads.push(json!({ "DescribeTable": by_name }));
-            if table.deleted_s.is_none() {
-                reads.push(json!({ "DescribeTimeToLive": by_name }));
-                reads
-                    .push(json!({ "ListTagsOfResource": { "ResourceArn": self.arn(table.name) } }));
-                let has_recovery = self.has(Feature::PointInTime) || table.recovery.is_some();
-                reads.extend(has_recovery.then(|| json!({ "DescribeContinuousBackups": by_name })));
+            reads.push(read(Api::DescribeTable, &by_name));
+            if table.deleted_s.is_some() {
+                continue;
+            }
+            let by_arn = json!({ "ResourceArn": self.arn(table.name) });
+            reads.push(read(Api::DescribeTimeToLive, &by_name));
+            reads.push(read(Api::ListTagsOfResource, &by_arn));
+            if self.has(Feature::PointInTime) || table.window.is_some() {
+                reads.push(read(Api::DescribeContinuousBackups, &by_name));
             }
         }
-        let calls = self.program.steps.iter().rev().filter_map(Action::call);
-        let jobs = calls.flat_map(|it| &it.bind).filter_map(|(name, pointer)| {
-            let (field, operation) = DESCRIBED.iter().find(|it| pointer.ends_with(it.0))?;
-            Some(json!({ *operation: { *field: format!("${{{name}}}") } }))
-        });
-        reads.extend(jobs.take(JOBS_MAX));
-        let mut seen = std::collections::BTreeSet::new();
-        reads.retain(|it| seen.insert(it.to_string()));
         reads
     }
+
+    /// The jobs are found by the variables in which steps have kept their ARNs.
+    fn reads_of_latest_jobs(&self) -> Vec<Value> {
+        let mut reads = Vec::new();
+        let latest_calls = self.program.steps.iter().rev().filter_map(Action::call);
+        for (variable, pointer) in latest_calls.flat_map(|call| &call.bind) {
+            for (field, operation) in JOB_DESCRIPTIONS {
+                if pointer.ends_with(field) {
+                    reads.push(read(
+                        operation,
+                        &json!({ field: format!("${{{variable}}}") }),
+                    ));
+                }
+            }
+        }
+        reads.truncate(DESCRIBED_JOBS_MAX);
+        reads
+    }
+}
+
+/// A read as the step of a restart lists it.
+fn read(operation: Api, input: &Value) -> Value {
+    json!({ operation.name(): input })
 }

@@ -1,43 +1,29 @@
-//! Imports of uploaded objects, and of the files of exports.
+//! Uploads, and imports of uploaded objects or of the files of an export. `jobs` compares the new table when an import has ended.
 
 use lookback_cases::case::files::Compress;
 use lookback_cases::program::{Action, Call};
-use serde_json::json;
+use serde_json::{Value, json};
 
-use super::WITHIN_S;
-use crate::definition::Definition;
+use super::retries::Token;
 use crate::object::{Encoding, Format, Object};
-use crate::operation::{Files, Name, Number};
-use crate::options::Options;
-use crate::state::tokens::Kind;
-use crate::state::{Job, Shape};
-use crate::step::{BUCKET, body, call, define, files_of, merged, variable};
-use crate::{Known, Machine, Path};
+use crate::operation::{Files, Import, Location, Number};
+use crate::state::jobs::Job;
+use crate::state::tables::Shape;
+use crate::state::tokens::{SentImport, SentKind};
+use crate::step::{
+    BUCKET, body, call, define, files_of, merged, variable, variable_name, without_nulls,
+};
+use crate::time::POLL_S_MAX;
+use crate::{Api, Known, Machine, Path};
 
-/// A service may reject such an object, but must not import a part of it.
+/// Why a service may fail the import of an object with several gzip members or Zstandard frames. It must not import a part of it.
 const SEVERAL_PARTS: &str =
     "the guide does not say whether an object may be compressed in several parts";
 
-pub(super) fn import_request(
-    (prefix, encoding): &(String, Encoding),
-    definition: &Definition,
-    target: &str,
-    options: Options,
-    token: &str,
-) -> Call {
-    let table = definition.input(target, options);
-    let source = merged(
-        json!({ "S3Bucket": BUCKET, "S3BucketOwner": options.bucket_owner() }),
-        json!({ "S3KeyPrefix": Some(prefix).filter(|it| !it.is_empty()) }),
-    );
-    let input =
-        json!({ "S3BucketSource": source, "ClientToken": token, "TableCreationParameters": table });
-    call("ImportTable", merged(input, encoding.input(options)))
-}
-
 impl Machine {
-    pub(super) fn upload(&mut self, object: &Object) {
-        self.await_jobs_if(|it| matches!(it, Job::Import(..)));
+    pub fn upload(&mut self, object: &Object) {
+        // A running import may or may not see the new object.
+        self.await_jobs_if(|job| matches!(job, Job::Import { .. }));
         self.use_bucket();
         self.about("upload", "");
         self.push(Action::Put(object.step()));
@@ -46,112 +32,150 @@ impl Machine {
             .insert(object.key.clone(), object.clone());
     }
 
-    fn about_import(&mut self, prefix: &str, encoding: &Encoding) {
-        // Only a probe has nothing else that could be the cause.
-        let (subject, clause) = match (
-            encoding.compression.filter(|_| self.is_probe),
-            encoding.format,
-        ) {
-            (Some(compression), _) => (format!("with {}", compression.name()), "IMPORT-027"),
-            (None, format) => {
-                let clause = match format {
-                    Format::Json => "IMPORT-030",
-                    Format::Ion => "IMPORT-031",
-                    Format::Csv if self.state.objects_under(prefix).any(Object::has_quotes) => {
-                        "IMPORT-053"
-                    }
-                    Format::Csv => "IMPORT-033",
-                };
-                (format!("of {}", format.name()), clause)
-            }
+    /// Starts an import.
+    pub fn import(&mut self, import: &Import) {
+        let imported = self.state.imported(import).known("the items of an import");
+        let location = self.locate(&import.files);
+        let target = self.target_name(import.name);
+        let number = self.next_number();
+        let token = self.new_token();
+
+        let request = import_request(import, &location, &target, &token);
+        let sent = SentImport {
+            name: import.name,
+            full_name: target.clone(),
+            arn: variable("import", number),
         };
-        self.about_path(Path::Import, &format!("import {subject}"), clause);
-    }
-
-    /// Finds the prefix and the encoding of the files of a full export.
-    fn locate_export(&mut self, number: Number) -> (String, Encoding) {
-        let export = self.state.export(number);
-        let (first_read, format) = (export.first_read, export.request.format());
-        self.about("export, read again", "SURVIVAL-011");
-        self.origin.first_read = first_read;
-        let mut files = files_of(number);
-        files.bind = [(format!("file{number}"), "/data/0/key".to_owned())].into();
-        self.push(Action::Export(files));
-        self.push(define(
-            "folder",
-            number,
-            json!({ "$first": [variable("file", number), "/data/"] }),
+        self.remember(token, &request, SentKind::Import(sent));
+        self.send(request.bind(
+            variable_name("import", number),
+            "/ImportTableDescription/ImportArn",
         ));
-        self.about_path(
-            Path::Import,
-            &format!("import of an export as {}", format.name()),
-            match format {
-                Format::Ion => "IMPORT-031",
-                _ => "IMPORT-028",
-            },
-        );
-        (
-            variable("folder", number) + "/data/",
-            Encoding::of(format, Some(Compress::Gzip)),
-        )
+
+        // A poll for COMPLETED alone would wait in vain for an import that has failed.
+        let has_ended = has_status(json!({ "$one_of": ["COMPLETED", "FAILED"] }));
+        let mut polls = vec![describe_import(number).until(body(has_ended), POLL_S_MAX)];
+        if imported.is_valid {
+            polls.push(self.check_of_completion(number, &location));
+        }
+        let table = self.new_table(target, import.name, Shape::of(&import.definition));
+        self.state.jobs.push(Job::Import {
+            table,
+            contents: imported.contents,
+            polls,
+        });
+        if location.prefix.is_empty() {
+            // It reads the whole bucket, to which no export may add meanwhile.
+            self.await_jobs();
+        }
     }
 
-    /// The prefix and the encoding of what an import reads.
-    pub(super) fn source_of(&mut self, files: &Files) -> (String, Encoding) {
+    /// The step that demands that an import has completed, as far as that is promised.
+    fn check_of_completion(&self, number: usize, location: &Location) -> Call {
+        let mut check = describe_import(number).expect(body(has_status(json!("COMPLETED"))));
+        let mut objects = self.state.objects_under(&location.prefix);
+        if !objects.any(Object::has_parts) {
+            return check;
+        }
+        if self.is_probe() {
+            return check.or_unsupported(SEVERAL_PARTS);
+        }
+        check.not_promised = Some(SEVERAL_PARTS.to_owned());
+        check
+    }
+
+    /// Finds the objects that an import reads, and says what the steps of that import check.
+    pub(super) fn locate(&mut self, files: &Files) -> Location {
         match files {
-            Files::Under(prefix, encoding) => {
-                self.about_import(prefix, encoding);
-                (prefix.clone(), encoding.clone())
+            Files::Uploaded(location) => {
+                self.about_import_of(location);
+                location.clone()
             }
             Files::OfExport(number) => self.locate_export(*number),
         }
     }
 
-    pub(super) fn import(
-        &mut self,
-        files: &Files,
-        definition: &Definition,
-        name: Option<Name>,
-        options: Options,
-    ) {
-        let (contents, is_valid) = self
-            .state
-            .imported(files, definition)
-            .known("the items of an import");
-        let (source, target) = (self.source_of(files), self.target_name(name));
-        let (number, token) = (self.next_number(), self.token());
-        let request = import_request(&source, definition, &target, options, &token);
-        let kind = Kind::Import(name, target.clone(), variable("import", number));
-        self.remember(token, &request, kind);
-        self.request(request.bind(
-            format!("import{number}"),
-            "/ImportTableDescription/ImportArn",
-        ));
-        let describe = || {
-            call(
-                "DescribeImport",
-                json!({ "ImportArn": variable("import", number) }),
-            )
+    fn about_import_of(&mut self, location: &Location) {
+        let encoding = &location.encoding;
+        // Only in a probe is nothing but the compression likely to be the cause of a failure.
+        if let Some(compression) = encoding.compression
+            && self.is_probe()
+        {
+            let subject = format!("import with {}", compression.name());
+            self.about_path(Path::Import, &subject, "IMPORT-027");
+            return;
+        }
+        let has_quotes = || {
+            self.state
+                .objects_under(&location.prefix)
+                .any(Object::has_quotes)
         };
-        let status = |it| body(json!({ "ImportTableDescription": { "ImportStatus": it } }));
-        // A poll for COMPLETED alone would wait in vain for an import that has failed.
-        let mut polls = vec![describe().until(
-            status(json!({ "$one_of": ["COMPLETED", "FAILED"] })),
-            WITHIN_S,
-        )];
-        let has_parts = self.state.objects_under(&source.0).any(Object::has_parts);
-        polls.extend(
-            is_valid.then(|| match describe().expect(status(json!("COMPLETED"))) {
-                step if has_parts && self.is_probe => step.or_unsupported(SEVERAL_PARTS),
-                mut step => {
-                    step.not_promised = has_parts.then(|| SEVERAL_PARTS.to_owned());
-                    step
-                }
-            }),
-        );
-        let table = self.new_table(target, name, Shape::of(definition));
-        self.state.jobs.push(Job::Import(table, contents, polls));
-        // No export may add to the bucket meanwhile.
-        self.await_jobs_if(|_| source.0.is_empty());
+        let clause = match encoding.format {
+            Format::Json => "IMPORT-030",
+            Format::Ion => "IMPORT-031",
+            Format::Csv if has_quotes() => "IMPORT-053",
+            Format::Csv => "IMPORT-033",
+        };
+        let subject = format!("import of {}", encoding.format.name());
+        self.about_path(Path::Import, &subject, clause);
     }
+
+    /// The service chooses the folder of an export, so steps take it from the key of the first data file.
+    fn locate_export(&mut self, number: Number) -> Location {
+        let export = self.state.export(number);
+        let first_read = export.first_read;
+        let format = export.request.format;
+
+        let mut files = files_of(number);
+        files.bind = [(variable_name("file", number), "/data/0/key".to_owned())].into();
+        let folder = json!({ "$first": [variable("file", number), "/data/"] });
+        self.about("export, read again", "SURVIVAL-011");
+        self.origin.first_read = first_read;
+        self.push(Action::Export(files));
+        self.push(define("folder", number, folder));
+
+        let subject = format!("import of an export as {}", format.name());
+        let clause = match format {
+            Format::Ion => "IMPORT-031",
+            _ => "IMPORT-028",
+        };
+        self.about_path(Path::Import, &subject, clause);
+        Location {
+            prefix: variable("folder", number) + "/data/",
+            encoding: Encoding::new(format, Some(Compress::Gzip)),
+        }
+    }
+}
+
+/// The ImportTable that reads the objects at `location` into the table with the full name `target`.
+pub(super) fn import_request(
+    import: &Import,
+    location: &Location,
+    target: &str,
+    token: &Token,
+) -> Call {
+    let options = import.options;
+    let source = without_nulls(json!({
+        "S3Bucket": BUCKET,
+        "S3BucketOwner": options.bucket_owner(),
+        "S3KeyPrefix": (!location.prefix.is_empty()).then_some(&location.prefix),
+    }));
+    let input = json!({
+        "S3BucketSource": source,
+        "ClientToken": token.text,
+        "TableCreationParameters": import.definition.input(target, options),
+    });
+    call(
+        Api::ImportTable,
+        merged(input, location.encoding.input(options)),
+    )
+}
+
+fn describe_import(number: usize) -> Call {
+    let input = json!({ "ImportArn": variable("import", number) });
+    call(Api::DescribeImport, input)
+}
+
+fn has_status(status: Value) -> Value {
+    json!({ "ImportTableDescription": { "ImportStatus": status } })
 }

@@ -1,32 +1,34 @@
-//! The ends of backups, restores, exports and imports. Until then, writes and other jobs run beside them.
+//! Waits for backups, restores, exports and imports to end, and compares their results. Until then, writes and other jobs run
+//! beside them.
 
-use crate::history::Contents;
-use crate::operation::Name;
-use crate::state::{JOB_S_MAX, Job, NewTable, Shape};
+use crate::contents::Contents;
+use crate::operation::{Name, Number};
+use crate::state::jobs::{Job, NewTable};
+use crate::state::tables::Shape;
 use crate::step::full_name;
+use crate::time::JOB_S_MAX;
 use crate::{Machine, Origin};
 
 impl Machine {
-    /// A running job need not have reserved the name of its table yet, so one with the same name ends first.
-    pub(super) fn reserve_target(&mut self, name: Option<Name>) {
+    /// Chooses the name of the table that the next restore or import makes, and waits for a running job that makes one of that name.
+    /// That job need not have claimed the name yet, so the service might accept both.
+    pub fn reserve_target(&mut self, name: Option<Name>) {
         self.scratch_number = self.next_number();
-        let target = self.target_name(name);
-        if self.state.is_making(&target) {
+        if self.state.is_making(&self.target_name(name)) {
             self.await_jobs();
         }
     }
 
-    /// The name of the table that the current operation makes.
-    pub(super) fn target_name(&self, name: Option<Name>) -> String {
-        full_name(name.unwrap_or(&format!("copy{}", self.scratch_number)))
+    /// The full name that [`Self::reserve_target`] has chosen.
+    pub fn target_name(&self, name: Option<Name>) -> String {
+        match name {
+            Some(name) => full_name(name),
+            None => full_name(&format!("copy{}", self.scratch_number)),
+        }
     }
 
-    pub(super) fn new_table(
-        &self,
-        full_name: String,
-        name: Option<Name>,
-        shape: Shape,
-    ) -> NewTable {
+    /// The table of a job that is about to start. Its items will be compared under the present subject and clause.
+    pub fn new_table(&self, full_name: String, name: Option<Name>, shape: Shape) -> NewTable {
         NewTable {
             full_name,
             name,
@@ -35,15 +37,22 @@ impl Machine {
         }
     }
 
-    pub(super) fn await_jobs_if(&mut self, is_in_the_way: impl Fn(&Job) -> bool) {
+    /// Waits for all jobs if one of them is in the way.
+    pub fn await_jobs_if(&mut self, is_in_the_way: impl Fn(&Job) -> bool) {
         if self.state.jobs.iter().any(is_in_the_way) {
             self.await_jobs();
         }
     }
 
-    pub(crate) fn await_jobs(&mut self) {
+    /// Waits for all jobs if this backup is still being taken.
+    pub fn await_jobs_if_taking(&mut self, backup: Number) {
+        self.await_jobs_if(|job| matches!(job, Job::Backup(number) if *number == backup));
+    }
+
+    /// Waits for all jobs in the order in which they started, and compares the result of each.
+    pub fn await_jobs(&mut self) {
         for job in std::mem::take(&mut self.state.jobs) {
-            if let Job::Restore(table, _) | Job::Import(table, ..) = &job {
+            if let Some(table) = job.new_table() {
                 self.origin = Origin {
                     operation: self.origin.operation,
                     ..table.origin.clone()
@@ -52,25 +61,33 @@ impl Machine {
             match job {
                 Job::Backup(number) => self.await_backup(number),
                 Job::Export(number) => {
-                    self.state.pass(0, JOB_S_MAX);
+                    self.state.may_take(JOB_S_MAX);
                     self.read_export(number);
                 }
-                Job::Restore(table, snapshot) => {
-                    let name = table.full_name.clone();
+                Job::Restore { table, snapshot } => {
+                    let copy = table.full_name.clone();
                     self.receive(table, self.state.contents(snapshot));
-                    self.check_settings_of_copy(&name);
+                    self.check_settings_of_copy(&copy);
                 }
-                Job::Import(table, contents, polls) => {
-                    polls.into_iter().for_each(|it| self.send(it));
+                Job::Import {
+                    table,
+                    contents,
+                    polls,
+                } => {
+                    for poll in polls {
+                        self.send(poll);
+                    }
                     self.receive(table, contents);
                 }
             }
         }
     }
 
+    /// Waits for a new table and compares its items. If it has a name, later operations may use it.
     fn receive(&mut self, table: NewTable, contents: Contents) {
+        let definition = &table.shape.definition;
         self.await_table(&table.full_name, "ACTIVE", JOB_S_MAX);
-        self.read_table(&table.full_name, &table.shape.definition, &contents, true);
+        self.read_quiet_table(&table.full_name, definition, &contents);
         if let Some(name) = table.name {
             self.add_table(name, table.shape, contents);
         }

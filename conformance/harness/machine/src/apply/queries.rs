@@ -1,146 +1,254 @@
 //! A Query or a Scan of an index, with drawn options. A plain Scan of it shows neither its order, nor its pages, nor its filters.
 
-use lookback_cases::json::Json;
-use lookback_cases::program::build::PAGES_OF_ITEMS;
+use lookback_protocol::number::Number;
 use lookback_protocol::value::AttributeValue;
 use lookback_traffic::rng::SeededRng;
 use serde_json::{Value, json};
 
-use crate::definition::{Attribute, Definition, Index};
-use crate::history::{Contents, canonical};
-use crate::selection::{Selection, resolved};
-use crate::step::{merged, pages};
-use crate::{Item, Machine};
+use crate::attribute::Attribute;
+use crate::canonical::canonical;
+use crate::contents::Contents;
+use crate::definition::{Definition, Index, Projection};
+use crate::random::Random;
+use crate::selection::{Expressions, Selection, resolved};
+use crate::step::{merged, pages_of_items};
+use crate::{Api, Item, Known, Machine};
 
 /// The most items that a Query is expected to return. Patterns are slower to match than lists of items.
 pub(super) const QUERIED_MAX: usize = 60;
-
-/// What sorts like the value of a key (ITEM-020). `None` if that depends on a response.
-fn rank(value: &Value) -> Option<impl Ord + use<>> {
-    match resolved(value)? {
-        AttributeValue::N(number) => Some((Some(number), Vec::new())),
-        AttributeValue::S(text) => Some((None, text.into_bytes())),
-        AttributeValue::B(bytes) => Some((None, bytes)),
-        _ => None,
-    }
-}
-
-/// Sorts the items of a partition, and says whether that is their only order.
-fn sort(items: &mut [&Item], range: Option<&Attribute>) -> bool {
-    let rank_of = |item: &Item| rank(item.get(range?.0)?);
-    items.sort_by_cached_key(|it| rank_of(it));
-    let ranks = Option::<Vec<_>>::from_iter(items.iter().map(|it| rank_of(it)));
-    ranks.is_some_and(|it| it.is_sorted_by(|one, other| one < other))
-}
-
-/// The longest of a few partitions whose order is certain, or else any, with whether its order is.
-fn any_partition<'i>(
-    rng: &mut SeededRng,
-    index: &Index,
-    items: &[&'i Item],
-) -> Option<(bool, Vec<&'i Item>)> {
-    let hash = |item: &Item| item.get(index.keys.first()?.0).map(canonical);
-    let partitions = rng.sample(items.to_vec(), 8).into_iter().map(|member| {
-        let mut partition =
-            Vec::from_iter(items.iter().copied().filter(|it| hash(it) == hash(member)));
-        (sort(&mut partition, index.keys.get(1)), partition)
-    });
-    partitions.max_by_key(|(is_ordered, it)| (*is_ordered && it.len() > 1, it.len()))
-}
-
-/// Adds a condition on the sort key, whose bound is that of one of the sorted `items`, and keeps those that meet it.
-fn narrow(
-    rng: &mut SeededRng,
-    selection: &mut Selection,
-    range: Attribute,
-    items: &mut Vec<&Item>,
-) -> Option<()> {
-    let (at, count) = (rng.below(items.len() as u64) as usize, items.len());
-    let bound = items.get(at)?.get(range.0)?.clone();
-    let (comparator, kept) = rng.choose(&[
-        ("<", 0..at),
-        ("<=", 0..at + 1),
-        (">=", at..count),
-        (">", at + 1..count),
-    ])?;
-    *items = items.get(kept)?.to_vec();
-    selection.input.set(
-        "KeyConditionExpression",
-        format!("#k = :k AND #r {comparator} :r"),
-    );
-    selection.define("#r".to_owned(), json!(range.0));
-    selection.define(":r".to_owned(), bound);
-    Some(())
-}
+/// How many partitions are looked at in search of a long one.
+const PARTITION_SAMPLE: usize = 8;
 
 impl Machine {
-    /// It follows the Scan of the index. A defect of reads would show on any table, so no path is blamed for it.
+    /// Reads an index again, right after its plain Scan. A defect of such reads would show on any table, so no path is blamed for it.
     pub(super) fn query_index(
         &mut self,
         table: &str,
         definition: &Definition,
         index: &Index,
         entries: &Contents,
-    ) -> Option<()> {
-        let rng = &mut SeededRng::new(self.seed, self.next_number() as u64);
-        let mut items = Vec::from_iter(entries.certain_items());
-        (1..=QUERIED_MAX).contains(&items.len()).then_some(())?;
-        // A copy may have lost the order of its index, which a whole partition shows best.
-        let is_copy = self.origin.path.is_some();
-        let varies = |rng: &mut SeededRng, one_in| !is_copy && rng.below(one_in) == 0;
-        // An expression may name any attribute.
-        let expressions = [4, 5].map(|it| index.included.is_none() && varies(rng, it));
-        let mut keys = [&definition.keys[..], &index.keys].concat();
-        keys.sort();
-        keys.dedup();
-        let mut selection = Selection::any(rng, expressions, &keys);
-        let (is_query, mut is_ordered, mut is_forward) = (!varies(rng, 5), false, None);
-        if is_query {
-            (is_ordered, items) = any_partition(rng, index, &items)?;
-            let hash = index.keys.first()?.0;
-            selection = selection.in_partition(hash, items.first()?.get(hash)?);
-            if is_ordered && varies(rng, 4) {
-                narrow(rng, &mut selection, *index.keys.get(1)?, &mut items)?;
-            }
-            is_forward = rng.pick(None, &[Some(true), Some(false)]);
+    ) {
+        let mut chooser = Chooser {
+            rng: SeededRng::new(self.seed, self.next_number() as u64),
+            is_copy: self.origin.path.is_some(),
+        };
+        let items: Vec<&Item> = entries.certain_items().collect();
+        if items.is_empty() || items.len() > QUERIED_MAX {
+            return;
         }
-        if is_forward == Some(false) {
-            items.reverse();
-        }
-        let select = match (expressions, index.included) {
-            ([_, true], _) => "SPECIFIC_ATTRIBUTES",
-            (_, None) if rng.below(2) == 0 => "ALL_ATTRIBUTES",
-            _ => "ALL_PROJECTED_ATTRIBUTES",
+        let read = chooser.read(definition, index, items);
+        let input = merged(chooser.options(index, &read), json!({ "TableName": table }));
+        let input = merged(input, read.selection.input.clone());
+        let clause = match read.operation {
+            Api::Query => "ITEM-020",
+            _ => "ITEM-021",
         };
-        let input = json!({
-            "TableName": table,
-            "IndexName": index.name,
-            "ScanIndexForward": is_forward,
-            "Limit": varies(rng, 2).then(|| items.len() as u64 / rng.between(2, 4) + 1),
-            "Select": rng.pick(None, &[None, Some(select)]),
-            "ConsistentRead": rng.pick(None, &[None, Some(index.is_local)]),
-            "ReturnConsumedCapacity": rng.choose(&["NONE", "TOTAL", "INDEXES"]).filter(|_| rng.below(3) == 0),
-        });
-        let found = items.iter().filter_map(|it| selection.view(it));
-        let expected = match Value::from_iter(found.map(|it| json!({ "$item": it }))) {
-            list if is_ordered => list,
-            list => json!({ "$unordered": list }),
-        };
-        let (operation, clause) = if is_query {
-            ("Query", "ITEM-020")
-        } else {
-            ("Scan", "ITEM-021")
-        };
-        let origin = self.origin.clone();
+
+        let origin_of_scan = self.origin.clone();
         self.about("index", clause);
         self.origin.first_read = self.program.steps.len().checked_sub(1);
-        self.push(pages(
-            operation,
-            merged(input, selection.input),
-            PAGES_OF_ITEMS,
-            Some(expected),
-        ));
-        self.origin = origin;
-        Some(())
+        self.push(pages_of_items(read.operation, input, Some(read.pattern())));
+        self.origin = origin_of_scan;
+    }
+}
+
+/// A Query or a Scan, and the items that it goes through.
+struct Read<'a> {
+    operation: Api,
+    selection: Selection,
+    has_projection: bool,
+    /// Its field ScanIndexForward.
+    is_forward: Option<bool>,
+    /// Before the filter and the projection.
+    items: Vec<&'a Item>,
+    /// Whether the service has to return them in this order.
+    is_ordered: bool,
+}
+
+impl Read<'_> {
+    /// What the items of all its pages have to match.
+    fn pattern(&self) -> Value {
+        let views = self.items.iter().filter_map(|it| self.selection.view(it));
+        let list: Value = views.map(|view| json!({ "$item": view })).collect();
+        if self.is_ordered {
+            list
+        } else {
+            json!({ "$unordered": list })
+        }
+    }
+}
+
+/// Draws one read.
+struct Chooser {
+    rng: SeededRng,
+    /// Whether the table comes from a restore or an import.
+    is_copy: bool,
+}
+
+impl Chooser {
+    /// Whether the read differs from a Query of a whole partition, as it does once in so many times. That of a copy never does: a copy
+    /// may have lost the order of its index, which a whole partition shows best.
+    fn varies(&mut self, one_in: u64) -> bool {
+        !self.is_copy && self.rng.one_in(one_in)
+    }
+
+    fn read<'a>(
+        &mut self,
+        definition: &Definition,
+        index: &Index,
+        items: Vec<&'a Item>,
+    ) -> Read<'a> {
+        // A drawn expression may name any attribute, so the index has to project all.
+        let projects_all = index.projection == Projection::All;
+        let expressions = Expressions {
+            has_filter: projects_all && self.varies(4),
+            has_projection: projects_all && self.varies(5),
+        };
+        let mut keys = [definition.keys.as_slice(), &index.keys].concat();
+        keys.sort();
+        keys.dedup();
+        let scan = Read {
+            operation: Api::Scan,
+            selection: Selection::any(&mut self.rng, expressions, &keys),
+            has_projection: expressions.has_projection,
+            is_forward: None,
+            items,
+            is_ordered: false,
+        };
+        if self.varies(5) {
+            scan
+        } else {
+            self.narrow_to_query(scan, index)
+        }
+    }
+
+    /// Turns a Scan into a Query of one of its partitions.
+    fn narrow_to_query<'a>(&mut self, scan: Read<'a>, index: &Index) -> Read<'a> {
+        let key_name = index.keys.first().known("the key of an index").name;
+        let sort_key = index.keys.get(1).copied();
+        let partition = self.long_partition(&scan.items, key_name, sort_key);
+        let key_value = partition.items.first().and_then(|item| item.get(key_name));
+        let mut query = Read {
+            operation: Api::Query,
+            selection: scan
+                .selection
+                .in_partition(key_name, key_value.known("a partition")),
+            items: partition.items,
+            is_ordered: partition.is_ordered,
+            ..scan
+        };
+        if query.is_ordered && self.varies(4) {
+            self.compare_sort_key(&mut query, sort_key.known("a sort key"));
+        }
+        query.is_forward = self.rng.one_of(&[None, Some(true), Some(false)]);
+        if query.is_forward == Some(false) {
+            query.items.reverse();
+        }
+        query
+    }
+
+    /// The longest of a few partitions, preferably one that shows an order.
+    fn long_partition<'a>(
+        &mut self,
+        items: &[&'a Item],
+        key_name: &str,
+        sort_key: Option<Attribute>,
+    ) -> Partition<'a> {
+        let partition_key = |item: &Item| item.get(key_name).map(canonical);
+        let mut partitions = Vec::new();
+        for member in self.rng.sample(items.to_vec(), PARTITION_SAMPLE) {
+            let mut members = items.to_vec();
+            members.retain(|item| partition_key(item) == partition_key(member));
+            partitions.push(Partition::sorted(members, sort_key));
+        }
+        let best = partitions
+            .into_iter()
+            .max_by_key(|partition| (partition.shows_order(), partition.items.len()));
+        best.known("a partition")
+    }
+
+    /// Adds a condition that compares the sort key with that of one of the Query's items, and keeps the items that meet it.
+    fn compare_sort_key(&mut self, query: &mut Read<'_>, sort_key: Attribute) {
+        let count = query.items.len();
+        let position = self.rng.position_below(count);
+        let bound = query
+            .items
+            .get(position)
+            .and_then(|it| it.get(sort_key.name));
+        let bound = bound.known("the value of a sort key").clone();
+        let (comparator, kept) = self.rng.one_of(&[
+            ("<", 0..position),
+            ("<=", 0..position + 1),
+            (">=", position..count),
+            (">", position + 1..count),
+        ]);
+        query
+            .selection
+            .compare_sort_key(sort_key.name, comparator, bound);
+        query.items = query.items.drain(kept).collect();
+    }
+
+    /// The fields of the request that have no expression. Those that it leaves out are null.
+    fn options(&mut self, index: &Index, read: &Read<'_>) -> Value {
+        let select = if read.has_projection {
+            "SPECIFIC_ATTRIBUTES"
+        } else if index.projection == Projection::All && self.rng.one_in(2) {
+            "ALL_ATTRIBUTES"
+        } else {
+            "ALL_PROJECTED_ATTRIBUTES"
+        };
+        let page_count = self.varies(2).then(|| self.rng.between(2, 4));
+        let select = self.rng.one_of(&[None, None, Some(select)]);
+        // Only a local index allows a consistent read.
+        let is_consistent = self.rng.one_of(&[None, None, Some(index.is_local)]);
+        let capacity = self.rng.one_of(&["NONE", "TOTAL", "INDEXES"]);
+        json!({
+            "IndexName": index.name,
+            "ScanIndexForward": read.is_forward,
+            "Limit": page_count.map(|count| read.items.len() as u64 / count + 1),
+            "Select": select,
+            "ConsistentRead": is_consistent,
+            "ReturnConsumedCapacity": self.rng.one_in(3).then_some(capacity),
+        })
+    }
+}
+
+/// The items of an index that share a partition key.
+struct Partition<'a> {
+    items: Vec<&'a Item>,
+    /// Whether theirs is the only correct order: all their sort keys are known, and differ.
+    is_ordered: bool,
+}
+
+impl<'a> Partition<'a> {
+    fn sorted(mut items: Vec<&'a Item>, sort_key: Option<Attribute>) -> Self {
+        let rank_of = |item: &Item| Rank::of(item.get(sort_key?.name)?);
+        items.sort_by_cached_key(|item| rank_of(item));
+        let ranks: Option<Vec<Rank>> = items.iter().map(|item| rank_of(item)).collect();
+        let is_ordered = ranks.is_some_and(|ranks| ranks.is_sorted_by(|one, next| one < next));
+        Self { items, is_ordered }
+    }
+
+    fn shows_order(&self) -> bool {
+        self.is_ordered && self.items.len() > 1
+    }
+}
+
+/// Sorts like the value of a sort key: numbers by their size, and strings by their bytes (ITEM-020).
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Rank {
+    Bytes(Vec<u8>),
+    Number(Number),
+}
+
+impl Rank {
+    /// `None` if the value depends on a response.
+    fn of(value: &Value) -> Option<Self> {
+        match resolved(value)? {
+            AttributeValue::N(number) => Some(Self::Number(number)),
+            AttributeValue::S(text) => Some(Self::Bytes(text.into_bytes())),
+            AttributeValue::B(bytes) => Some(Self::Bytes(bytes)),
+            _ => None,
+        }
     }
 }

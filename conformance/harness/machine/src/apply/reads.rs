@@ -1,106 +1,181 @@
-//! The steps that compare items.
+//! The steps that compare the items of a table and of its indexes.
 
 use lookback_cases::case::ITSELF;
 use lookback_cases::program::Action;
-use lookback_cases::program::build::PAGES_OF_ITEMS;
 use serde_json::{Value, json};
 
 use super::queries::QUERIED_MAX;
-use crate::definition::Definition;
-use crate::history::{Contents, Expected, canonical, number};
-use crate::step::{body, call, pages, scan};
-use crate::{Known, Machine, Path};
+use crate::attribute::Scalar;
+use crate::canonical::{canonical, number};
+use crate::contents::{Contents, Expected};
+use crate::definition::{Definition, Index};
+use crate::history::Interval;
+use crate::operation::Name;
+use crate::step::{body, full_name, get_item, pages_of_items, scan};
+use crate::time::{BAND_S, INDEX_WITHIN_S};
+use crate::{Api, Item, Known, Machine, Path};
+
+/// One in so many reads by key is a Query, and the others are GetItem.
+const QUERY_INTERVAL: usize = 3;
+
+/// How an index is read.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum IndexReads {
+    /// A recent write may not have reached it, which only the plain Scan waits for.
+    ScanOnly,
+    ScanAndQuery,
+}
 
 impl Machine {
-    /// Adds the step that says whether a path has brought the items back.
-    pub(crate) fn compare(&mut self, step: Action, may_be_empty: bool) {
-        self.origin.compares_items = self.origin.is_needed_for_recovery;
-        self.origin.may_be_empty = may_be_empty;
-        let position = self.program.steps.len();
-        self.push(step);
-        self.origin.first_read = Some(position);
-        (
-            self.origin.compares_items,
-            self.origin.is_needed_for_recovery,
-        ) = (false, false);
+    pub fn check_live_tables(&mut self) {
+        for name in self.state.table_names() {
+            self.check_live_table(name);
+        }
     }
 
-    /// Scans a table and its indexes, and reads one of its keys. If no write is recent, no index lags, and each is queried too.
-    pub(crate) fn read_table(
+    pub fn check_live_table(&mut self, name: Name) {
+        self.check_table(name, "live table", "ITEM-024");
+    }
+
+    /// Compares an existing table with its present items.
+    pub fn check_table(&mut self, name: Name, subject: &str, clause: &'static str) {
+        self.state.refresh();
+        let table = self.state.existing(name);
+        let definition = table.definition().clone();
+        let contents = table.history.present();
+        let last_minute = Interval::around(self.state.now.s_min, BAND_S);
+        let index_reads = if table.history.during(last_minute).is_certain() {
+            IndexReads::ScanAndQuery
+        } else {
+            IndexReads::ScanOnly
+        };
+        self.about(subject, clause);
+        self.read_table(&full_name(name), &definition, &contents, index_reads);
+    }
+
+    /// Compares a table that nobody has written to, such as a new copy.
+    pub fn read_quiet_table(&mut self, table: &str, definition: &Definition, contents: &Contents) {
+        self.read_table(table, definition, contents, IndexReads::ScanAndQuery);
+    }
+
+    /// Adds the step that says whether a path has brought the items back. The steps after it count as further reads of those items.
+    pub fn compare(&mut self, step: Action, may_be_empty: bool) {
+        let position = self.program.steps.len();
+        self.origin.compares_items = self.origin.is_needed_for_recovery;
+        self.origin.may_be_empty = may_be_empty;
+        self.push(step);
+        self.origin.first_read = Some(position);
+        self.origin.compares_items = false;
+        self.origin.is_needed_for_recovery = false;
+    }
+
+    /// Scans a table, reads one of its keys, and then reads each index.
+    fn read_table(
         &mut self,
         table: &str,
         definition: &Definition,
         contents: &Contents,
-        is_quiet: bool,
+        index_reads: IndexReads,
     ) {
-        let is_empty = contents.certain_items().next().is_none();
         let mut expected = contents.expected();
-        // Items with one key overwrite each other (IMPORT-014).
-        if let (Expected::Partly { lack, .. }, Some(Path::Import)) =
-            (&mut expected, self.origin.path)
+        // Imported items with one key replace each other, and are never merged (IMPORT-014).
+        if self.origin.path == Some(Path::Import)
+            && let Expected::Partly { lack, .. } = &mut expected
         {
             lack.extend(contents.mixtures().into_iter().map(Value::from));
         }
-        self.compare(scan(table, None, expected), is_empty);
-        let is_copy = self.origin.path.is_some();
+        self.compare(scan(table, None, expected), contents.has_no_certain_item());
         self.read_by_key(table, definition, contents);
-        let clause = match is_copy {
-            true => "CONSISTENCY-008",
-            false => self.origin.clause,
+
+        let is_copy = self.origin.path.is_some();
+        let usual_clause = if is_copy {
+            "CONSISTENCY-008"
+        } else {
+            self.origin.clause
         };
+        let queries =
+            index_reads == IndexReads::ScanAndQuery && self.is_random() && contents.is_certain();
         for index in &definition.indexes {
-            let mut items = contents.0.iter().flat_map(|it| &it.1).flatten();
-            let has_misfit = items.any(|item| index.keys.iter().any(|it| !it.admits(item)));
-            self.origin.clause = if has_misfit { "TABLE-011" } else { clause };
-            let entries = contents.view(|it| definition.entry(index, it));
-            let expected = match is_copy && !contents.is_certain() {
-                true => Expected::Exactly(vec![json!({ ITSELF: true })]),
-                false => entries.expected(),
+            self.origin.clause = if has_item_unfit_for(index, contents) {
+                "TABLE-011"
+            } else {
+                usual_clause
+            };
+            let entries = contents.view(|item| definition.index_entry(index, item));
+            let expected = if is_copy && !contents.is_certain() {
+                // Whichever candidates the copy has got, its index has to agree with them.
+                Expected::Exactly(vec![json!({ ITSELF: true })])
+            } else {
+                entries.expected()
             };
             self.push(scan(table, Some(index.name), expected));
-            self.state.now.s_max += 30;
-            if is_quiet && self.is_random() && contents.is_certain() {
+            self.state.now.s_max += INDEX_WITHIN_S;
+            if queries {
                 self.query_index(table, definition, index, &entries);
             }
         }
     }
 
-    /// A Scan finds an item that is stored under the wrong key. GetItem and Query take turns.
+    /// Reads one item by its key, since a Scan also finds an item that is stored under a wrong key. The items take turns.
     fn read_by_key(&mut self, table: &str, definition: &Definition, contents: &Contents) {
-        let (turn, count) = (self.next_number(), contents.certain_items().count());
-        let Some(item) = contents.certain_items().nth(turn % count.max(1)) else {
+        let turn = self.next_number();
+        let items: Vec<&Item> = contents.certain_items().collect();
+        let Some(&item) = items.get(turn % items.len().max(1)) else {
             return;
         };
-        let hash = definition.keys.first().known("a partition key").0;
-        let partition = contents
-            .certain_items()
-            .filter(|it| it.get(hash).map(canonical) == item.get(hash).map(canonical));
-        let mut partition = Vec::from_iter(
-            partition
-                .take(QUERIED_MAX + 1)
-                .map(|it| json!({ "$item": it })),
-        );
-        if !turn.is_multiple_of(3) || !contents.is_certain() || partition.len() > QUERIED_MAX {
-            let input =
-                json!({ "TableName": table, "Key": definition.key(item), "ConsistentRead": true });
-            return self
-                .send(call("GetItem", input).expect(body(json!({ "Item": { "$item": item } }))));
-        }
-        // Text may refer to variables, so only the order of numbers is known here.
-        let expected = match definition.keys.get(1).filter(|it| it.1 == "N") {
-            Some(range) => {
-                partition.sort_by_cached_key(|it| number(it.get("$item")?.get(range.0)?));
-                json!(partition)
+        if turn.is_multiple_of(QUERY_INTERVAL) && contents.is_certain() {
+            let partition = partition_of(item, &items, definition);
+            if partition.len() <= QUERIED_MAX {
+                self.query_partition(table, definition, item, partition);
+                return;
             }
-            None => json!({ "$unordered": partition }),
-        };
+        }
+        let key = definition.key(item).known("the key of an item");
+        self.send(get_item(table, &key).expect(body(json!({ "Item": { "$item": item } }))));
+    }
+
+    /// Queries the partition of `member`, which has these `items`.
+    fn query_partition(
+        &mut self,
+        table: &str,
+        definition: &Definition,
+        member: &Item,
+        mut items: Vec<&Item>,
+    ) {
+        let key_name = definition.partition_key().name;
         let input = json!({
             "TableName": table,
             "ConsistentRead": true,
             "KeyConditionExpression": "#k = :k",
-            "ExpressionAttributeNames": { "#k": hash },
-            "ExpressionAttributeValues": { ":k": item.get(hash) },
+            "ExpressionAttributeNames": { "#k": key_name },
+            "ExpressionAttributeValues": { ":k": member.get(key_name) },
         });
-        self.push(pages("Query", input, PAGES_OF_ITEMS, Some(expected)));
+        let patterns = |items: &[&Item]| -> Value {
+            items.iter().map(|item| json!({ "$item": item })).collect()
+        };
+        // A text may refer to variables, so only the order of numbers is known here.
+        let pattern = match definition.keys.get(1) {
+            Some(sort_key) if sort_key.kind == Scalar::N => {
+                items.sort_by_cached_key(|item| item.get(sort_key.name).and_then(number));
+                patterns(&items)
+            }
+            _ => json!({ "$unordered": patterns(&items) }),
+        };
+        self.push(pages_of_items(Api::Query, input, Some(pattern)));
     }
+}
+
+/// Those of the `items` that have the partition key of `member`. It stops once there are too many for a Query.
+fn partition_of<'a>(member: &Item, items: &[&'a Item], definition: &Definition) -> Vec<&'a Item> {
+    let key_name = definition.partition_key().name;
+    let partition_key = |item: &Item| item.get(key_name).map(canonical);
+    let wanted = partition_key(member);
+    let partition = items.iter().filter(|item| partition_key(item) == wanted);
+    partition.take(QUERIED_MAX + 1).copied().collect()
+}
+
+/// Whether an item has a value that the key of an index cannot have. An index that is created later leaves such an item out.
+fn has_item_unfit_for(index: &Index, contents: &Contents) -> bool {
+    let mut items = contents.possible_items();
+    items.any(|item| !index.keys.iter().all(|key| key.admits(item)))
 }

@@ -1,91 +1,132 @@
-//! Holds the items of a restore to the latest restorable time against the time that the service reports.
+//! Compares a restore to the latest restorable time with the time that the service reports as such.
 //!
-//! The lag of that time is the choice of the service, so the state leaves open whether the copy has the latest writes. No step can
-//! branch on a response. So an item has the time of its write, and the copy's version of it is compared with the reports.
+//! The service chooses how far that time lags, so the state leaves open whether the copy has the latest write, and no step can branch
+//! on a response. Instead, one item holds the time of its own write. The copy's version of it is then compared with the times that
+//! were reported before and after the restore.
 
-use lookback_cases::program;
-use lookback_cases::program::build::PAGES_OF_ITEMS;
+use lookback_cases::program::{Action, Call};
 use serde_json::{Value, json};
 
+use crate::attribute::{Scalar, with_attributes};
 use crate::operation::{Name, Overrides, Source};
-use crate::state::{BAND_S, INSTANT_S};
-use crate::step::{body, call, define, full_name, pages, variable};
-use crate::write::{Action, Write};
-use crate::{Item, Machine, Path};
+use crate::step::{
+    NOW, body, call_on_table, define, full_name, get_item, pages_of_items, variable, variable_name,
+};
+use crate::time::{BAND_S, INSTANT_S};
+use crate::write::{ItemAction, Write};
+use crate::{Api, Item, Machine, Path};
 
-/// No other step has this clause.
-pub(crate) const REPORTED_TIME: &str = "PITR-RESTORE-008";
-const LATEST: &str =
+/// The clause of the two comparisons. No other step has it, so it identifies them.
+pub(crate) const REPORTED_TIME_CLAUSE: &str = "PITR-RESTORE-008";
+const LATEST_TIME_POINTER: &str =
     "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/LatestRestorableDateTime";
 
-impl Machine {
-    fn put_with_time(&mut self, name: Name, key: &Item, time: &str) {
-        let mut item = key.clone();
-        item.insert("written_s".to_owned(), json!({ "N": time }));
-        self.write(&Write::single(name, Action::Put(item)), false);
-    }
+/// What the comparisons need to know of the steps before them.
+struct Restored<'a> {
+    /// The full name of the restored table.
+    source: String,
+    /// The full name of its copy.
+    copy: String,
+    /// The key of the item that holds the time of its write.
+    key: &'a Item,
+    /// The number of all variables of this check.
+    number: usize,
+}
 
-    pub(super) fn check_reported_time(&mut self, name: Name, key: &Item) {
-        let (number, source) = (self.next_number(), full_name(name));
+impl Machine {
+    pub fn check_reported_time(&mut self, name: Name, key: &Item) {
+        let number = self.next_number();
+        let source = full_name(name);
+        // The copy is certain to have this first version, unless it has the second.
         self.put_with_time(name, key, "0");
         self.await_restorable();
-        let written = self.define_seconds("written", number, "${now}", 0);
+        let written = self.define_whole_seconds("written", number, NOW, 0);
         self.put_with_time(name, key, &written);
         self.wait(2 * BAND_S);
-        let describe = || call("DescribeContinuousBackups", json!({ "TableName": source }));
+
+        let reported = variable_name("reported", number);
         self.about("latest restorable time", "PITR-CFG-014");
-        self.send(describe().bind(format!("reported{number}"), LATEST));
-        let copy = self.target_name(None);
-        self.restore(Source::Latest(name), None, &Overrides::default());
+        self.send(describe_window(&source).bind(reported, LATEST_TIME_POINTER));
+        let restored = Restored {
+            source,
+            copy: self.target_name(None),
+            key,
+            number,
+        };
+        self.restore(Source::Latest(name), None, &Overrides::default(), None);
         self.await_jobs();
 
-        // The copy has no write from after the time that is reported afterwards.
-        let read = call(
-            "GetItem",
-            json!({ "TableName": copy, "Key": key, "ConsistentRead": true }),
-        );
-        self.send(read.bind(format!("restored{number}"), "/Item/written_s/N"));
-        let restored = json!({ "$number": [variable("restored", number)] });
+        self.check_copy_is_not_newer(&restored);
+        self.check_copy_is_not_older(&restored);
+    }
+
+    fn put_with_time(&mut self, name: Name, key: &Item, time: &str) {
+        let item = with_attributes(key, [("written_s", Scalar::N.value(time))]);
+        self.write(&Write::single(name, ItemAction::Put(item)));
+    }
+
+    /// The copy has no write from after the time that the service reports now.
+    fn check_copy_is_not_newer(&mut self, restored: &Restored<'_>) {
+        let number = restored.number;
+        let read = get_item(&restored.copy, restored.key);
+        self.send(read.bind(variable_name("restored", number), "/Item/written_s/N"));
+        let written_s = json!({ "$number": [variable("restored", number)] });
         self.push(define(
             "least",
             number,
-            json!({ "$add": [restored, -INSTANT_S] }),
+            json!({ "$add": [written_s, -INSTANT_S] }),
         ));
-        let window =
-            json!({ "LatestRestorableDateTime": { "$at_least": variable("least", number) } });
-        let window =
-            json!({ "ContinuousBackupsDescription": { "PointInTimeRecoveryDescription": window } });
-        self.about(
-            "restore with a write from after the latest restorable time",
-            REPORTED_TIME,
-        );
-        self.send(describe().expect(body(window)));
 
-        // It has the write if that precedes the time that was reported before.
-        let due = self.define_seconds("due", number, &variable("reported", number), -BAND_S);
-        let scan = |table: &str, expected: Option<Value>| {
+        let has_reached_write = json!({
+            "ContinuousBackupsDescription": {
+                "PointInTimeRecoveryDescription": {
+                    "LatestRestorableDateTime": { "$at_least": variable("least", number) },
+                },
+            },
+        });
+        let subject = "restore with a write from after the latest restorable time";
+        self.about(subject, REPORTED_TIME_CLAUSE);
+        self.send(describe_window(&restored.source).expect(body(has_reached_write)));
+    }
+
+    /// The copy has the second version if that is older than the time that was reported before the restore.
+    ///
+    /// A filter stands in for the "if". On the source, it finds the item only if that is old enough. The same filter on the copy then
+    /// has to find at least as much.
+    fn check_copy_is_not_older(&mut self, restored: &Restored<'_>) {
+        let number = restored.number;
+        let due = self.define_whole_seconds("due", number, &variable("reported", number), -BAND_S);
+        let filtered_scan = |table: &str, pattern: Option<Value>| {
             let input = json!({
                 "TableName": table,
                 "ConsistentRead": true,
                 "FilterExpression": "written_s = :written AND written_s < :reported",
-                "ExpressionAttributeValues": { ":written": { "N": written }, ":reported": { "N": due } },
+                "ExpressionAttributeValues": {
+                    ":written": { "N": variable("written", number) },
+                    ":reported": { "N": due },
+                },
             });
-            pages("Scan", input, PAGES_OF_ITEMS, expected)
+            pages_of_items(Api::Scan, input, pattern)
         };
-        let mut of_source = scan(&source, None);
-        if let program::Action::Pages(it) = &mut of_source {
-            it.bind.insert(format!("items{number}"), String::new());
+
+        let mut scan_of_source = filtered_scan(&restored.source, None);
+        if let Action::Pages(pages) = &mut scan_of_source {
+            // The empty pointer keeps all items.
+            pages
+                .bind
+                .insert(variable_name("items", number), String::new());
         }
         self.about("live table", "ITEM-024");
-        self.push(of_source);
-        self.about(
-            "items at the reported latest restorable time",
-            REPORTED_TIME,
-        );
+        self.push(scan_of_source);
+
+        let has_those_items = json!({ "$contains": variable("items", number) });
+        let subject = "items at the reported latest restorable time";
+        self.about(subject, REPORTED_TIME_CLAUSE);
         self.origin.path = Some(Path::PointInTime);
-        self.push(scan(
-            &copy,
-            Some(json!({ "$contains": variable("items", number) })),
-        ));
+        self.push(filtered_scan(&restored.copy, Some(has_those_items)));
     }
+}
+
+fn describe_window(table: &str) -> Call {
+    call_on_table(Api::DescribeContinuousBackups, table)
 }

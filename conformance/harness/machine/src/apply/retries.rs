@@ -1,239 +1,193 @@
-//! Requests that are sent again with their token, and jobs that fail before they are tried again.
+//! Tokens, and the requests that are sent with one again: the same request, or another.
 
-use lookback_cases::case::{Expectation, OneOrMany};
+use lookback_cases::case::Expectation;
+use lookback_cases::case::fault::token_field;
 use lookback_cases::program::Call;
-use lookback_traffic::rng::SeededRng;
 use serde_json::json;
 
-use super::WITHIN_S;
-use super::imports::import_request;
-use crate::operation::{Name, Number, Operation};
-use crate::state::tokens::{Kind, Memory, Sent};
-use crate::state::{JOB_S_MAX, Job};
-use crate::step::{body, call, error, full_name, merged, pages, variable};
-use crate::write::Action;
-use crate::{Feature, Known, Machine};
+use crate::object::Format;
+use crate::operation::{Export, Number};
+use crate::state::tokens::{Memory, Sent, SentExport, SentImport, SentKind};
+use crate::step::{body, call, call_on_table, error, full_name, merged, no_such_table, variable};
+use crate::write::{ItemAction, Write};
+use crate::{Api, Feature, Known, Machine};
 
-fn edited(mut request: Call, pointer: &str, text: String) -> Call {
-    *request.input.pointer_mut(pointer).known("a field") = text.into();
-    request
-}
-
-fn export_with(arn: &str) -> Expectation {
-    body(json!({ "ExportDescription": { "ExportArn": arn } }))
-}
-
-fn import_with(arn: &str) -> Expectation {
-    body(json!({ "ImportTableDescription": { "ImportArn": arn } }))
+pub(crate) struct Token {
+    /// The number by which operations refer to its request.
+    number: Number,
+    pub text: String,
 }
 
 impl Machine {
-    /// The token for the request of the current operation.
-    pub(super) fn token(&mut self) -> String {
-        self.reused_token.take().unwrap_or_else(|| {
-            self.token_count += 1;
-            full_name(&self.token_count.to_string())
-        })
+    pub fn new_token(&mut self) -> Token {
+        self.token_count += 1;
+        Token {
+            number: self.token_count,
+            text: full_name(&self.token_count.to_string()),
+        }
     }
 
-    /// Lets later operations repeat a request that is about to be sent.
-    pub(super) fn remember(&mut self, token: String, request: &Call, kind: Kind) {
+    /// A token that the service has forgotten, for what is therefore a new request.
+    fn renewed_token(&mut self, text: String) -> Token {
+        let number = self.new_token().number;
+        Token { number, text }
+    }
+
+    /// Lets later operations repeat a request that is about to be sent, unless it leaves its token out.
+    pub fn remember(&mut self, token: Token, request: &Call, kind: SentKind) {
+        if token_field(&request.call).is_none_or(|field| request.input.get(field).is_none()) {
+            return;
+        }
+        self.state.tokens.retain(|_, sent| sent.token != token.text);
         let sent = Sent {
-            token,
-            request: call(&request.call, request.input.clone()),
+            token: token.text,
+            request: Call::new(&request.call, request.input.clone()),
             kind,
-            first: self.state.now,
-            last: self.state.now,
+            first_sent: self.state.now,
+            last_sent: self.state.now,
         };
-        self.state.tokens.retain(|_, it| it.token != sent.token);
-        self.state.tokens.insert(self.token_count, sent);
+        self.state.tokens.insert(token.number, sent);
     }
 
-    fn send_again(&mut self, number: Number) -> Sent {
-        let sent = self.state.tokens.get_mut(&number).known("a token");
-        sent.last = self.state.now;
+    /// Notes that a token is about to be sent again, and returns its first request.
+    fn resend(&mut self, token: Number) -> Sent {
+        let sent = self.state.tokens.get_mut(&token).known("a token");
+        sent.last_sent = self.state.now;
         sent.clone()
     }
 
-    pub(super) fn repeat(&mut self, number: Number) {
-        let memory = self.state.tokens.get(&number);
-        let memory = memory.and_then(|it| self.state.memory_of(it));
-        let sent = self.send_again(number);
-        if memory == Some(Memory::HasForgotten) && !matches!(sent.kind, Kind::Import(..)) {
-            (self.reused_token, self.token_count) =
-                (Some(sent.token.clone()), self.token_count + 1);
-        }
+    /// Sends the request of a token again, unchanged.
+    pub fn repeat(&mut self, token: Number) {
+        let memory = self
+            .state
+            .memory_of(self.state.tokens.get(&token).known("a token"));
+        let sent = self.resend(token);
         match (sent.kind, memory) {
-            (Kind::Transaction(write), Some(Memory::HasForgotten)) => {
-                self.write(&write, false);
-                self.origins.last_mut().known("a write").clause = "ITEM-019";
+            (SentKind::Transaction(write), Memory::HasForgotten) => {
+                self.repeat_forgotten_transaction(&write, sent.token);
             }
-            (Kind::Transaction(write), _) if write.condition == Some(false) => {
-                self.reject(sent.request, "repeated transaction", "ITEM-014");
+            (SentKind::Transaction(write), _) if write.fails_its_condition() => {
+                self.send_rejected(sent.request, "repeated transaction", "ITEM-014");
             }
-            (Kind::Transaction(_), _) => {
+            (SentKind::Transaction(_), _) => {
                 self.about("repeated transaction", "ITEM-019");
-                self.request(sent.request);
+                self.send(sent.request);
             }
-            (Kind::Export(export, arn, _), Some(Memory::HasForgotten)) => {
-                self.export(export);
-                let description =
-                    json!({ "ExportArn": variable("export", self.state.exports.len() - 1) });
-                self.about("export with a token that has expired", "EXPORT-API-003");
-                self.send(call("DescribeExport", description).expect(body(
-                    json!({ "ExportDescription": { "ExportArn": { "$not": arn } } }),
-                )));
+            (SentKind::Export(export), Memory::HasForgotten) => {
+                self.repeat_forgotten_export(&export, sent.token);
             }
-            (Kind::Export(_, arn, export), _) => {
-                self.about("repeated export", "EXPORT-API-001");
-                self.request(sent.request.expect(export_with(&arn)));
-                // A service may have written the files again, from the present items.
-                let is_running = |it: &Job| matches!(it, Job::Export(it) if Some(*it) == export);
-                if let Some(export) = export.filter(|_| !self.state.jobs.iter().any(is_running)) {
-                    self.read_export(export);
-                }
+            (SentKind::Export(export), _) => self.repeat_known_export(&export, sent.request),
+            (SentKind::Import(import), Memory::Knows) => {
+                self.repeat_known_import(&import, sent.request);
             }
-            (Kind::Import(name, table, arn), Some(Memory::Knows)) => {
-                self.about("repeated import", "IMPORT-037");
-                let named = |it: &str| error(OneOrMany::One(it.to_owned()));
-                if name.is_some_and(|it| self.state.table(it).is_none())
-                    && !self.state.is_making(&table)
-                {
-                    self.request(sent.request.expect(import_with(&arn)));
-                    let describe = call("DescribeTable", json!({ "TableName": table }));
-                    return self.send(describe.expect(named("ResourceNotFoundException")));
-                }
-                // Once the import has ended, its own table is in its way.
-                self.request(sent.request.expect(Expectation {
-                    any_of: vec![import_with(&arn), named("ResourceInUseException")],
-                    ..Expectation::default()
-                }));
-            }
-            // The service returns the first import, or rejects the name. Neither changes the table.
-            (Kind::Import(..), _) => {
+            // The service returns the first import, or rejects the name of its table. Neither changes that table.
+            (SentKind::Import(_), _) => {
                 self.about("repeated import", "");
-                self.request(sent.request.observed());
+                self.send(sent.request.observed());
             }
         }
     }
 
-    /// The request differs in one place that lies deep in it, or last.
-    pub(super) fn reuse_token(&mut self, number: Number) {
-        let (sent, subject) = (self.send_again(number), "another request with a used token");
-        let (request, clause) = match sent.kind {
-            Kind::Transaction(mut write) => {
-                write.condition = None;
-                let (table, last) = write.changes.last_mut().known("a change");
-                let definition = &self.state.existing(table).shape.definition;
-                let key = definition.key(last.item()).known("a key");
-                *last = match last {
-                    Action::Delete(_) => Action::Put(key),
-                    _ => Action::Delete(key),
-                };
-                (self.request_of(&write, &sent.token), "ITEM-019")
+    /// The transaction has to take effect a second time.
+    fn repeat_forgotten_transaction(&mut self, write: &Write, token: String) {
+        let token = self.renewed_token(token);
+        self.write_with_token(write, token);
+        self.origins.last_mut().known("a write").clause = "ITEM-019";
+    }
+
+    /// The request has to start another export, with another ARN.
+    fn repeat_forgotten_export(&mut self, first: &SentExport, token: String) {
+        let token = self.renewed_token(token);
+        let input = json!({ "ExportArn": variable("export", self.state.exports.len()) });
+        self.export(first.export, token, None);
+        let is_another = json!({ "ExportDescription": { "ExportArn": { "$not": first.arn } } });
+        self.about("export with a token that has expired", "EXPORT-API-003");
+        self.send(call(Api::DescribeExport, input).expect(body(is_another)));
+    }
+
+    /// The request has to return the first export.
+    fn repeat_known_export(&mut self, first: &SentExport, request: Call) {
+        let is_first = json!({ "ExportDescription": { "ExportArn": first.arn } });
+        self.about("repeated export", "EXPORT-API-001");
+        self.send(request.expect(body(is_first)));
+        // A faulty service may have written the files again, from the present items. A running export is read later anyway.
+        if let Some(number) = first.number
+            && !self.state.is_exporting(number)
+        {
+            self.read_export(number);
+        }
+    }
+
+    /// The request has to return the first import, and must not make its table again.
+    fn repeat_known_import(&mut self, first: &SentImport, request: Call) {
+        let is_first = body(json!({ "ImportTableDescription": { "ImportArn": first.arn } }));
+        let is_table_deleted = first.name.is_some_and(|name| !self.state.has_table(name))
+            && !self.state.is_making(&first.full_name);
+        self.about("repeated import", "IMPORT-037");
+        if is_table_deleted {
+            self.send(request.expect(is_first));
+            self.send(call_on_table(Api::DescribeTable, &first.full_name).expect(no_such_table()));
+        } else {
+            // Once the import has ended, a service may also find the import's own table in the way.
+            self.send(request.expect(Expectation {
+                any_of: vec![is_first, error("ResourceInUseException")],
+                ..Expectation::default()
+            }));
+        }
+    }
+
+    /// Sends another request with a known token, which has to be rejected. It differs in one place, which lies deep in it or last, so
+    /// that a service has to compare all of it.
+    pub fn reuse_token(&mut self, token: Number) {
+        let subject = "another request with a used token";
+        let sent = self.resend(token);
+        match sent.kind {
+            SentKind::Transaction(write) => {
+                let request =
+                    self.request_of(&self.with_other_last_change(write), Some(&sent.token));
+                self.send_rejected(request, subject, "ITEM-019");
             }
-            Kind::Export(export, ..) => {
-                let change = match (number % 2, export.is_ion) {
-                    (0, true) => json!({ "ExportFormat": "DYNAMODB_JSON" }),
-                    (0, false) if self.has(Feature::IonExports) => json!({ "ExportFormat": "ION" }),
-                    _ => json!({ "S3Prefix": "elsewhere" }),
-                };
-                let input = merged(sent.request.plain.input, change);
-                (call(&sent.request.plain.call, input), "EXPORT-API-002")
+            SentKind::Export(first) => {
+                let request = self.other_export(sent.request, first.export, token);
+                self.send_rejected(request, subject, "EXPORT-API-002");
             }
-            Kind::Import(..) => {
-                let name = full_name(&format!("copy{}", self.next_number()));
-                let request = edited(sent.request, "/TableCreationParameters/TableName", name);
-                (request, "ERRORS-013")
+            SentKind::Import(_) => {
+                let table = full_name(&format!("copy{}", self.next_number()));
+                let request = with_field(sent.request, "/TableCreationParameters/TableName", table);
+                self.send_rejected(request, subject, "ERRORS-013");
             }
+        }
+    }
+
+    fn with_other_last_change(&self, mut write: Write) -> Write {
+        write.condition = None;
+        let last = write.changes.last_mut().known("a change");
+        let definition = self.state.existing(last.table).definition();
+        let key = definition.key(last.action.item()).known("a key");
+        last.action = match last.action {
+            ItemAction::Delete(_) => ItemAction::Put(key),
+            _ => ItemAction::Delete(key),
         };
-        self.reject(request, subject, clause);
+        write
     }
 
-    /// A job that no listing has is lost to a client that has missed its response.
-    pub(super) fn list_jobs(&mut self, name: Name, page_size: Option<usize>) {
-        let (mut exports, mut imports) = (Vec::new(), Vec::new());
-        self.check_listing(&mut SeededRng::new(self.seed, 1));
-        for sent in self.state.tokens.values() {
-            match &sent.kind {
-                Kind::Export(export, arn, Some(_)) if export.table == name => {
-                    exports.push(json!({ "ExportArn": arn }))
-                }
-                Kind::Import(_, _, arn) => imports.push(json!({ "ImportArn": arn })),
-                _ => {}
-            }
-        }
-        let listings = [
-            (
-                exports,
-                [
-                    "ListExports",
-                    "MaxResults",
-                    "/ExportSummaries",
-                    "EXPORT-API-010",
-                ],
-            ),
-            (
-                imports,
-                [
-                    "ListImports",
-                    "PageSize",
-                    "/ImportSummaryList",
-                    "IMPORT-043",
-                ],
-            ),
-        ];
-        for (jobs, [operation, limit, list, clause]) in listings {
-            if !jobs.is_empty() {
-                // A table has one import, so only the listing of the account has a second page.
-                let input = merged(
-                    json!({ "TableArn": (operation == "ListExports").then(|| self.arn(name)) }),
-                    json!({ limit: page_size }),
-                );
-                self.about("listing of jobs", clause);
-                let paging = [list, "/NextToken", "NextToken"];
-                let pattern = json!({ "$contains": jobs });
-                self.push(pages(operation, input, paging, Some(pattern)));
-            }
-        }
-    }
-
-    /// Sends the request of an export or an import so that it comes to nothing.
-    pub(super) fn fail(&mut self, job: &Operation) {
-        let (token, bucket) = (self.token(), full_name("no-such-bucket"));
-        let number = self.next_number();
-        let arn = variable("failed", number);
-        let has_ended = json!({ "$one_of": ["COMPLETED", "FAILED"] });
-        let (request, [describe, description, job]) = match job {
-            &Operation::Export(export) => {
-                let request = edited(self.export_request(export, &token), "/S3Bucket", bucket);
-                if request.input.get("ClientToken").is_some() {
-                    self.remember(token, &request, Kind::Export(export, arn.clone(), None));
-                }
-                self.about("export to a missing bucket", "EXPORT-FULL-013");
-                (request, ["DescribeExport", "ExportDescription", "Export"])
-            }
-            Operation::Import(files, definition, name, options) => {
-                let (source, target) = (self.source_of(files), self.target_name(*name));
-                let request = import_request(&source, definition, &target, *options, &token);
-                self.about("import from a missing bucket", "IMPORT-023");
-                let request = edited(request, "/S3BucketSource/S3Bucket", bucket);
-                (
-                    request,
-                    ["DescribeImport", "ImportTableDescription", "Import"],
-                )
-            }
-            _ => unreachable!("only exports and imports are made to fail"),
+    /// The request of an export with another format or another prefix. The two take turns by the number of the token.
+    fn other_export(&self, mut request: Call, export: Export, token: Number) -> Call {
+        let changes_format = token.is_multiple_of(2);
+        let change = if changes_format && export.format == Format::Ion {
+            json!({ "ExportFormat": Format::Json.name() })
+        } else if changes_format && self.has(Feature::IonExports) {
+            json!({ "ExportFormat": Format::Ion.name() })
+        } else {
+            json!({ "S3Prefix": "elsewhere" })
         };
-        self.use_bucket();
-        self.request(request.bind(
-            format!("failed{number}"),
-            &format!("/{description}/{job}Arn"),
-        ));
-        let describe = || call(describe, json!({ format!("{job}Arn"): arn }));
-        let status = |it| body(json!({ description: { format!("{job}Status"): it } }));
-        self.send(describe().until(status(has_ended), WITHIN_S));
-        self.send(describe().expect(status(json!("FAILED"))));
-        self.state.pass(0, JOB_S_MAX);
+        request.input = merged(request.input.take(), change);
+        request
     }
+}
+
+/// A request with another text in one of the fields that it has.
+pub(super) fn with_field(mut request: Call, pointer: &str, text: String) -> Call {
+    *request.input.pointer_mut(pointer).known("a field") = text.into();
+    request
 }

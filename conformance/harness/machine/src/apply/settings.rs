@@ -4,186 +4,210 @@ use lookback_cases::json::Json;
 use lookback_cases::program::Call;
 use serde_json::{Value, json};
 
-use super::{NOT_READY_ERRORS, WITHIN_S};
-use crate::Machine;
+use super::NOT_READY_ERRORS;
 use crate::definition::{Definition, Index, attribute_definitions};
-use crate::operation::{Name, Setting};
-use crate::state::{BAND_S, CHANGE_S_MAX, JOB_S_MAX, RETENTION_DAYS, Recovery};
-use crate::step::{body, call, full_name, merged, status};
-
-fn update_table(name: Name, input: Value) -> Call {
-    call(
-        "UpdateTable",
-        merged(input, json!({ "TableName": full_name(name) })),
-    )
-}
+use crate::operation::{Name, Setting, Writers};
+use crate::state::window::Window;
+use crate::step::{body, call, call_on_table, full_name, merged, status, without_nulls};
+use crate::time::{BAND_S, CHANGE_S_MAX, JOB_S_MAX, POLL_S_MAX};
+use crate::{Api, Machine};
 
 impl Machine {
-    pub(super) fn configure(&mut self, name: Name, setting: &Setting) {
-        self.state.retire_tokens(name, false);
-        let table = self.state.existing_mut(name);
-        let (subject, clause, input) = match *setting {
-            Setting::Recovery(days) => return self.set_recovery(name, true, days),
-            Setting::NoRecovery => return self.set_recovery(name, false, None),
+    pub fn configure(&mut self, name: Name, setting: &Setting, writers: Option<&Writers>) {
+        self.state.retire_transactions_on(name);
+        match setting {
+            Setting::Recovery { period_days } => self.enable_recovery(name, *period_days, writers),
+            Setting::NoRecovery => self.disable_recovery(name, writers),
             Setting::ToggleTimeToLive(attribute) => {
-                return self.toggle_time_to_live(name, attribute);
+                self.toggle_time_to_live(name, attribute, writers);
             }
-            Setting::ToggleIndex(ref index, is_short) => {
-                return self.toggle_index(name, index, is_short);
-            }
-            Setting::ToggleStream(view) => {
-                let stream = match table.requested.at("/StreamSpecification/StreamEnabled") == true
-                {
-                    true => json!({ "StreamEnabled": false }),
-                    false => json!({ "StreamEnabled": true, "StreamViewType": view }),
-                };
-                (
-                    "stream",
-                    "TABLE-024",
-                    json!({ "StreamSpecification": stream }),
-                )
-            }
-            Setting::ToggleProtection => {
-                let input = json!({ "DeletionProtectionEnabled": !table.is_protected() });
-                ("deletion protection", "TABLE-014", input)
-            }
-            Setting::Capacity(ref new) => (
-                "change of capacity",
-                "TABLE-009",
-                self.change_capacity(name, new),
-            ),
-            Setting::Field(ref input) => {
-                table.rationed_count += 1;
-                ("change of a setting", "TABLE-009", input.clone())
-            }
-        };
-        let input = merged(json!({}), input);
-        self.note_settings(name, input.clone());
-        self.about(subject, clause);
-        self.request(match update_table(name, input) {
-            step if self.is_probe => step
-                .expect(status(200))
-                .or_unsupported("the setting cannot be changed"),
-            step => step,
-        });
-        self.await_table(&full_name(name), "ACTIVE", JOB_S_MAX);
-        if matches!(setting, Setting::Capacity(_) | Setting::Field(_)) {
-            // An index and the encryption have a status of their own (TABLE-009).
-            let indexes = json!({ "$not": { "$contains": [{ "IndexStatus": "UPDATING" }] } });
-            let encryption = json!({ "$not": { "Status": "UPDATING" } });
-            let is_done = json!({ "Table": { "GlobalSecondaryIndexes": indexes, "SSEDescription": encryption } });
-            let describe = call("DescribeTable", json!({ "TableName": full_name(name) }));
-            self.send(describe.until(body(is_done), WITHIN_S));
-        }
-        if matches!(setting, Setting::ToggleProtection) {
-            // DynamoDB throttles a second change that follows at once.
-            self.wait(BAND_S);
+            Setting::ToggleIndex {
+                index,
+                defines_only_own_keys,
+            } => self.toggle_index(name, index, *defines_only_own_keys, writers),
+            Setting::ToggleStream(view_type) => self.toggle_stream(name, view_type, writers),
+            Setting::ToggleProtection => self.toggle_protection(name, writers),
+            Setting::Capacity(new) => self.change_capacity(name, new, writers),
+            Setting::Field(field) => self.change_field(name, field, writers),
         }
     }
 
-    /// Returns the fields that ask for what differs in the new definition.
-    fn change_capacity(&mut self, name: Name, new: &Definition) -> Value {
+    fn enable_recovery(&mut self, name: Name, period_days: Option<i64>, writers: Option<&Writers>) {
+        let new = Window::since(self.state.now.s_min);
+        let window = self.state.existing_mut(name).window.get_or_insert(new);
+        if let Some(period_days) = period_days {
+            window.period_days = period_days;
+        }
+        let specification =
+            json!({ "PointInTimeRecoveryEnabled": true, "RecoveryPeriodInDays": period_days });
+        self.update_recovery(name, &without_nulls(specification), writers);
+    }
+
+    fn disable_recovery(&mut self, name: Name, writers: Option<&Writers>) {
+        self.state.existing_mut(name).window = None;
+        self.update_recovery(
+            name,
+            &json!({ "PointInTimeRecoveryEnabled": false }),
+            writers,
+        );
+    }
+
+    fn update_recovery(&mut self, name: Name, specification: &Value, writers: Option<&Writers>) {
+        let input = json!({
+            "TableName": full_name(name),
+            "PointInTimeRecoverySpecification": specification,
+        });
+        self.note_settings(name, input.clone());
+        let request = call(Api::UpdateContinuousBackups, input);
+        self.about("recovery settings", "PITR-CFG-015");
+        self.send_amid(request.retried(&NOT_READY_ERRORS, CHANGE_S_MAX), writers);
+        self.state.may_take(CHANGE_S_MAX);
+    }
+
+    fn toggle_stream(&mut self, name: Name, view_type: &str, writers: Option<&Writers>) {
+        let requested = &self.state.existing(name).requested;
+        let stream = if requested.at("/StreamSpecification/StreamEnabled") == true {
+            json!({ "StreamEnabled": false })
+        } else {
+            json!({ "StreamEnabled": true, "StreamViewType": view_type })
+        };
+        self.about("stream", "TABLE-024");
+        self.update_table(name, json!({ "StreamSpecification": stream }), writers);
+    }
+
+    fn toggle_protection(&mut self, name: Name, writers: Option<&Writers>) {
+        let is_protected = self.state.existing(name).is_protected();
+        self.about("deletion protection", "TABLE-014");
+        self.update_table(
+            name,
+            json!({ "DeletionProtectionEnabled": !is_protected }),
+            writers,
+        );
+        // DynamoDB throttles a second change that follows at once.
+        self.wait(BAND_S);
+    }
+
+    fn change_field(&mut self, name: Name, field: &Value, writers: Option<&Writers>) {
+        self.state.existing_mut(name).rationed_change_count += 1;
+        self.about("change of a setting", "TABLE-009");
+        self.update_table(name, field.clone(), writers);
+        self.await_indexes_and_encryption(name);
+    }
+
+    fn change_capacity(&mut self, name: Name, new: &Definition, writers: Option<&Writers>) {
         let now_s = self.state.now.s_min;
         let table = self.state.existing_mut(name);
         let old = std::mem::replace(&mut table.shape.definition, new.clone());
         table.reshaped_s = Some(now_s);
-        let switches = old.capacity_units.is_some() != new.capacity_units.is_some();
-        let mode = new
-            .capacity_units
-            .map_or("PAY_PER_REQUEST", |_| "PROVISIONED");
-        if switches {
-            table.rationed_count += 1;
-            self.note_settings(
-                name,
-                json!({ "ProvisionedThroughput": null, "OnDemandThroughput": null }),
-            );
+        if old.is_provisioned() != new.is_provisioned() {
+            table.rationed_change_count += 1;
+            let of_old_mode = json!({ "ProvisionedThroughput": null, "OnDemandThroughput": null });
+            self.note_settings(name, of_old_mode);
         }
-        let updates = old
-            .indexes
-            .iter()
-            .zip(&new.indexes)
-            .filter_map(|(before, index)| {
-                let capacity = new.index_capacity(index);
-                let has_changed = capacity != old.index_capacity(before) && capacity != json!({});
-                has_changed.then(
-                    || json!({ "Update": merged(capacity, json!({ "IndexName": index.name })) }),
-                )
-            });
-        json!({
-            "BillingMode": switches.then_some(mode),
-            "ProvisionedThroughput": (old.capacity_units != new.capacity_units).then(|| new.throughput()),
-            "GlobalSecondaryIndexUpdates": Some(Vec::from_iter(updates)).filter(|it| !it.is_empty()),
-        })
+        self.about("change of capacity", "TABLE-009");
+        self.update_table(name, capacity_update(&old, new), writers);
+        self.await_indexes_and_encryption(name);
     }
 
-    fn set_recovery(&mut self, name: Name, is_on: bool, days: Option<i64>) {
-        let specification = merged(
-            json!({ "PointInTimeRecoveryEnabled": is_on }),
-            json!({ "RecoveryPeriodInDays": days }),
-        );
-        let input = json!({ "TableName": full_name(name), "PointInTimeRecoverySpecification": specification });
-        self.note_settings(name, input.clone());
-        let step = call("UpdateContinuousBackups", input);
-        let since_s = self.state.now.s_min;
-        let table = self.state.existing_mut(name);
-        if is_on {
-            let new = Recovery {
-                since_s,
-                period_days: RETENTION_DAYS,
-                instants: Vec::new(),
-            };
-            let recovery = table.recovery.get_or_insert(new);
-            recovery.period_days = days.unwrap_or(recovery.period_days);
-        } else {
-            table.recovery = None;
+    /// Sends an UpdateTable that changes settings, and waits until the table is ACTIVE again.
+    fn update_table(&mut self, name: Name, fields: Value, writers: Option<&Writers>) {
+        self.note_settings(name, fields.clone());
+        let mut request = update_request(name, fields);
+        if self.is_probe() {
+            request = request
+                .expect(status(200))
+                .or_unsupported("the setting cannot be changed");
         }
-        self.about("recovery settings", "PITR-CFG-015");
-        self.request(step.retried(&NOT_READY_ERRORS, CHANGE_S_MAX));
-        self.state.pass(0, CHANGE_S_MAX);
+        self.send_amid(request, writers);
+        self.await_table(&full_name(name), "ACTIVE", JOB_S_MAX);
     }
 
-    fn toggle_index(&mut self, name: Name, index: &Index, is_short: bool) {
+    /// Indexes and the encryption have a status of their own, and may still be updating when their table is ACTIVE (TABLE-009).
+    fn await_indexes_and_encryption(&mut self, name: Name) {
+        let is_done = json!({
+            "GlobalSecondaryIndexes": { "$not": { "$contains": [{ "IndexStatus": "UPDATING" }] } },
+            "SSEDescription": { "$not": { "Status": "UPDATING" } },
+        });
+        self.poll_table(name, &is_done);
+    }
+
+    /// Creates a global index. If the table has one of its name, deletes that.
+    fn toggle_index(
+        &mut self,
+        name: Name,
+        index: &Index,
+        defines_only_own_keys: bool,
+        writers: Option<&Writers>,
+    ) {
         let now_s = self.state.now.s_min;
         let table = self.state.existing_mut(name);
         table.reshaped_s = Some(now_s);
         let definition = &mut table.shape.definition;
-        let is_deleted = definition
-            .indexes
-            .extract_if(.., |it| it.name == index.name)
-            .count()
-            > 0;
-        let (input, indexes) = if is_deleted {
-            let named = json!({ "IndexName": index.name });
-            (
-                json!({ "GlobalSecondaryIndexUpdates": [{ "Delete": named }] }),
-                json!({ "$not": { "$contains": [named] } }),
-            )
+        let is_deletion = definition.indexes.iter().any(|it| it.name == index.name);
+        let fields = if is_deletion {
+            definition.indexes.retain(|it| it.name != index.name);
+            json!({ "GlobalSecondaryIndexUpdates": [{ "Delete": { "IndexName": index.name } }] })
         } else {
             definition.indexes.push(index.clone());
             table.shape.indexed.extend(&index.keys);
-            let defined = if is_short {
-                index.keys.clone()
+            let defined = if defines_only_own_keys {
+                attribute_definitions(index.keys.clone())
             } else {
-                Vec::from_iter(definition.attributes())
+                attribute_definitions(definition.attributes())
             };
-            let input = json!({ "AttributeDefinitions": attribute_definitions(defined),
+            json!({
+                "AttributeDefinitions": defined,
                 "GlobalSecondaryIndexUpdates": [{ "Create": definition.index_input(index) }],
-            });
-            (
-                input,
-                json!({ "$contains": [{ "IndexName": index.name, "IndexStatus": "ACTIVE" }] }),
-            )
+            })
         };
-        let defined = attribute_definitions(definition.attributes());
-        self.note_settings(name, json!({ "AttributeDefinitions": defined }));
+        let all_attributes = attribute_definitions(definition.attributes());
+        self.note_settings(name, json!({ "AttributeDefinitions": all_attributes }));
         self.about("change of an index", "TABLE-011");
-        self.request(update_table(name, input));
-        let is_done = body(
-            json!({ "Table": { "TableStatus": "ACTIVE", "GlobalSecondaryIndexes": indexes } }),
+        self.send_amid(update_request(name, fields), writers);
+
+        let indexes = if is_deletion {
+            json!({ "$not": { "$contains": [{ "IndexName": index.name }] } })
+        } else {
+            json!({ "$contains": [{ "IndexName": index.name, "IndexStatus": "ACTIVE" }] })
+        };
+        self.poll_table(
+            name,
+            &json!({ "TableStatus": "ACTIVE", "GlobalSecondaryIndexes": indexes }),
         );
-        self.send(
-            call("DescribeTable", json!({ "TableName": full_name(name) })).until(is_done, WITHIN_S),
-        );
-        self.state.pass(0, JOB_S_MAX);
+        self.state.may_take(JOB_S_MAX);
     }
+
+    /// Describes a table until it matches a pattern.
+    fn poll_table(&mut self, name: Name, pattern: &Value) {
+        let describe = call_on_table(Api::DescribeTable, &full_name(name));
+        self.send(describe.until(body(json!({ "Table": pattern })), POLL_S_MAX));
+    }
+}
+
+fn update_request(name: Name, fields: Value) -> Call {
+    let input = merged(fields, json!({ "TableName": full_name(name) }));
+    call(Api::UpdateTable, input)
+}
+
+/// The fields of an UpdateTable that ask for what differs between two definitions with the same indexes.
+fn capacity_update(old: &Definition, new: &Definition) -> Value {
+    let mut index_updates = Vec::new();
+    for (old_index, new_index) in old.indexes.iter().zip(&new.indexes) {
+        if let Some(mut capacity) = new.index_capacity(new_index)
+            && old.index_capacity(old_index).as_ref() != Some(&capacity)
+        {
+            capacity.set("IndexName", new_index.name);
+            index_updates.push(json!({ "Update": capacity }));
+        }
+    }
+    let billing_mode = if new.is_provisioned() {
+        "PROVISIONED"
+    } else {
+        "PAY_PER_REQUEST"
+    };
+    without_nulls(json!({
+        "BillingMode": (old.is_provisioned() != new.is_provisioned()).then_some(billing_mode),
+        "ProvisionedThroughput": (old.capacity_units != new.capacity_units).then(|| new.throughput()),
+        "GlobalSecondaryIndexUpdates": (!index_updates.is_empty()).then_some(index_updates),
+    }))
 }

@@ -1,161 +1,197 @@
-//! Tables come and go.
+//! Creates and deletes tables, and finds the SYSTEM backup that a deletion leaves.
 
+use lookback_cases::case::Need;
 use lookback_cases::case::step::OtherCaller;
-use lookback_cases::case::{Need, OneOrMany};
-use lookback_cases::program::build;
+use lookback_cases::program::{Call, build};
 use serde_json::{Value, json};
 
-use super::{NOT_READY_ERRORS, WITHIN_S};
+use super::NOT_READY_ERRORS;
+use crate::attribute::{Scalar, with_attributes};
+use crate::contents::Contents;
 use crate::definition::Definition;
-use crate::history::Contents;
-use crate::operation::Name;
+use crate::history::Interval;
+use crate::operation::{Name, Writers};
 use crate::options::Options;
-use crate::state::{BAND_S, Backup, CHANGE_S_MAX, JOB_S_MAX, Job, Shape, Snapshot};
-use crate::step::{body, call, define, error, full_name, merged, status, variable};
-use crate::{Feature, Known, Machine, Path};
+use crate::state::backups::{Backup, BackupKind};
+use crate::state::jobs::Job;
+use crate::state::tables::{Shape, Snapshot, Table};
+use crate::step::{
+    NOW, body, call, call_on_table, define, full_name, merged, no_such_table, seconds_after,
+    status, variable, variable_name,
+};
+use crate::time::{BAND_S, CHANGE_S_MAX, JOB_S_MAX, POLL_S_MAX, Time};
+use crate::{Api, Feature, Known, Machine, Path};
 
 impl Machine {
-    pub(super) fn await_table(&mut self, table: &str, status: &str, slack_s: i64) {
-        self.push(build::table(table, status, WITHIN_S));
-        self.state.pass(0, slack_s);
+    /// Polls a table until it has a status, which may take up to `duration_s_max`.
+    pub fn await_table(&mut self, table: &str, status: &str, duration_s_max: i64) {
+        self.push(build::table(table, status, POLL_S_MAX));
+        self.state.may_take(duration_s_max);
     }
 
-    /// Makes an ACTIVE table available to later operations.
-    pub(super) fn add_table(&mut self, name: Name, shape: Shape, contents: Contents) {
-        let step = call("DescribeTable", json!({ "TableName": full_name(name) }));
+    /// Makes an ACTIVE table available to later operations, and keeps its ARN for them.
+    pub fn add_table(&mut self, name: Name, shape: Shape, contents: Contents) {
+        let arn = variable_name("arn", self.state.tables.len());
+        let describe = call_on_table(Api::DescribeTable, &full_name(name));
         self.about("new table", "TABLE-001");
-        self.send(step.bind(format!("arn{}", self.state.tables.len()), "/Table/TableArn"));
+        self.send(describe.bind(arn, "/Table/TableArn"));
         self.state.add_table(name, shape, contents);
     }
 
-    pub(super) fn create_table(
+    pub fn create_table(
         &mut self,
         name: Name,
         definition: &Definition,
         options: Options,
-        fields: Value,
+        fields: &Value,
     ) {
-        let input = merged(definition.input(&full_name(name), options), fields);
+        let input = merged(definition.input(&full_name(name), options), fields.clone());
         self.about("new table", "TABLE-001");
-        self.request(call("CreateTable", input.clone()));
+        self.send(call(Api::CreateTable, input.clone()));
         self.await_table(&full_name(name), "ACTIVE", CHANGE_S_MAX);
         self.add_table(name, Shape::of(definition), Contents::default());
         self.note_settings(name, input);
         if self.state.existing(name).is_protected() {
-            // DynamoDB throttles a change that follows at once.
+            // DynamoDB throttles a change of the protection that follows at once.
             self.wait(BAND_S);
         }
     }
 
-    pub(super) fn delete_table(&mut self, name: Name) {
-        let (position, table) = (self.state.position(name), self.state.existing(name));
-        let mut step = call("DeleteTable", json!({ "TableName": full_name(name) }));
+    pub fn delete_table(&mut self, name: Name, writers: Option<&Writers>) {
+        let table = self.state.existing(name);
+        let mut request = call_on_table(Api::DeleteTable, &full_name(name));
         if table.is_protected() {
-            return self.reject(step, "protected table", "TABLE-014");
+            self.send_rejected(request, "protected table", "TABLE-014");
+            return;
         }
-        let (leaves_backup, earlier_s) = (
-            self.state.leaves_backup(table),
-            self.state.previous_deletion_s(table),
-        );
-        let period_days = table.recovery.as_ref().map(|it| it.period_days);
-        // It is not known whether a SYSTEM backup has indexes (SYSTEM-BACKUP-011). If a service restores them, they have to be right.
-        let shape = match self.has(Feature::SystemIndexes) && !self.is_probe {
-            true => Shape {
-                is_complete: false,
-                ..table.shape.clone()
-            },
-            false => table.shape.keys_only(),
-        };
-        // Only a backup is known to survive a deletion right after its request.
-        self.await_jobs_if(|it| !matches!(it, Job::Backup(_)));
-        let number = self.state.backups.len();
-        // A time tells its SYSTEM backup from those of earlier tables of this name.
-        let since = earlier_s.map(|_| {
-            self.wait_after(earlier_s, BAND_S);
-            self.push(define(
-                "since",
-                number,
-                json!({ "$add": ["${now}", -BAND_S / 2] }),
-            ));
-            variable("since", number)
-        });
-        let created = self.state.now;
+        let previous_deletion_s = self.state.previous_deletion_s(table);
+        // Of all jobs, only a backup is known to survive a deletion right after its request.
+        self.await_jobs_if(|job| !matches!(job, Job::Backup(_)));
+        let since = previous_deletion_s.map(|deleted_s| self.define_time_after(deleted_s));
+
+        let deleted = self.state.now;
+        let backup = self.system_backup_of(name, deleted);
         if !self.state.jobs.is_empty() {
-            step = step.retried(&["ResourceInUseException"], WITHIN_S);
-            self.state.pass(0, JOB_S_MAX);
+            request = request.retried(&["ResourceInUseException"], POLL_S_MAX);
+            self.state.may_take(JOB_S_MAX);
         }
         self.about("deletion of a table", "TABLE-012");
-        self.send(step);
-        self.write_beside(Some(name));
+        self.send(request);
+        if let Some(writers) = writers {
+            self.write_beside(writers, Some(name));
+        }
         self.await_table(&full_name(name), "GONE", CHANGE_S_MAX);
-        self.state.existing_mut(name).deleted_s = Some(created.s_min);
-        self.state.names.remove(name);
-        self.state.retire_tokens(name, true);
-        if leaves_backup {
-            self.about_path(Path::SystemBackup, "SYSTEM backup", "SYSTEM-BACKUP-001");
-            let input = json!({ "TableName": full_name(name), "BackupType": "SYSTEM", "TimeRangeLowerBound": since });
-            let listed =
-                body(json!({ "BackupSummaries": { "$contains": [{ "BackupType": "SYSTEM" }] } }));
-            let poll = call("ListBackups", input).until(listed, CHANGE_S_MAX);
-            self.send(poll.bind(format!("backup{number}"), "/BackupSummaries/0/BackupArn"));
-            self.state.pass(0, CHANGE_S_MAX);
-            let snapshot = Snapshot {
-                table: position,
-                from_s: i64::MAX,
-                to_s: i64::MAX,
-            };
-            self.state.backups.push(Backup {
-                snapshot,
-                shape,
-                created,
-                is_system: true,
-                period_days,
-                deleted_s: None,
-            });
+        self.state.remove_table(name, deleted.s_min);
+
+        if let Some(backup) = backup {
+            self.find_system_backup(name, since);
+            self.state.backups.push(backup);
         }
     }
 
-    /// The other table gets another item under a key of this one, and a history if this one has one.
-    pub(super) fn visit_namesake(&mut self, name: Name, place: OtherCaller) {
-        let (table, name) = (self.state.existing(name), full_name(name));
-        let (key, _) = table.history.present().0.pop().known("a key");
-        let item = merged(json!(*key), json!({ "v": { "S": "of another table" } }));
-        let named = |operation, more| call(operation, merged(json!({ "TableName": name }), more));
-        let poll = |until| named("DescribeTable", json!({})).until(until, CHANGE_S_MAX);
-        let create = call(
-            "CreateTable",
-            Definition::of(&table.shape.definition.keys).input(&name, Options::default()),
-        );
-        let mut steps = vec![
-            create
-                .expect(status(200))
-                .or_unsupported("a table name belongs to all regions or accounts"),
-            poll(body(json!({ "Table": { "TableStatus": "ACTIVE" } }))),
-        ];
-        if table.recovery.is_some() {
-            let enable = json!({ "PointInTimeRecoverySpecification": { "PointInTimeRecoveryEnabled": true } });
-            steps.push(
-                named("UpdateContinuousBackups", enable).retried(&NOT_READY_ERRORS, CHANGE_S_MAX),
-            );
+    /// Defines a variable with a time between an earlier deletion and the next, by which a listing can tell their SYSTEM backups
+    /// apart. Returns the variable.
+    fn define_time_after(&mut self, deleted_s: i64) -> String {
+        let number = self.state.backups.len();
+        self.wait_after(Some(deleted_s), BAND_S);
+        self.push(define("since", number, seconds_after(NOW, -BAND_S / 2)));
+        variable("since", number)
+    }
+
+    /// The backup that the deletion of a table at this time leaves, if any.
+    fn system_backup_of(&self, name: Name, deleted: Time) -> Option<Backup> {
+        let table = self.state.existing(name);
+        if !self.state.leaves_backup(table) {
+            return None;
         }
-        steps.extend([
-            named("PutItem", json!({ "Item": item })),
-            named("DeleteTable", json!({})),
-            poll(error(OneOrMany::One(
-                "ResourceNotFoundException".to_owned(),
-            ))),
-        ]);
-        self.about("table of the same name elsewhere", "TABLE-004");
+        let period_days = table.window.as_ref()?.period_days;
+        // It is not known whether a SYSTEM backup has indexes (SYSTEM-BACKUP-011). If a service restores them, they have to be right.
+        let shape = if self.has(Feature::SystemIndexes) && !self.is_probe() {
+            Shape {
+                is_complete: false,
+                ..table.shape.clone()
+            }
+        } else {
+            table.shape.keys_only()
+        };
+        let snapshot = Snapshot {
+            table: self.state.position(name),
+            interval: Interval::END,
+        };
+        Some(Backup {
+            snapshot,
+            shape,
+            created: deleted,
+            kind: BackupKind::System { period_days },
+            deleted_s: None,
+        })
+    }
+
+    /// Polls the listing for the SYSTEM backup of a table that is gone, and keeps its ARN as that of the next backup.
+    fn find_system_backup(&mut self, name: Name, since: Option<String>) {
+        let input = json!({
+            "TableName": full_name(name),
+            "BackupType": "SYSTEM",
+            "TimeRangeLowerBound": since,
+        });
+        let is_listed = json!({ "BackupSummaries": { "$contains": [{ "BackupType": "SYSTEM" }] } });
+        let arn = variable_name("backup", self.state.backups.len());
+        let poll = call(Api::ListBackups, input)
+            .until(body(is_listed), CHANGE_S_MAX)
+            .bind(arn, "/BackupSummaries/0/BackupArn");
+        self.about_path(Path::SystemBackup, "SYSTEM backup", "SYSTEM-BACKUP-001");
+        self.send(poll);
+        self.state.may_take(CHANGE_S_MAX);
+    }
+
+    /// Creates and deletes a table of the same name in another region or account. That must leave this table and its history alone.
+    pub fn visit_namesake(&mut self, name: Name, place: OtherCaller) {
         self.program.needs.push(match place {
             OtherCaller::OtherRegion => Need::TwoRegions,
             OtherCaller::OtherAccount => Need::TwoAccounts,
         });
         self.program.needs.sort();
         self.program.needs.dedup();
-        for mut step in steps {
-            step.caller = Some(place);
-            self.send(step);
+
+        self.about("table of the same name elsewhere", "TABLE-004");
+        for mut request in life_of_namesake(self.state.existing(name)) {
+            request.caller = Some(place);
+            self.send(request);
         }
-        self.state.pass(0, 3 * CHANGE_S_MAX);
+        // Its creation, its point-in-time recovery and its deletion are a change each.
+        self.state.may_take(3 * CHANGE_S_MAX);
     }
+}
+
+/// The requests for a table with the name and the keys of this one. It gets point-in-time recovery if this one has that, and another
+/// item under one of this table's keys.
+fn life_of_namesake(table: &Table) -> Vec<Call> {
+    let name = full_name(table.name);
+    let poll = |until| call_on_table(Api::DescribeTable, &name).until(until, CHANGE_S_MAX);
+
+    let input = Definition::of(&table.definition().keys).input(&name, Options::default());
+    let create = call(Api::CreateTable, input)
+        .expect(status(200))
+        .or_unsupported("a table name belongs to all regions or accounts");
+    let is_active = body(json!({ "Table": { "TableStatus": "ACTIVE" } }));
+    let mut requests = vec![create, poll(is_active)];
+
+    if table.window.is_some() {
+        let input = json!({
+            "TableName": name,
+            "PointInTimeRecoverySpecification": { "PointInTimeRecoveryEnabled": true },
+        });
+        let enable = call(Api::UpdateContinuousBackups, input);
+        requests.push(enable.retried(&NOT_READY_ERRORS, CHANGE_S_MAX));
+    }
+
+    let key = table.history.present().entries.pop().known("a key").key;
+    let item = with_attributes(&key, [("v", Scalar::S.value("of another table"))]);
+    requests.push(call(
+        Api::PutItem,
+        json!({ "TableName": name, "Item": item }),
+    ));
+    requests.push(call_on_table(Api::DeleteTable, &name));
+    requests.push(poll(no_such_table()));
+    requests
 }

@@ -1,142 +1,188 @@
-//! Writes, alone and in races.
+//! Writes: alone, beside another request, and in a race for one item.
 
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use lookback_cases::program::{self, Call, Group, Overlap};
+use lookback_cases::program::{Action, Call, Group, Overlap};
 use serde_json::json;
 
-use crate::history::key_id;
-use crate::operation::Name;
-use crate::state::tokens::Kind;
-use crate::step::{body, call, full_name, variable};
-use crate::write::{Action, Edit, Route, Write};
+use super::retries::Token;
+use crate::attribute::{Scalar, with_attributes};
+use crate::canonical::{KeyId, key_id};
+use crate::operation::{Name, Writers};
+use crate::state::tokens::SentKind;
+use crate::step::{body, full_name, get_item, variable, variable_name};
+use crate::write::{Edit, ItemAction, RACED, Route, Write};
 use crate::{Item, Known, Machine};
 
+/// How long the runner repeats a batch that leaves writes unprocessed.
+const BATCH_S_MAX: i64 = 60;
+
+/// Whether a valid write has to take effect.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Effect {
+    Certain,
+    /// Its table is being deleted. It may be rejected, and the SYSTEM backup may lack it even if it is not.
+    Possible,
+}
+
 impl Machine {
-    pub(super) fn request_of(&self, write: &Write, token: &str) -> Call {
-        let table = |name| match write.by_arn {
-            true => self.arn(name),
-            false => full_name(name),
+    pub(super) fn request_of(&self, write: &Write, token: Option<&str>) -> Call {
+        let request = if write.by_arn {
+            write.request(&|name| self.arn(name), token)
+        } else {
+            write.request(&full_name, token)
         };
-        write.step(table, token).known("the request of a write")
+        request.known("the request of a write")
     }
 
-    /// A write that `is_late` goes to a table that is being deleted. It may be rejected, and the SYSTEM backup may lack it either way.
-    pub(super) fn write(&mut self, write: &Write, is_late: bool) {
+    pub fn write(&mut self, write: &Write) {
+        if write.route == Route::TRANSACTION_WITH_TOKEN {
+            let token = self.new_token();
+            self.write_with_token(write, token);
+        } else {
+            self.send_write(write, self.request_of(write, None), Effect::Certain);
+        }
+    }
+
+    pub fn write_with_token(&mut self, write: &Write, token: Token) {
+        let request = self.request_of(write, Some(&token.text));
+        self.remember(token, &request, SentKind::Transaction(write.clone()));
+        self.send_write(write, request, Effect::Certain);
+    }
+
+    /// Sends the request of a write, and records its items in the histories of their tables.
+    fn send_write(&mut self, write: &Write, mut request: Call, effect: Effect) {
+        if write.fails_its_condition() {
+            self.send_rejected(request, "live table", "ITEM-014");
+            return;
+        }
         let results = self.state.results_of(write).known("the result of a write");
-        let token = (write.route == Route::Transaction { has_token: true }).then(|| self.token());
-        let mut step = self.request_of(write, token.as_deref().unwrap_or(""));
-        step.observe = is_late;
-        if let Some(token) = token {
-            self.remember(token, &step, Kind::Transaction(write.clone()));
-        }
-        if write.condition == Some(false) {
-            return self.reject(step, "live table", "ITEM-014");
-        }
+        request.observe = effect == Effect::Possible;
         self.about("live table", "ITEM-024");
-        self.send(step);
+        self.send(request);
+
         let now_s = self.state.now.s_min;
-        for (name, key, mut candidates) in results {
-            let history = &mut self.state.existing_mut(name).history;
-            candidates.extend(history.latest(&key).iter().filter(|_| is_late).cloned());
-            history.record(&key, now_s, candidates);
+        for mut written in results {
+            let history = &mut self.state.existing_mut(written.table).history;
+            if effect == Effect::Possible {
+                written
+                    .candidates
+                    .extend_from_slice(history.latest(&written.key));
+            }
+            history.record(&written.key, now_s, written.candidates);
         }
-        // A batch is repeated for up to a minute.
-        self.state
-            .pass(0, if write.route == Route::Batch { 60 } else { 0 });
+        let is_batch = write.route == Route::Batch;
+        self.state.may_take(if is_batch { BATCH_S_MAX } else { 0 });
     }
 
-    pub(super) fn invalid_write(&mut self, write: &Write) {
-        let clause = match write.changes.last() {
-            Some((_, Action::Put(_))) => "ITEM-004",
+    pub fn invalid_write(&mut self, write: &Write) {
+        let clause = match write.changes.last().known("a change").action {
+            ItemAction::Put(_) => "ITEM-004",
             _ => "ITEM-015",
         };
-        let step = write.step(full_name, "").known("the request of a write");
-        self.reject(step, "live table", clause);
+        let request = write.request(&full_name, None);
+        self.send_rejected(
+            request.known("the request of a write"),
+            "live table",
+            clause,
+        );
     }
 
-    /// Lets all steps since the one at `first` overlap with it. The runner sends them ahead of their turn, and only once.
-    fn overlap_from(&mut self, overlap: Overlap, first: usize) {
-        let steps = self
-            .program
-            .steps
-            .get_mut(first..)
-            .filter(|it| it.len() > 1);
-        for step in steps.into_iter().flatten() {
-            if let program::Action::Call(call) = step {
-                (call.group, call.fault) = (Some(Group { overlap, first }), None);
-            }
+    /// Sends a request, and lets the `writers`, if any, write while it waits for its response.
+    pub fn send_amid(&mut self, request: Call, writers: Option<&Writers>) {
+        self.send(request);
+        if let Some(writers) = writers {
+            self.write_beside(writers, None);
         }
     }
 
-    /// Adds those writes of the other clients that can overlap with the last step. No two have a key in common, so their order does
-    /// not matter.
-    pub(super) fn write_beside(&mut self, deleted: Option<Name>) {
-        let Some(writers) = self.beside.take() else {
-            return;
-        };
-        let (origin, first) = (self.origin.clone(), self.program.steps.len() - 1);
-        let mut keys = BTreeSet::new();
+    /// Adds those writes of other clients that can overlap with the last step, which may be the deletion of a table. No two of them
+    /// have a key in common, so their order does not matter.
+    pub fn write_beside(&mut self, writers: &Writers, deleted_table: Option<Name>) {
+        let origin_of_request = self.origin.clone();
+        let first = self.program.steps.len() - 1;
+        let mut used_keys = BTreeSet::new();
         for write in &writers.writes {
-            let is_disjoint = write.changes.iter().all(|(name, action)| {
-                let result = self.state.result_of(write.route, name, action);
-                result.is_some_and(|(key, _)| keys.insert((*name, key_id(&key))))
-            });
-            let is_late = write.changes.iter().any(|it| Some(it.0) == deleted);
-            if is_disjoint && write.has_request() && (!is_late || write.route == Route::Single) {
-                self.write(write, is_late);
+            if !self.claim_keys(write, &mut used_keys) || !write.has_request() {
+                continue;
+            }
+            let meets_deletion = deleted_table.is_some_and(|table| write.changes_table(table));
+            if !meets_deletion {
+                self.write(write);
+            } else if write.route == Route::Single {
+                self.send_write(write, self.request_of(write, None), Effect::Possible);
             }
         }
-        match writers.at_once {
-            true => self.overlap_from(Overlap::Together, first),
-            false => self.overlap_from(Overlap::Meanwhile, first),
-        }
-        self.origin = origin;
+        let overlap = if writers.at_once {
+            Overlap::Together
+        } else {
+            Overlap::Meanwhile
+        };
+        self.overlap_from(first, overlap);
+        self.origin = origin_of_request;
     }
 
-    /// The versions differ in their attribute `v`. A read says which has won, and that has to come back on every path.
-    pub(super) fn race(&mut self, name: Name, item: &Item, clients: usize) {
-        let with_version = |version: &str| {
-            let mut item = item.clone();
-            item.insert("v".to_owned(), json!({ "S": version }));
-            item
-        };
+    /// Adds the keys of a write to the used ones. Returns false at the first change that is invalid, or whose key was used already.
+    fn claim_keys(&self, write: &Write, used_keys: &mut BTreeSet<(Name, KeyId)>) -> bool {
+        write.changes.iter().all(|change| {
+            let written = self
+                .state
+                .result_of(write.route, change.table, &change.action);
+            written.is_some_and(|written| used_keys.insert((change.table, key_id(&written.key))))
+        })
+    }
+
+    /// Lets the step at `first` and all later ones overlap. The runner sends such calls only once, so none can have a fault.
+    fn overlap_from(&mut self, first: usize, overlap: Overlap) {
+        if first + 1 >= self.program.steps.len() {
+            return;
+        }
+        for step in self.program.steps.iter_mut().skip(first) {
+            if let Action::Call(call) = step {
+                call.group = Some(Group { overlap, first });
+                call.fault = None;
+            }
+        }
+    }
+
+    /// Several clients write their version of one item at once. A read says which has won, and every path has to bring back that one.
+    pub fn race(&mut self, name: Name, item: &Item, client_count: usize) {
         let key = self
             .state
             .key_of_race(name, item)
             .known("the key of a race");
-        let (number, first) = (self.next_number(), self.program.steps.len());
-        for client in 0..clients {
-            // A service takes longer over a larger item, so a later request may overtake it halfway.
+        let with_version =
+            |version: &str| with_attributes(item, [(RACED, Scalar::S.value(version))]);
+        let number = self.next_number();
+        let first = self.program.steps.len();
+        for client in 0..client_count {
+            // A service takes longer over a larger item, so a later request may overtake the first one halfway.
             let padding = if client == 0 { "${repeat:.:5000}" } else { "" };
             let version = format!("client {client} of race {number}{padding}");
-            let put = Action::Put(with_version(&version));
-            let edits = [("v", Edit::Set(json!({ "S": version })))];
+            let put = ItemAction::Put(with_version(&version));
+            // The kinds of request take turns.
             let write = match (client + number) % 4 {
-                0 => Write::single(name, Action::Update(key.clone(), edits.into())),
+                0 => {
+                    let edit = Edit::Set(Scalar::S.value(&version));
+                    Write::single(name, ItemAction::update(key.clone(), [(RACED, edit)]))
+                }
                 1 => Write::new(Route::Batch, name, [put]),
                 _ => Write::single(name, put),
             };
-            self.write(&write, false);
+            self.write(&write);
         }
-        self.overlap_from(Overlap::Together, first);
-        let read = call(
-            "GetItem",
-            json!({ "TableName": full_name(name), "Key": key, "ConsistentRead": true }),
-        );
-        let any_version = json!({ "Item": { "v": { "S": { "$regex": format!("^client . of race {number}[.]*$") } } } });
-        self.send(
-            read.expect(body(any_version))
-                .bind(format!("race{number}"), "/Item/v/S"),
-        );
-        let (winner, now_s) = (
-            with_version(&variable("race", number)),
-            self.state.now.s_min,
-        );
-        self.state
-            .existing_mut(name)
-            .history
-            .record(&key, now_s, vec![Some(Rc::new(winner))]);
+        self.overlap_from(first, Overlap::Together);
+
+        let any_version = json!({ "$regex": format!("^client . of race {number}[.]*$") });
+        let read = get_item(&full_name(name), &key)
+            .expect(body(json!({ "Item": { RACED: { "S": any_version } } })))
+            .bind(variable_name("race", number), &format!("/Item/{RACED}/S"));
+        self.send(read);
+
+        let winner = with_version(&variable("race", number));
+        let now_s = self.state.now.s_min;
+        let history = &mut self.state.existing_mut(name).history;
+        history.record(&key, now_s, vec![Some(Rc::new(winner))]);
     }
 }

@@ -1,155 +1,169 @@
-//! Draws a program with every kind of time to live. A service may take a minute of real time to delete expired items, so all
-//! its tables share one long wait.
+//! A program with every kind of time to live, in every kind of table. It is a burst of random programs, and two fixed scenarios.
 //!
-//! Each item has a key of its own.
+//! A service may take a minute of real time to delete expired items, so all tables share one long wait. Before it, they go through
+//! the same three [`Stages`]. After it, each is compared. Every item has a key of its own.
 
-mod subject;
+mod changes;
+mod items;
+mod stages;
+mod table;
 mod times;
 
 use lookback_traffic::rng::SeededRng;
-use serde_json::json;
-use subject::{Kind, Subject};
+use stages::{Extent, Stages};
+use table::{Design, ExpiringTable, Role};
 pub(super) use times::lookalikes;
-use times::{DUE_S, TIMES, WAIT_S};
+use times::{DUE, LONG_WAIT_S};
 
-use super::Draw;
+use super::{Draw, Drawn};
+use crate::attribute::Scalar::{self, B, N, S};
 use crate::operation::Name;
-use crate::operation::Operation::{self, DefineExpiry, Wait};
-use crate::state::expiry::{EXPIRY_NAMES, Spelling};
-use crate::state::{BAND_S, HOUR_S};
-use crate::{EXPIRES, Feature};
+use crate::operation::Operation::{self, Await, CheckExpiry, CreateBackup, SeeExpiry, Wait};
+use crate::random::Random;
+use crate::state::expiry::{EXPIRES, HARD_EXPIRY_NAMES};
+use crate::time::{BAND_S, HOUR_S};
+use crate::{Feature, Known};
 
-const ITEMS: (Name, Kind, &[&str]) = ("items", Kind::Items, &["S"]);
-const PLAIN: (Name, Kind, &[&str]) = ("plain", Kind::Plain, &["S"]);
-/// Each with the types of its keys. The first ones, in which items expire, take one of the hard names each. The largest comes last
-/// by its name, so that the runner polls it least.
-const TABLES: [(Name, Kind, &[&str]); 12] = [
-    ("sort-key", Kind::Plain, &["S", "N"]),
-    ("number-key", Kind::Plain, &["N"]),
-    ("binary-keys", Kind::Plain, &["B", "B"]),
-    ("indexes", Kind::Indexes, &["S", "S"]),
-    ("turned-on-again", Kind::TurnedOnAgain, &["S"]),
-    ("other-attribute", Kind::OtherAttribute, &["S"]),
-    ("very-large", Kind::Large, &["S"]),
-    ("string-keys", Kind::Plain, &["S", "S"]),
-    ("index-on-expiry", Kind::IndexOnExpiry, &["S", "S"]),
-    ("expiry-as-key", Kind::ExpiryAsKey, &["S"]),
-    ("turned-off", Kind::TurnedOff, &["S"]),
-    ("recreated", Kind::Recreated, &["S"]),
-];
-/// No story has these.
-const FURTHER: [(Name, Kind, &[&str]); 5] = [
-    ("off", Kind::Off, &["S"]),
-    ("updated", Kind::Updated, &["S"]),
-    ("restored", Kind::Restored(false), &["S"]),
-    ("restored-on", Kind::Restored(true), &["S"]),
-    ("imported", Kind::Imported, &["S"]),
-];
-
-/// The first subject is a plain table, which shows whether the service deletes expired items at all.
-fn operations(
-    rng: &mut SeededRng,
-    mut subjects: Vec<Subject>,
-    has_transactions: bool,
-    crowd: usize,
-) -> Vec<Operation> {
-    let whole = TIMES.map(|it| DefineExpiry(it.1, Spelling::WHOLE));
-    let spelled = Spelling::OTHERS.map(|it| DefineExpiry(DUE_S, it.1));
-    let mut stages = [
-        [&whole[..], &spelled].concat(),
-        vec![Wait(HOUR_S)],
-        vec![Operation::Await],
-    ];
-    if let Some(source) = subjects
-        .first()
-        .filter(|_| subjects.iter().any(|it| it.kind == Kind::Restored(true)))
-    {
-        let [_, second, _] = &mut stages;
-        second.extend([Operation::CreateBackup(source.name), Wait(BAND_S)]);
+const fn design(name: Name, role: Role, key_types: &'static [Scalar]) -> Design {
+    Design {
+        name,
+        role,
+        key_types,
     }
-    for subject in &mut subjects {
-        let own = subject.operations(rng, has_transactions, crowd);
-        stages
-            .iter_mut()
-            .zip(own)
-            .for_each(|(all, own)| all.extend(own));
-    }
-    let mut operations = stages.concat();
-    if let Some(plain) = subjects.first_mut() {
-        // A service that rounds the time to a day, or mistakes its zone, would delete it.
-        let time = json!({ "N": Spelling::WHOLE.text(whole.len() + spelled.len()) });
-        let item = plain.item("due in two hours", Some(time));
-        operations.push(DefineExpiry(WAIT_S + 2 * HOUR_S, Spelling::WHOLE));
-        operations.extend(plain.puts(Vec::from_iter(item)));
-        operations.extend([
-            Wait(WAIT_S),
-            Operation::SeeExpiry(plain.name, plain.key(1, "due")),
-        ]);
-    }
-    operations.extend(subjects.iter().map(|it| Operation::CheckExpiry(it.name)));
-    operations
 }
 
-/// The two parts of such a program that need no recovery, for the catalogue.
-pub(crate) fn stories() -> [(&'static str, Vec<Operation>); 2] {
-    let story = |tables: &[(Name, Kind, &[&'static str])], names: &[&'static str]| {
-        let others = tables
-            .iter()
-            .zip(names.iter().cycle())
-            .map(|(table, name)| Subject::new(*table, name));
-        let subjects = [Subject::new(PLAIN, EXPIRES)]
-            .into_iter()
-            .chain(others)
-            .collect();
-        operations(&mut SeededRng::new(0, 0), subjects, true, 110)
+/// The first table of every such program. It shows whether the service deletes expired items at all.
+const PLAIN: Design = design("plain", Role::Plain, &[S]);
+const ITEMS: Design = design("items", Role::Items, &[S]);
+/// The first eight, in which items expire, take one of the hard attribute names each. The name of the largest comes last in the
+/// alphabet, so that the runner polls it least.
+const TABLES: [Design; 12] = [
+    design("sort-key", Role::Plain, &[S, N]),
+    design("number-key", Role::Plain, &[N]),
+    design("binary-keys", Role::Plain, &[B, B]),
+    design("indexes", Role::Indexes, &[S, S]),
+    design("turned-on-again", Role::TurnedOnAgain, &[S]),
+    design("other-attribute", Role::OtherAttribute, &[S]),
+    design("very-large", Role::Large, &[S]),
+    design("string-keys", Role::Plain, &[S, S]),
+    design("index-on-expiry", Role::IndexOnExpiry, &[S, S]),
+    design("expiry-as-key", Role::ExpiryAsKey, &[S]),
+    design("turned-off", Role::TurnedOff, &[S]),
+    design("recreated", Role::Recreated, &[S]),
+];
+/// The tables that no fixed scenario has.
+const ONLY_IN_BURST: [Design; 5] = [
+    design("off", Role::Off, &[S]),
+    design("updated", Role::Updated, &[S]),
+    design("restored", Role::Restored, &[S]),
+    design("restored-on", Role::RestoredAndTurnedOn, &[S]),
+    design("imported", Role::Imported, &[S]),
+];
+
+/// The sizes of the crowds in the large table: just over a hundred items, and just over a thousand.
+const CROWD: usize = 110;
+const LARGE_CROWD: usize = 1_010;
+
+/// The two parts of such a program that need no recovery, each with its name in the catalogue.
+pub(crate) fn fixed_scenarios() -> [(&'static str, Vec<Operation>); 2] {
+    let scenario = |designs: &[Design], attributes: &[&'static str]| {
+        let extent = Extent {
+            has_transactions: true,
+            crowd_size: CROWD,
+        };
+        operations(
+            &mut SeededRng::new(0, 0),
+            tables(designs, attributes),
+            extent,
+        )
     };
-    let [_, hard_names @ ..] = EXPIRY_NAMES;
     [
-        ("time-to-live-items", story(&[ITEMS], &[EXPIRES])),
-        ("time-to-live-tables", story(&TABLES, &hard_names)),
+        ("time-to-live-items", scenario(&[ITEMS], &[EXPIRES])),
+        ("time-to-live-tables", scenario(&TABLES, &HARD_EXPIRY_NAMES)),
     ]
 }
 
 impl Draw {
-    /// Unlike the stories, it pairs the tables with attribute names and key types at random.
-    pub(super) fn every_expiry(&mut self) -> Option<()> {
+    /// The burst. Unlike the fixed scenarios, it pairs the tables with attribute names and key types at random.
+    pub fn every_expiry(&mut self) -> Drawn {
         self.require(Feature::TimeToLive)?;
-        let [_, hard_names @ ..] = EXPIRY_NAMES;
-        let names = self.rng.sample(hard_names.to_vec(), usize::MAX);
-        let types = self
-            .rng
-            .pick(ITEMS.2, &[&["S", "N"], &["N", "B"], &["B", "S"]]);
-        let tables = TABLES.into_iter().chain([(ITEMS.0, ITEMS.1, types)]);
-        let mut subjects = vec![Subject::new(PLAIN, EXPIRES)];
-        subjects.extend(
-            tables
-                .zip(names.iter().cycle())
-                .map(|(table, name)| Subject::new(table, name)),
-        );
-        subjects.extend(FURTHER.map(|it| Subject::new(it, EXPIRES)));
-        let has = |feature| self.machine.has(feature);
-        subjects.retain_mut(|it| {
-            it.definition.indexes.retain(|it| {
-                has(if it.is_local {
+        let attributes = self.rng.shuffled(HARD_EXPIRY_NAMES.to_vec());
+        let key_types: [&[Scalar]; 4] = [&[S], &[S, N], &[N, B], &[B, S]];
+        let mut designs = TABLES.to_vec();
+        designs.push(Design {
+            key_types: self.rng.one_of(&key_types),
+            ..ITEMS
+        });
+        let mut tables = tables(&designs, &attributes);
+        tables.extend(ONLY_IN_BURST.map(|design| ExpiringTable::new(design, EXPIRES)));
+
+        tables.retain(|table| table.role.feature().is_none_or(|feature| self.has(feature)));
+        for table in &mut tables {
+            table.definition.indexes.retain(|index| {
+                let feature = if index.is_local {
                     Feature::LocalIndexes
                 } else {
                     Feature::GlobalIndexes
-                })
+                };
+                self.has(feature)
             });
-            match it.kind {
-                Kind::Restored(_) => has(Feature::Backups),
-                Kind::Updated => has(Feature::Streams),
-                Kind::Imported => has(Feature::Imports),
-                _ => true,
-            }
-        });
-        let (has_transactions, crowd) =
-            (has(Feature::Transactions), self.rng.pick(1_010, &[110; 3]));
-        // They count as one operation, so that they do not use up the steps of a run.
-        for operation in operations(&mut self.rng, subjects, has_transactions, crowd) {
-            self.machine.attempt(&operation);
         }
-        self.known_tables = self.machine.state.tables.len();
+        let extent = Extent {
+            has_transactions: self.has(Feature::Transactions),
+            crowd_size: self.rng.one_of(&[LARGE_CROWD, CROWD, CROWD, CROWD]),
+        };
+        for operation in operations(&mut self.rng, tables, extent) {
+            self.apply_uncounted(&operation);
+        }
+        self.prepared_table_count = self.state().tables.len();
         Some(())
     }
+}
+
+/// The plain table, and one of each design. Those take the `attributes` in turn for their time to live.
+fn tables(designs: &[Design], attributes: &[&'static str]) -> Vec<ExpiringTable> {
+    let mut tables = vec![ExpiringTable::new(PLAIN, EXPIRES)];
+    for (&design, attribute) in designs.iter().zip(attributes.iter().cycle()) {
+        tables.push(ExpiringTable::new(design, attribute));
+    }
+    tables
+}
+
+/// The whole program for these tables, of which the first is the plain one.
+fn operations(
+    rng: &mut SeededRng,
+    mut tables: Vec<ExpiringTable>,
+    extent: Extent,
+) -> Vec<Operation> {
+    let mut stages = Stages {
+        setup: times::definitions(),
+        changes: vec![Wait(HOUR_S)],
+        last_changes: vec![Await],
+    };
+    if tables.iter().any(|table| table.role.is_restored()) {
+        stages
+            .changes
+            .extend([CreateBackup(PLAIN.name), Wait(BAND_S)]);
+    }
+    for table in &mut tables {
+        stages.extend(table.stages(rng, extent));
+    }
+    let mut operations = stages.into_operations();
+    operations.extend(long_wait(tables.first_mut().known("the plain table")));
+    operations.extend(tables.iter().map(|table| CheckExpiry(table.name)));
+    operations
+}
+
+/// Waits until every due item has to be gone, and looks for one of the plain table.
+fn long_wait(plain: &mut ExpiringTable) -> Vec<Operation> {
+    // One more item is due shortly after the wait. A service that rounds its time to a day, or mistakes its zone, would delete it.
+    let mut operations = vec![Operation::define_expiry(LONG_WAIT_S + 2 * HOUR_S)];
+    let item = plain.new_item("due in two hours", Some(times::next_defined()));
+    operations.extend(plain.puts(item.as_slice()));
+    operations.push(Wait(LONG_WAIT_S));
+    operations.push(SeeExpiry {
+        table: plain.name,
+        key: plain.key(1, DUE),
+    });
+    operations
 }

@@ -1,13 +1,12 @@
-//! Values and attribute names that a careless store or serialiser changes.
+//! *Hard* values and attribute names: those that a careless store or serialiser changes, or takes for another.
 
-use serde_json::{Value, json};
+use lookback_traffic::rng::SeededRng;
+use serde_json::{Map, Value, json};
 
 use super::scalars::composed;
-use super::values::plain;
-use crate::history::canonical;
-use lookback_traffic::rng::SeededRng;
+use crate::attribute::Scalar;
+use crate::canonical::{canonical, type_and_content};
 
-// A store may also take the two of a pair for one.
 #[rustfmt::skip]
 const TEXTS: [[&str; 2]; 24] = [
     ["Ann", "ann"], ["Ann", "Ann "], ["b", " b"], ["\u{e9}", "e\u{301}"], ["😀", "😁"], ["c\0d", "c\0e"], ["f\ng", "f\\ng"],
@@ -29,121 +28,151 @@ const BYTES: [[&str; 2]; 8] = [
     ["AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8gISIjJCUmJygpKissLS4vMDEyMzQ1Njc4OTo7gA==",
      "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8gISIjJCUmJygpKissLS4vMDEyMzQ1Njc4OTo7gQ=="],
 ];
+/// Each means something to JavaScript, to an expression, to a file format or to a store of its own.
 #[rustfmt::skip]
-pub(super) const NAMES: [&str; 22] = [
+pub(super) const HARD_NAMES: [&str; 22] = [
     "__proto__", "constructor", "toString", "a.b", "a b", "A", "PK", "Item", "Keys", "N", "null", "true", "1", "_id", "_deleted",
     "#a", ":a", "a\"b'c\\", "é😀", "a[0]", "a,b", "aws:rep:deleting",
 ];
+/// How many values of each type are composed at random, beside the listed ones.
+const COMPOSED_COUNT: usize = 6;
 
-pub(super) fn pairs(kind: &str) -> &'static [[&'static str; 2]] {
+/// The attributes of one item, without its key.
+type Attributes = Vec<(&'static str, Value)>;
+
+/// The texts of the hard values of a type, in pairs that a store may take for one value.
+pub(super) fn pairs(kind: Scalar) -> &'static [[&'static str; 2]] {
     match kind {
-        "S" => &TEXTS,
-        "N" => &NUMBERS,
-        _ => &BYTES,
+        Scalar::S => &TEXTS,
+        Scalar::N => &NUMBERS,
+        Scalar::B => &BYTES,
     }
 }
 
-/// Values that a cheap test for a change takes for this one: they have its size, its text, its elements or its 64-bit float.
+/// Other values that a cheap test for a change takes for this one: they have its size, its text, its elements or its 64-bit float.
 pub(super) fn lookalikes(value: &Value) -> Vec<Value> {
-    let Some((kind, inner)) = value.as_object().and_then(|it| it.iter().next()) else {
+    let Some((type_name, content)) = type_and_content(value) else {
         return Vec::new();
     };
-    match (kind.as_str(), inner) {
-        (_, Value::Bool(flag)) => vec![json!({ "BOOL": !flag })],
-        ("L", Value::Array(list)) => vec![json!({ "L": Vec::from_iter(list.iter().rev()) })],
-        (set, Value::Array(members)) => {
-            let kind = set.get(..1).unwrap_or_default();
-            let others =
-                (0..members.len() as u64).filter_map(|it| plain(kind, it).get(kind).cloned());
-            vec![
-                json!({ set: Value::from_iter(others) }),
-                json!({ "L": Value::from_iter(members.iter().map(|it| json!({ kind: it }))) }),
-            ]
+    let scalar = Scalar::from_name(type_name);
+    let member_type = type_name.strip_suffix('S').and_then(Scalar::from_name);
+    match content {
+        Value::Bool(flag) => vec![json!({ "BOOL": !flag })],
+        Value::String(text) if let Some(kind) = scalar => lookalikes_of_scalar(kind, text),
+        Value::Array(members) if let Some(kind) = member_type => lookalikes_of_set(kind, members),
+        Value::Array(elements) => {
+            let reversed: Vec<&Value> = elements.iter().rev().collect();
+            vec![json!({ "L": reversed })]
         }
-        ("M", Value::Object(map)) => {
-            let entries = map
-                .iter()
-                .map(|(name, it)| (name, lookalikes(it).pop().unwrap_or(it.clone())));
-            vec![json!({ "M": Value::from_iter(entries) })]
-        }
-        (kind, Value::String(text)) => {
-            let pair = pairs(kind).iter().find(|it| it.contains(&text.as_str()));
-            let others = pair.into_iter().flatten().filter(|it| *it != text);
-            let close = match kind {
-                "N" => text
-                    .parse::<i32>()
-                    .ok()
-                    .map(|it| format!("{it}.00000000000000000001")),
-                "S" if !text.contains("${") => Some(text.to_ascii_uppercase()),
-                _ => None,
-            };
-            // Another spelling of a number is no change.
-            let others = others
-                .copied()
-                .chain(close.as_deref())
-                .map(|it| json!({ kind: it }))
-                .filter(|it| canonical(it) != canonical(value));
-            others
-                .chain((kind != "S").then(|| json!({ "S": text })))
-                .collect()
+        Value::Object(entries) => {
+            let mut changed = Map::new();
+            for (name, entry) in entries {
+                let lookalike = lookalikes(entry).pop();
+                changed.insert(name.clone(), lookalike.unwrap_or_else(|| entry.clone()));
+            }
+            vec![json!({ "M": changed })]
         }
         _ => Vec::new(),
     }
 }
 
-/// For each hard value, the attributes of an item that has it as `a`, in a list, in a map and, if possible, in a set. For each
-/// hard name, those of an item that has it at the top level and in a map.
-pub(super) fn hard_attributes(rng: &mut SeededRng) -> Vec<Vec<(&'static str, Value)>> {
-    let placed = |value: Value| {
-        vec![
-            ("l", json!({ "L": [value, value] })),
-            ("m", json!({ "M": { "a": value } })),
-            ("a", value),
-        ]
-    };
+fn lookalikes_of_scalar(kind: Scalar, text: &str) -> Vec<Value> {
+    let mut values = Vec::new();
+    if let Some(pair) = pairs(kind).iter().find(|pair| pair.contains(&text)) {
+        values.extend(pair.map(|other| kind.value(other)));
+    }
+    if kind == Scalar::N
+        && let Ok(number) = text.parse::<i32>()
+    {
+        values.push(kind.value(&format!("{number}.00000000000000000001")));
+    }
+    // Capital letters would break a template.
+    if kind == Scalar::S && !text.contains("${") {
+        values.push(kind.value(&text.to_ascii_uppercase()));
+    }
+    // The value itself is no change, and neither is another spelling of it.
+    let own = canonical(&kind.value(text));
+    values.retain(|value| canonical(value) != own);
+    if kind != Scalar::S {
+        values.push(Scalar::S.value(text));
+    }
+    values
+}
+
+/// A set of the same size, and a list of the same members.
+fn lookalikes_of_set(kind: Scalar, members: &[Value]) -> Vec<Value> {
+    let others: Vec<String> = (0..members.len() as u64)
+        .map(|it| kind.plain_text(it))
+        .collect();
+    let elements: Vec<Value> = members
+        .iter()
+        .map(|it| json!({ kind.name(): it }))
+        .collect();
+    vec![json!({ kind.set_name(): others }), json!({ "L": elements })]
+}
+
+/// The attributes of one item for each hard value, and of one for each hard name. Each has an attribute `a`.
+pub(super) fn hard_attributes(rng: &mut SeededRng) -> Vec<Attributes> {
     let mut items = Vec::new();
-    let mut others = vec![
+    for kind in [Scalar::S, Scalar::N, Scalar::B] {
+        items.extend(with_hard_scalars(rng, kind));
+    }
+    for value in values_of_every_type() {
+        // A map whose only entry is named after the type of its value looks as if it had been marshalled twice.
+        if let Some((type_name, _)) = type_and_content(&value) {
+            items.push(in_every_place(json!({ "M": { type_name: value } })));
+        }
+        items.push(in_every_place(value));
+    }
+    for name in HARD_NAMES {
+        let in_map = json!({ "M": { name: Scalar::S.plain(2) } });
+        items.push(vec![(name, Scalar::S.plain(1)), ("a", in_map)]);
+    }
+    items
+}
+
+/// An item for each hard value of a type. It also has the value in a set, together with the other one of its pair.
+fn with_hard_scalars(rng: &mut SeededRng, kind: Scalar) -> Vec<Attributes> {
+    let composed: Vec<String> = (0..COMPOSED_COUNT).map(|_| composed(rng, kind)).collect();
+    let mut sets: Vec<Vec<&str>> = pairs(kind).iter().map(|pair| pair.to_vec()).collect();
+    sets.extend(composed.iter().map(|text| vec![text.as_str()]));
+    if kind != Scalar::N {
+        sets.push(vec![""]);
+    }
+    let mut items = Vec::new();
+    for mut members in sets {
+        // A set cannot have two spellings of one number.
+        members.dedup_by_key(|text| canonical(&kind.value(text)));
+        for text in &members {
+            let mut attributes = in_every_place(kind.value(text));
+            attributes.push(("b", json!({ kind.set_name(): members })));
+            items.push(attributes);
+        }
+    }
+    items
+}
+
+/// One value of each of the ten types, which are as alike as they can be.
+fn values_of_every_type() -> Vec<Value> {
+    let mut values = vec![
         json!({ "NULL": true }),
         json!({ "BOOL": false }),
         json!({ "L": [] }),
         json!({ "M": {} }),
     ];
-    for kind in ["S", "N", "B"] {
-        let set = |texts: &[&str]| json!({ format!("{kind}S"): texts });
-        let drawn = Vec::from_iter((0..6).map(|_| composed(rng, kind)));
-        let singles = drawn
-            .iter()
-            .map(String::as_str)
-            .chain((kind != "N").then_some(""));
-        for mut texts in pairs(kind)
-            .iter()
-            .map(|it| it.to_vec())
-            .chain(singles.map(|it| vec![it]))
-        {
-            texts.dedup_by_key(|it| canonical(&json!({ kind: it })));
-            items.extend(
-                texts
-                    .iter()
-                    .map(|it| [placed(json!({ kind: it })), vec![("b", set(&texts))]].concat()),
-            );
-        }
+    for kind in [Scalar::S, Scalar::N, Scalar::B] {
         // These digits are a string, a number and base64.
-        others.extend([json!({ kind: "1234" }), set(&["1234"])]);
+        values.push(kind.value("1234"));
+        values.push(json!({ kind.set_name(): ["1234"] }));
     }
-    for value in others {
-        // A map whose only entry is named after its type looks like a value that is already marshalled.
-        let entries = value
-            .as_object()
-            .into_iter()
-            .flatten()
-            .map(|(kind, _)| (kind, value.clone()));
-        items.extend([json!({ "M": Value::from_iter(entries) }), value].map(placed));
-    }
-    items.extend(NAMES.map(|name| {
-        vec![
-            (name, plain("S", 1)),
-            ("a", json!({ "M": { name: plain("S", 2) } })),
-        ]
-    }));
-    items
+    values
+}
+
+/// A value in a list, in a map, and as the attribute `a`.
+fn in_every_place(value: Value) -> Attributes {
+    vec![
+        ("l", json!({ "L": [value, value] })),
+        ("m", json!({ "M": { "a": value } })),
+        ("a", value),
+    ]
 }

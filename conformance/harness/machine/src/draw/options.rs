@@ -1,90 +1,124 @@
-//! Draws the fields of restores, exports and imports. Each is drawn by itself, so that any two meet.
-
-use std::collections::BTreeSet;
+//! Draws the fields of restores, exports and imports. Each is drawn by itself, so that any two of them meet in some request.
+//!
+//! These are methods of the state, because a check of the invariant draws such requests too, with a generator of its own.
 
 use lookback_traffic::rng::SeededRng;
 
-use crate::invariant::{GLOBAL_INDEXES, LOCAL_INDEX};
+use crate::Feature;
+use crate::definition::{GLOBAL_INDEXES, LOCAL_INDEX};
+use crate::object::Format;
 use crate::operation::{Export, Name, Overrides, Scope};
-use crate::options::{Defaults, Encryption, Filter, Options};
-use crate::{Feature, Machine};
+use crate::options::{Defaults, Encryption, Options};
+use crate::random::Random;
+use crate::selection::{Expressions, Filter};
+use crate::state::State;
 
-impl Machine {
-    pub(crate) fn any_options(&self, rng: &mut SeededRng, feature: Feature) -> Options {
+/// How many filters are drawn in search of one that selects only some items.
+const FILTER_TRIES: usize = 4;
+/// On how many items each of them is tried.
+const FILTER_SAMPLE: usize = 20;
+
+impl State {
+    /// The options of a request. They are the usual ones unless the program has this feature.
+    pub fn any_options(&self, rng: &mut SeededRng, feature: Feature) -> Options {
         if !self.has(feature) {
             return Options::default();
         }
-        let keys = [Encryption::ManagedKey, Encryption::NamedKey];
+        let encryptions = [
+            Encryption::Default,
+            Encryption::ManagedKey,
+            Encryption::NamedKey,
+        ];
         Options {
-            defaults: rng.pick(Defaults::Usual, &[Defaults::Stated, Defaults::Omitted]),
-            encryption: (rng.below(3) == 0).then(|| rng.pick(Encryption::Default, &keys)),
-            names_bucket_owner: rng.below(4) == 0,
-            has_maxima: rng.below(4) == 0,
+            defaults: rng.one_of(&[Defaults::Usual, Defaults::Stated, Defaults::Omitted]),
+            encryption: rng.one_in(3).then(|| rng.one_of(&encryptions)),
+            names_bucket_owner: rng.one_in(4),
+            has_maxima: rng.one_in(4),
             offset: rng.below(10),
         }
     }
 
-    fn any_filter(&self, rng: &mut SeededRng, table: Name, scope: Scope) -> Filter {
-        // No clause says what the other two expressions do to the records of an incremental export.
-        let is_full = !matches!(scope, Scope::Period { .. });
-        let [has_key_condition, has_projection] = [3, 2].map(|it| is_full && rng.below(it) == 0);
-        let has_condition = !(has_key_condition || has_projection) || rng.below(2) == 0;
-        let filters = [(); 4].map(|()| Filter {
-            has_condition,
-            has_key_condition,
-            has_projection,
-            seed: Some(rng.below(u64::MAX)),
-        });
-        // One that selects all items or none says least.
-        let splits = |filter: &Filter| {
-            self.state.table(table).is_some_and(|table| {
-                let (selection, contents) = (
-                    filter.selection(&table.shape.definition),
-                    table.history.present(),
-                );
-                let verdicts = contents
-                    .certain_items()
-                    .take(20)
-                    .map(|it| selection.view(it).is_some());
-                BTreeSet::from_iter(verdicts).len() == 2
-            })
-        };
-        let [first, ..] = filters;
-        filters.into_iter().find(splits).unwrap_or(first)
-    }
-
-    pub(crate) fn any_export(&self, rng: &mut SeededRng, table: Name, scope: Scope) -> Export {
-        let prefixes = ["out", "out", "out", "out2", "out/deep"].map(Some);
+    pub fn any_export(&self, rng: &mut SeededRng, table: Name, scope: Scope) -> Export {
+        let usual = Some("out");
         // An export without a prefix needs a whole bucket, which a run on AWS may not have.
-        let shortest = Some("out").filter(|_| !self.has(Feature::ExportOptions));
+        let shortest = if self.has(Feature::ExportOptions) {
+            None
+        } else {
+            usual
+        };
+        let prefix = rng.one_of(&[
+            shortest,
+            usual,
+            usual,
+            usual,
+            Some("out2"),
+            Some("out/deep"),
+        ]);
+        let is_ion = rng.chance(40) && self.has(Feature::IonExports);
+        let has_filter = rng.chance(20) && self.has(Feature::FilteredExports);
         Export {
             table,
             scope,
-            prefix: rng.pick(shortest, &prefixes),
+            prefix,
+            format: if is_ion { Format::Ion } else { Format::Json },
             is_open_ended: false,
-            is_ion: rng.chance_per_mille(400) && self.has(Feature::IonExports),
-            filter: (rng.chance_per_mille(200) && self.has(Feature::FilteredExports))
-                .then(|| self.any_filter(rng, table, scope)),
+            filter: has_filter.then(|| self.any_filter(rng, table, scope)),
             options: self.any_options(rng, Feature::ExportOptions),
         }
     }
 
-    pub(crate) fn any_overrides(&self, rng: &mut SeededRng) -> Overrides {
-        let mut is_drawn = |feature, per_mille| {
-            rng.chance_per_mille(per_mille) && self.has(feature) && self.has(Feature::Overrides)
+    fn any_filter(&self, rng: &mut SeededRng, table: Name, scope: Scope) -> Filter {
+        // No clause says what a key condition or a projection does to the records of an incremental export.
+        let is_full = !scope.is_incremental();
+        let has_key_condition = is_full && rng.one_in(3);
+        let has_projection = is_full && rng.one_in(2);
+        let needs_filter = !has_key_condition && !has_projection;
+        let expressions = Expressions {
+            has_filter: needs_filter || rng.one_in(2),
+            has_projection,
         };
-        let global = is_drawn(Feature::GlobalIndexes, 250);
-        let local = is_drawn(Feature::LocalIndexes, 350);
-        let provisions = is_drawn(Feature::CapacityChanges, if global { 250 } else { 100 });
-        let is_on_demand = is_drawn(Feature::RestoreOptions, 150);
-        let mut some =
-            |names: &[&'static str]| names.iter().copied().filter(|_| rng.below(3) > 0).collect();
+        let filters: [Filter; FILTER_TRIES] = std::array::from_fn(|_| Filter {
+            expressions,
+            has_key_condition,
+            seed: Some(rng.new_seed()),
+        });
+        // A filter that selects all items or none shows least.
+        let best = filters.into_iter().find(|&it| self.is_split_by(table, it));
+        let [first, ..] = filters;
+        best.unwrap_or(first)
+    }
+
+    /// Whether a filter selects some of a table's first items, but not all.
+    fn is_split_by(&self, name: Name, filter: Filter) -> bool {
+        let Some(table) = self.table(name) else {
+            return false;
+        };
+        let selection = filter.selection(table.definition());
+        let contents = table.history.present();
+        let items = contents.certain_items().take(FILTER_SAMPLE);
+        let verdicts: Vec<bool> = items.map(|item| selection.view(item).is_some()).collect();
+        verdicts.contains(&true) && verdicts.contains(&false)
+    }
+
+    pub fn any_overrides(&self, rng: &mut SeededRng) -> Overrides {
+        let mut overrides = |feature, percent| {
+            rng.chance(percent) && self.has(feature) && self.has(Feature::Overrides)
+        };
+        let names_global = overrides(Feature::GlobalIndexes, 25);
+        let names_local = overrides(Feature::LocalIndexes, 35);
+        let provisions = overrides(Feature::CapacityChanges, if names_global { 25 } else { 10 });
+        let is_on_demand = overrides(Feature::RestoreOptions, 15);
         Overrides {
-            global: global.then(|| some(&GLOBAL_INDEXES)),
-            local: local.then(|| some(&[LOCAL_INDEX])),
+            global: names_global.then(|| most_of(rng, &GLOBAL_INDEXES)),
+            local: names_local.then(|| most_of(rng, &[LOCAL_INDEX])),
             provisions,
             is_on_demand,
             options: self.any_options(rng, Feature::RestoreOptions),
         }
     }
+}
+
+/// Keeps each name two times in three.
+fn most_of(rng: &mut SeededRng, names: &[&'static str]) -> Vec<&'static str> {
+    names.iter().copied().filter(|_| !rng.one_in(3)).collect()
 }

@@ -1,34 +1,37 @@
 //! Draws a program for a real clock, where every wait takes its time.
 //!
 //! The items of a backup or an export are certain only a minute after the last write, and by default a program can wait that long
-//! only once. So it keeps that time for one *pause*, between backups of one table and the recovery of all. Its other operations get
-//! what is left, and those that need more are not possible.
+//! only once. So it keeps that time for one *pause*, which comes after backups of one table and before the recovery of all. Its other
+//! operations get what is left, and those that need more are not possible.
 
-use super::{Burst, Draw, Plan};
-use crate::operation::Operation::{self, AwaitRestorable, CreateBackup, SaveInstant, Wait};
-use crate::operation::{Export, Number, Scope};
-use crate::state::{BAND_S, INSTANT_S, PERIOD_S_MIN, State};
+use super::bursts::Burst;
+use super::{Draw, Plan};
+use crate::object::Format;
+use crate::operation::Operation::{self, Await, AwaitRestorable, DeleteBackup, SaveInstant, Wait};
+use crate::operation::{Export, Name, Number, Scope};
+use crate::state::State;
+use crate::time::{BAND_S, INSTANT_S, PERIOD_S_MIN};
 use crate::{Feature, Known};
 
-/// Short programs wait side by side.
-const LENGTH: usize = 45;
-/// The operations before the pause may take at least this much of the remaining time: an instant at which a period can begin.
+/// Programs are short, so that more of them wait side by side.
+const LENGTH_MAX: usize = 45;
+/// If there is time to spare, the operations before the pause get at least this much: enough for an instant that can begin a period.
 const BEFORE_PAUSE_S_MIN: i64 = 2 * BAND_S;
 
 impl Plan {
     /// The same plan for a program whose waits take at most so long in all.
     #[must_use]
     pub fn on_real_clock(mut self, wait_s_max: u64) -> Self {
-        self.features.extend(Feature::OF_REAL_CLOCK.map(|it| it.0));
-
+        self.features.extend(Feature::OF_REAL_CLOCK);
+        self.wait_s_max = Some(wait_s_max.try_into().unwrap_or(i64::MAX));
         // No item expires in that time.
-        let burst = self.burst.filter(|it| *it != Burst::Expiry);
-        Self {
-            burst,
-            length: burst.map_or(LENGTH.min(self.length), |_| self.length),
-            wait_s_max: Some(wait_s_max.try_into().unwrap_or(i64::MAX)),
-            ..self
+        if self.burst == Some(Burst::Expiry) {
+            self.burst = None;
         }
+        if self.burst.is_none() {
+            self.length = self.length.min(LENGTH_MAX);
+        }
+        self
     }
 }
 
@@ -38,111 +41,130 @@ impl Feature {
         let lag_s = State::new(others).lag_s();
         let wait_s = match self {
             Self::IncrementalExports | Self::OpenPeriods => {
-                BEFORE_PAUSE_S_MIN + BAND_S + period_s(lag_s)
+                BEFORE_PAUSE_S_MIN + pause_and_period_s(lag_s)
             }
-            // A longer wait makes up for the lack of this feature.
-            Self::NoLag => BAND_S + INSTANT_S + lag_s,
+            // With so much time, a program gets exact restores even from a service that lags.
+            Self::NoLag => pause_and_restore_s(lag_s),
             _ => 0,
         };
         wait_s.unsigned_abs()
     }
 }
 
-/// What the invariant waits to end the period of an incremental export.
-fn period_s(lag_s: i64) -> i64 {
-    BAND_S + PERIOD_S_MIN + lag_s
+/// The time for the pause, and for the invariant to end the period of an incremental export and to wait until that is restorable.
+fn pause_and_period_s(lag_s: i64) -> i64 {
+    BAND_S + (BAND_S + PERIOD_S_MIN) + lag_s
+}
+
+/// The time for the pause, and for the invariant to save an instant and to wait until that is restorable.
+fn pause_and_restore_s(lag_s: i64) -> i64 {
+    BAND_S + INSTANT_S + lag_s
 }
 
 impl Draw {
-    pub(super) fn around_one_pause(&mut self, plan: &Plan) {
-        let reserved_s = self.reserve(plan);
-        match plan.burst {
-            Some(burst) => self.burst(burst, 0),
-            None => self.operations_until(plan.length * 2 / 3),
+    pub fn around_one_pause(&mut self, plan: &Plan) {
+        let reserved_s = self.reserved_s(plan);
+        self.machine.state.spend(reserved_s);
+        if let Some(burst) = plan.burst {
+            self.burst(burst, 0);
+        } else {
+            self.deal_until(plan.length * 2 / 3);
         }
-        let tables = self.tables();
-        let has_backups = self.machine.has(Feature::Backups);
-        let earlier = self.backups_before_pause(plan);
-        self.apply(Operation::Await);
-        self.machine.state.wait_s_left = self.machine.state.wait_s_left.map(|it| it + reserved_s);
+        let tables = self.state().table_names();
+        let earlier_backup = match plan.burst {
+            Some(_) => None,
+            None => self.two_backups(),
+        };
+        self.apply(Await);
+
+        self.machine.state.give_back(reserved_s);
         self.pause_for_a_minute();
         for table in tables {
-            self.apply_all(has_backups.then_some(CreateBackup(table)));
-            // The invariant takes only one format.
-            let formats = [(Feature::Exports, false), (Feature::IonExports, true)];
-            for (feature, is_ion) in formats.into_iter().filter(|_| plan.burst.is_some()) {
-                let export = Export {
-                    is_ion,
-                    ..Export::plain(table, Scope::Present)
-                };
-                let is_offered = self.machine.has(Feature::Exports) && self.machine.has(feature);
-                self.apply_all(is_offered.then_some(Operation::Export(export)));
+            self.plain_backup(table);
+            if plan.burst.is_some() {
+                self.export_in_both_formats(table);
             }
         }
-        // A store may keep the later backup as a difference from that one, or let them share their items.
-        let deleted = earlier.filter(|_| self.chance(60));
-        self.apply_all(deleted.map(Operation::DeleteBackup));
+        // A store may keep the new backup as a difference from the earlier one, or let them share their items.
+        if let Some(number) = earlier_backup
+            && self.chance(60)
+        {
+            self.apply(DeleteBackup(number));
+        }
         self.check_invariant(3);
+
         if !plan.burst.is_some_and(Burst::keeps_its_items) {
-            self.operations_until(self.machine.origin.operation + plan.length / 3);
+            self.deal_until(self.machine.operation_count() + plan.length / 3);
             self.check_invariant(1);
         }
     }
 
-    /// Takes two backups of one table, which must not have the writes after the pause. Returns the number of the second.
-    fn backups_before_pause(&mut self, plan: &Plan) -> Option<Number> {
-        self.require(Feature::Backups)
-            .filter(|()| plan.burst.is_none())?;
+    /// How much of the time for waits is kept for the pause and what follows it.
+    fn reserved_s(&self, plan: &Plan) -> i64 {
+        let whole_s = self.state().wait_s_left.known("the time for waits");
+        let lag_s = self.state().lag_s();
+        let has_lag = !self.has(Feature::NoLag);
+        // One in four such programs spends its minute on several instants instead.
+        let skips_pause = !has_lag && plan.burst.is_none() && plan.number % 4 == 2;
+
+        // The program aims for the first of these that fits.
+        let mut wishes_s = Vec::new();
+        if self.has(Feature::IncrementalExports) {
+            wishes_s.push(pause_and_period_s(lag_s));
+        }
+        if has_lag {
+            wishes_s.push(pause_and_restore_s(lag_s));
+        }
+        if !skips_pause {
+            wishes_s.push(BAND_S);
+        }
+        wishes_s.push(2 * INSTANT_S);
+        let needed_s = wishes_s.into_iter().find(|&wish_s| wish_s <= whole_s);
+
+        let spare_s = whole_s - needed_s.unwrap_or(whole_s);
+        let before_pause_s = spare_s.min(BEFORE_PAUSE_S_MIN).max(spare_s / 2);
+        whole_s - before_pause_s
+    }
+
+    /// Takes two backups of the table in focus, which must not have the writes after the pause. Returns the number of the second.
+    fn two_backups(&mut self) -> Option<Number> {
         let table = self.focus?;
-        self.apply(CreateBackup(table))?;
+        self.plain_backup(table)?;
         self.uniform_writes(table);
-        let number = self.machine.state.backups.len();
-        self.apply(CreateBackup(table)).map(|()| number)
+        let second = self.state().backups.len();
+        self.plain_backup(table)?;
+        Some(second)
     }
 
-    /// Takes the time for the pause and for what follows it out of the state, and returns it.
-    fn reserve(&mut self, plan: &Plan) -> i64 {
-        let state = &mut self.machine.state;
-        let (whole_s, lag_s) = (state.wait_s_left.known("the time for waits"), state.lag_s());
-        let needs_s = [
-            state
-                .has(Feature::IncrementalExports)
-                .then(|| BAND_S + period_s(lag_s)),
-            (!state.has(Feature::NoLag)).then_some(BAND_S + INSTANT_S + lag_s),
-            // Some programs have several instants instead.
-            (plan.burst.is_some() || plan.number % 4 != 2 || !state.has(Feature::NoLag))
-                .then_some(BAND_S),
-            Some(2 * INSTANT_S),
-        ];
-        let spare_s = needs_s
-            .into_iter()
-            .flatten()
-            .map(|it| whole_s - it)
-            .find(|it| *it >= 0)
-            .unwrap_or(0);
-        let before_s = spare_s.min(BEFORE_PAUSE_S_MIN).max(spare_s / 2);
-        state.wait_s_left = Some(before_s);
-        whole_s - before_s
-    }
-
-    /// It begins with an instant, which it makes restorable if that is quick.
+    /// Waits for a minute if there is time. It begins with an instant, which it makes restorable if that is quick.
     fn pause_for_a_minute(&mut self) {
-        let state = &self.machine.state;
-        if !state.can_wait(BAND_S) {
+        if !self.state().can_wait(BAND_S) {
             return;
         }
-        let end_s = state.now.s_min + BAND_S;
-        let has_past = state.names.keys().any(|it| state.recovery(it).is_some());
-        let is_quick = has_past && state.has(Feature::NoLag);
+        let end_s = self.state().now.s_min + BAND_S;
         self.apply_all([Wait(INSTANT_S), SaveInstant]);
-        self.apply_all(is_quick.then_some(AwaitRestorable));
-        self.apply(Wait(end_s - self.machine.state.now.s_min));
+        if self.state().has_any_window() && self.has(Feature::NoLag) {
+            self.apply(AwaitRestorable);
+        }
+        self.apply(Wait(end_s - self.state().now.s_min));
     }
 
-    /// Without the time to wait for the latest restorable time, only what precedes the window is certain to be restored.
-    pub(super) fn wait_if_lag_is_too_long(&mut self) {
-        let state = &self.machine.state;
-        if state.has(Feature::RecentRestores) && !state.has(Feature::NoLag) {
+    /// A check of the invariant exports a table in only one format, and the items of a burst should go through both.
+    fn export_in_both_formats(&mut self, table: Name) {
+        if !self.has(Feature::Exports) {
+            return;
+        }
+        let export = Export::plain(table, Scope::Present);
+        self.apply(Operation::Export(export));
+        if self.has(Feature::IonExports) {
+            self.apply(Operation::Export(export.in_format(Format::Ion)));
+        }
+    }
+
+    /// Waits between a table's first writes and the start of its recovery window, if its restores will not wait out the lag. Such a
+    /// restore is only certain to have what lies well before the window.
+    pub fn keep_distance_from_window(&mut self) {
+        if self.has(Feature::RecentRestores) && !self.has(Feature::NoLag) {
             self.apply(Wait(INSTANT_S));
         }
     }

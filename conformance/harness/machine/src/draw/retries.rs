@@ -1,188 +1,216 @@
 //! Draws requests that are sent again, and second attempts at jobs that have failed.
 
-use super::values::numbered_key;
-use super::{Choice, Draw};
-use crate::operation::Operation::{self, Await, DeleteTable, Repeat, ReuseToken, Wait};
-use crate::operation::{Name, Number, Scope};
+use super::{Choice, Draw, Drawn};
+use crate::attribute::numbered_key;
+use crate::operation::Operation::{
+    self, Await, CheckTable, DeleteTable, FailExport, FailImport, ListJobs, Repeat, ReuseToken,
+    Wait,
+};
+use crate::operation::{Export, Import, Name, Number, Scope};
 use crate::options::Defaults;
-use crate::state::tokens::Kind;
-use crate::state::{BAND_S, HOUR_S};
-use crate::write::{ABSENT, Action, Edit, Route, Write};
+use crate::random::Random;
+use crate::state::tokens::SentKind;
+use crate::time::{BAND_S, HOUR_S};
+use crate::write::{ABSENT, Condition, Edit, ItemAction, Route, Write};
 use crate::{Feature, Item};
 
+/// So many of the latest tokens are repeated in preference to older ones.
+const RECENT_TOKEN_COUNT: usize = 4;
+/// The tables of the imports that are repeated, and tried again after a failure.
+const REPEATED_IMPORT: Name = "imported";
+const RETRIED_IMPORT: Name = "retried";
+
 impl Draw {
-    /// Any request with a token: one of the latest, or else an older one.
-    pub(super) fn repeat(&mut self, _: Name) -> Option<()> {
-        let mut tokens = Vec::from_iter(self.machine.state.tokens.keys().copied());
-        let latest = tokens.split_off(tokens.len().saturating_sub(4));
-        let tokens = [self.rng.sample(latest, 2), self.rng.sample(tokens, 4)].concat();
-        let mut tokens = tokens.into_iter();
-        tokens.find_map(|it| self.apply(Repeat(it)))
+    /// The number of the latest token that was sent.
+    pub fn latest_token(&self) -> Number {
+        self.machine.token_count
     }
 
-    /// Changes what a request has made or read, so that a second effect would show.
-    pub(super) fn repeat_after_writes(&mut self, token: Number) -> Option<()> {
-        let table = match self.machine.state.tokens.get(&token)?.kind {
-            Kind::Transaction(ref write) => write.changes.first()?.0,
-            Kind::Export(export, ..) => export.table,
-            Kind::Import(name, ..) => name?,
+    /// Repeats one request with a token: a recent one if possible, or else an older one.
+    pub fn repeat_any(&mut self) -> Drawn {
+        let mut older: Vec<Number> = self.state().tokens.keys().copied().collect();
+        let recent = older.split_off(older.len().saturating_sub(RECENT_TOKEN_COUNT));
+        let mut candidates = self.rng.sample(recent, 2);
+        candidates.extend(self.rng.sample(older, 4));
+        candidates.into_iter().find_map(|it| self.apply(Repeat(it)))
+    }
+
+    /// Changes the table that a request has made or read, and then repeats the request, so that a second effect would show.
+    pub fn repeat_after_writes(&mut self, token: Number) -> Drawn {
+        let table = match &self.state().tokens.get(&token)?.kind {
+            SentKind::Transaction(write) => write.changes.first()?.table,
+            SentKind::Export(sent) => sent.export.table,
+            SentKind::Import(sent) => sent.name?,
         };
         self.apply(Await);
         self.batch(table);
         self.apply(Repeat(token))
     }
 
-    /// A service that gets one of the later ones wrong may end the program.
-    pub(super) fn every_retry(&mut self) -> Option<()> {
+    /// The burst with every way to send a request again.
+    pub fn every_retry(&mut self) -> Drawn {
         let (table, _) = self.recoverable_table()?;
         let repetitions: Vec<Choice> = vec![
             Self::repeated_transactions,
             Self::outdated_transaction,
             Self::repeated_export,
-            Self::repeated_import,
+            |draw, _| draw.repeated_import(),
         ];
+        // These come last, because a service that accepts a request which has to fail ends the program.
         let failures: Vec<Choice> = vec![
             Self::cancelled_transaction,
-            Self::failed_export,
-            Self::failed_import,
+            Self::retried_export,
+            |draw, _| draw.retried_import(),
         ];
         for choices in [repetitions, failures] {
-            for choice in self.rng.sample(choices, usize::MAX) {
+            for choice in self.rng.shuffled(choices) {
                 choice(self, table);
                 self.apply(Await);
             }
         }
         self.check_invariant(1);
-        for table in self.tables() {
-            let page_size = self.rng.pick(None, &[Some(1), Some(2)]);
-            self.apply(Operation::ListJobs(table, page_size));
+        for table in self.state().table_names() {
+            let page_size = self.rng.one_of(&[None, Some(1), Some(2)]);
+            self.apply(ListJobs { table, page_size });
         }
         Some(())
     }
 
-    /// Performs an operation, and returns the number of its token.
-    fn with_token(&mut self, operation: Operation) -> Option<Number> {
-        self.apply(operation).map(|()| self.machine.token_count)
+    /// Performs an operation that has a token, and returns the number of that.
+    fn apply_with_token(&mut self, operation: Operation) -> Option<Number> {
+        self.apply(operation)?;
+        Some(self.latest_token())
     }
 
-    pub(super) fn counter(&self, table: Name, number: u64) -> Option<Item> {
-        let schema = &self.machine.state.table(table)?.shape.definition.keys;
-        Some(numbered_key(schema, 500 + number, 1))
+    /// The key of the counter with this number, which no other write uses.
+    pub fn counter_key(&self, table: Name, number: u64) -> Option<Item> {
+        Some(numbered_key(&self.schema_of(table)?, 500 + number, 1))
     }
 
-    /// A transaction that adds to two counters, so that it shows how often it was applied.
-    pub(super) fn count(
+    /// A transaction that adds to the counter `first` and to the next one, which then show how often it was applied. Returns its token.
+    pub fn increment_counters(
         &mut self,
         table: Name,
         first: u64,
-        condition: Option<bool>,
+        condition: Option<Condition>,
     ) -> Option<Number> {
-        self.require(Feature::Transactions)
-            .and(self.require(Feature::Tokens))?;
-        let keys = [self.counter(table, first)?, self.counter(table, first + 1)?];
-        let actions = keys.map(|it| Action::Update(it, [("n", Edit::Add(1))].into()));
-        let write = Write::new(Route::Transaction { has_token: true }, table, actions);
-        self.with_token(Operation::Write(Write { condition, ..write }))
+        self.require(Feature::Transactions)?;
+        self.require(Feature::Tokens)?;
+        let keys = [
+            self.counter_key(table, first)?,
+            self.counter_key(table, first + 1)?,
+        ];
+        let mut write = Write::new(
+            Route::TRANSACTION_WITH_TOKEN,
+            table,
+            keys.map(ItemAction::increment),
+        );
+        write.condition = condition;
+        self.apply_with_token(Operation::Write(write))
     }
 
-    /// The first two are equal but for their tokens. Each is repeated after the others, late in its ten minutes, and after them.
-    fn repeated_transactions(&mut self, table: Name) -> Option<()> {
-        let tokens = Option::<Vec<_>>::from_iter([0, 0, 2].map(|it| self.count(table, it, None)))?;
-        self.apply_all(tokens.iter().copied().map(Repeat));
-        // The runner may extend one wait of this whole length.
-        self.apply_all([Wait(200), Wait(200), Repeat(*tokens.first()?)]);
-        self.apply_all([Wait(11 * BAND_S), Repeat(*tokens.last()?)]);
-        self.apply(Repeat(self.machine.token_count));
-        self.apply(Operation::CheckTable(table))
+    /// Repeats transactions at once, late in the ten minutes of their tokens, and after those.
+    fn repeated_transactions(&mut self, table: Name) -> Drawn {
+        // The first two are equal but for their tokens, and both have to take effect.
+        let first = self.increment_counters(table, 0, None)?;
+        let second = self.increment_counters(table, 0, None)?;
+        let third = self.increment_counters(table, 2, None)?;
+        self.apply_all([Repeat(first), Repeat(second), Repeat(third)]);
+        // The runner might extend a single wait of 400 s.
+        self.apply_all([Wait(200), Wait(200), Repeat(first)]);
+        self.apply_all([Wait(11 * BAND_S), Repeat(third)]);
+        // That was a new transaction, whose token the service has to know in turn.
+        self.apply(Repeat(self.latest_token()));
+        self.apply(CheckTable(table))
     }
 
-    /// It is repeated after many others, when its condition no longer holds. It still has to succeed.
-    fn outdated_transaction(&mut self, table: Name) -> Option<()> {
-        let token = self.count(table, 4, Some(true))?;
+    /// Repeats a transaction after many others, when its condition no longer holds. It still has to succeed.
+    fn outdated_transaction(&mut self, table: Name) -> Drawn {
+        let token = self.increment_counters(table, 4, Some(Condition::Holds))?;
         for _ in 0..20 {
-            self.count(table, 2, None);
+            self.increment_counters(table, 2, None);
         }
-        let key = self.counter(table, 5)?;
-        let update = Action::Update(key.clone(), [(ABSENT, Edit::Add(1))].into());
-        let [update, deletion] =
-            [update, Action::Delete(key)].map(|it| Operation::Write(Write::single(table, it)));
-        self.apply_all([update, Repeat(token), deletion]);
-        self.apply(Operation::CheckTable(table))
+        // The condition is on the second counter, and demands that it lacks this attribute.
+        let key = self.counter_key(table, 5)?;
+        let falsify = ItemAction::update(key.clone(), [(ABSENT, Edit::Add(1))]);
+        self.apply(Operation::single_write(table, falsify));
+        self.apply(Repeat(token));
+        self.apply(Operation::single_write(table, ItemAction::Delete(key)));
+        self.apply(CheckTable(table))
     }
 
-    pub(super) fn cancelled_transaction(&mut self, table: Name) -> Option<()> {
-        let token = self.count(table, 0, Some(false))?;
+    /// Repeats a transaction whose condition fails, and perhaps uses its token for another.
+    pub fn cancelled_transaction(&mut self, table: Name) -> Drawn {
+        let token = self.increment_counters(table, 0, Some(Condition::Fails))?;
         self.apply(Repeat(token))?;
-        self.chance(50).then_some(())?;
-        self.apply(ReuseToken(token))
+        if self.chance(50) {
+            self.apply(ReuseToken(token));
+        }
+        Some(())
     }
 
-    fn export_with_token(&mut self, table: Name) -> Option<Operation> {
+    /// An export of the present that does not leave its token out.
+    pub fn export_with_token(&mut self, table: Name) -> Option<Export> {
         self.require(Feature::Exports)?;
-        let mut export = self
-            .machine
-            .any_export(&mut self.rng, table, Scope::Present);
+        let mut export = self.any_export(table, Scope::Present);
         export.options.defaults = Defaults::Usual;
-        Some(Operation::Export(export))
+        Some(export)
     }
 
-    pub(super) fn start_export(&mut self, table: Name) -> Option<Number> {
-        let export = self.export_with_token(table)?;
-        self.with_token(export)
+    /// Returns the token of the export.
+    pub fn start_export(&mut self, export: Export) -> Option<Number> {
+        self.apply_with_token(Operation::Export(export))
     }
 
-    /// While it runs, after its end, hours later, and after its eight hours. An equal request with another token is a new export.
-    fn repeated_export(&mut self, table: Name) -> Option<()> {
+    /// Repeats an export while it runs, after its end, hours later, and after the eight hours of its token.
+    fn repeated_export(&mut self, table: Name) -> Drawn {
         let export = self.export_with_token(table)?;
         self.apply(Wait(BAND_S));
-        let token = self.with_token(export.clone())?;
+        let token = self.start_export(export)?;
         self.apply_all([Repeat(token), Wait(BAND_S)]);
         self.repeat_after_writes(token);
-        self.apply_all([Wait(BAND_S), export, Wait(4 * HOUR_S), Repeat(token)]);
+        // An equal request with another token is a new export.
+        self.apply_all([Wait(BAND_S), Operation::Export(export)]);
+        self.apply_all([Wait(4 * HOUR_S), Repeat(token)]);
         self.apply(Wait(9 * HOUR_S))?;
         self.apply_all([Repeat(token), Wait(BAND_S)]);
         Some(())
     }
 
-    fn any_import(&mut self, name: Option<Name>) -> Option<Operation> {
+    /// Uploads objects, and draws an import of them.
+    fn import_of_upload(&mut self, name: Option<Name>) -> Option<Import> {
         self.require(Feature::Imports)?;
-        let (files, schema) = self.upload()?;
-        let definition = self.imported_definition(&schema, &files);
-        let options = self
-            .machine
-            .any_options(&mut self.rng, Feature::ImportOptions);
-        Some(Operation::Import(files, definition, name, options))
+        let source = self.upload()?;
+        Some(self.any_import(source, name))
     }
 
-    pub(super) fn start_import(&mut self, name: Option<Name>) -> Option<Number> {
-        let import = self.any_import(name)?;
-        self.with_token(import)
+    /// Returns the token of the import.
+    pub fn start_import(&mut self, name: Option<Name>) -> Option<Number> {
+        let import = self.import_of_upload(name)?;
+        self.apply_with_token(Operation::Import(import))
     }
 
-    /// While it runs, after its end, and after the deletion of its table, which must not come back.
-    fn repeated_import(&mut self, _: Name) -> Option<()> {
-        const TABLE: Name = "imported";
-        let token = self.start_import(Some(TABLE))?;
+    /// Repeats an import while it runs, after its end, and after the deletion of its table, which must not come back.
+    fn repeated_import(&mut self) -> Drawn {
+        let token = self.start_import(Some(REPEATED_IMPORT))?;
         self.apply(Repeat(token));
         self.repeat_after_writes(token);
-        self.apply_all([
-            Operation::CheckTable(TABLE),
-            DeleteTable(TABLE),
-            Repeat(token),
-        ]);
-        Some(())
+        self.apply_all([CheckTable(REPEATED_IMPORT), DeleteTable(REPEATED_IMPORT)]);
+        self.apply(Repeat(token))
     }
 
-    fn failed_export(&mut self, table: Name) -> Option<()> {
+    /// Lets an export fail, repeats that request, and then sends the right one.
+    fn retried_export(&mut self, table: Name) -> Drawn {
         let export = self.export_with_token(table)?;
-        let token = self.with_token(Operation::Fail(export.clone().into()))?;
-        self.apply_all([Repeat(token), export]);
-        Some(())
+        let token = self.apply_with_token(FailExport(export))?;
+        self.apply(Repeat(token));
+        self.apply(Operation::Export(export))
     }
 
-    fn failed_import(&mut self, _: Name) -> Option<()> {
-        let import = self.any_import(Some("retried"))?;
-        self.apply(Operation::Fail(import.clone().into()))?;
-        self.apply(import)
+    /// Lets an import fail, and then sends the right one, for a table of the same name.
+    fn retried_import(&mut self) -> Drawn {
+        let import = self.import_of_upload(Some(RETRIED_IMPORT))?;
+        self.apply(FailImport(import.clone()))?;
+        self.apply(Operation::Import(import))
     }
 }

@@ -2,48 +2,59 @@
 
 use lookback_traffic::rng::SeededRng;
 
-/// Each means something in JSON, Ion, CSV, a URL or a format string.
+use crate::attribute::Scalar;
+use crate::random::Random;
+
+/// All but the first mean something in JSON, Ion, CSV, a URL or a format string.
 #[rustfmt::skip]
-const FRAGMENTS: [&str; 32] = [
-    "\n", "\n", "\r\n", "\r", "\"", "\"", "'", "\\", "\\", ",", " ", " ", "\t", "#", "/", "*",
+const FRAGMENTS: [&str; 33] = [
+    "a", "\n", "\n", "\r\n", "\r", "\"", "\"", "'", "\\", "\\", ",", " ", " ", "\t", "#", "/", "*",
     ":", "{", "}", "]", "%s", "&", "=", "-", "n", "u", "0", "\u{8}\u{c}", "\u{1a}", "\u{a0}", "ß", "𝄞",
 ];
+/// The longer ones lie at the limits of integers, floats and decimals. DynamoDB allows 38.
+const DIGIT_COUNTS: [usize; 13] = [1, 2, 3, 5, 8, 10, 16, 17, 19, 20, 29, 35, 38];
+const EXPONENTS: [&str; 8] = ["", "", "", "E-3", "E-9", "E-90", "E+2", "E+80"];
 
-/// A value of the type `S`, `N` or `B` that a key can have.
-pub(super) fn composed(rng: &mut SeededRng, kind: &str) -> String {
+/// The text of a value that a key of this type can have.
+pub(super) fn composed(rng: &mut SeededRng, kind: Scalar) -> String {
     match kind {
-        "S" => text(rng),
-        "N" => number(rng),
-        _ => base64(rng),
+        Scalar::S => string(rng),
+        Scalar::N => number(rng),
+        Scalar::B => base64(rng),
     }
 }
 
-fn text(rng: &mut SeededRng) -> String {
-    let count = rng.between(1, 5);
-    (0..count)
-        .map(|_| rng.pick("a", &FRAGMENTS).repeat(rng.pick(1, &[1, 2, 3])))
-        .collect()
+fn string(rng: &mut SeededRng) -> String {
+    let mut text = String::new();
+    for _ in 0..rng.between(1, 5) {
+        let fragment = rng.one_of(&FRAGMENTS);
+        text.push_str(&fragment.repeat(rng.one_of(&[1, 1, 2, 3])));
+    }
+    text
+}
+
+fn number(rng: &mut SeededRng) -> String {
+    let count = rng.one_of(&DIGIT_COUNTS);
+    let mut digits = letters(rng, b"123456789", 1) + &letters(rng, b"000123456789", count - 1);
+    let point = rng.position_below(count);
+    let has_fraction = rng.one_of(&[false, true]);
+    if has_fraction && point > 0 {
+        digits.insert(point, '.');
+    }
+    let exponent = rng.one_of(&EXPONENTS);
+    let sign = rng.one_of(&["", "-"]);
+    format!("{sign}{digits}{exponent}")
+}
+
+/// Mostly zeros and high bytes, with each kind of padding.
+fn base64(rng: &mut SeededRng) -> String {
+    let group_count = rng.one_of(&[0, 1, 1, 2, 5, 90]);
+    let groups = letters(rng, b"AAA//+9gwKNi", 4 * group_count);
+    groups + rng.one_of(&["AA==", "/w==", "IAo=", "gAAg"])
 }
 
 fn letters(rng: &mut SeededRng, alphabet: &[u8], count: usize) -> String {
     (0..count)
-        .filter_map(|_| rng.choose(alphabet))
-        .map(char::from)
+        .map(|_| char::from(rng.one_of(alphabet)))
         .collect()
-}
-
-/// The counts of digits lie at the limits of machine types.
-fn number(rng: &mut SeededRng) -> String {
-    let count = rng.pick(1, &[2, 3, 5, 8, 10, 16, 17, 19, 20, 29, 35, 38]);
-    let mut digits = letters(rng, b"123456789", 1) + &letters(rng, b"000123456789", count - 1);
-    if let point @ 1.. = rng.below(count as u64) as usize * rng.pick(0, &[1]) {
-        digits.insert(point, '.');
-    }
-    let exponent = rng.pick("", &["", "", "E-3", "E-9", "E-90", "E+2", "E+80"]);
-    format!("{}{digits}{exponent}", rng.pick("", &["-"]))
-}
-
-fn base64(rng: &mut SeededRng) -> String {
-    let count = 4 * rng.pick(0, &[1, 1, 2, 5, 90]);
-    letters(rng, b"AAA//+9gwKNi", count) + rng.pick("AA==", &["/w==", "IAo=", "gAAg"])
 }

@@ -3,198 +3,230 @@
 use lookback_cases::json::Json;
 use serde_json::{Value, json};
 
-use super::Draw;
+use super::{Draw, Drawn};
 use crate::Feature;
-use crate::definition::{Attribute, CAPACITY_UNITS, Definition, Index};
-use crate::invariant::{GLOBAL_INDEXES, LOCAL_INDEX};
+use crate::attribute::Attribute;
+use crate::definition::{
+    CAPACITY_UNITS, Definition, GLOBAL_INDEXES, Index, Projection, SECOND_GLOBAL_INDEX,
+};
 use crate::operation::Operation::{self, Configure};
 use crate::operation::{Name, Setting};
-use crate::options::{Encryption, Options, maxima};
+use crate::options::{Encryption, maxima};
+use crate::random::Random;
 
-/// It stands for all optional settings.
-const SETTINGS: Feature = Feature::DeletionProtection;
-const VIEWS: [&str; 4] = ["KEYS_ONLY", "OLD_IMAGE", "NEW_IMAGE", "NEW_AND_OLD_IMAGES"];
-const CLASSES: [&str; 2] = ["STANDARD", "STANDARD_INFREQUENT_ACCESS"];
+/// This feature stands for all optional settings: the class, the encryption, the maxima, the tags and the protection.
+const OPTIONAL_SETTINGS: Feature = Feature::DeletionProtection;
+const STREAM_VIEWS: [&str; 4] = ["KEYS_ONLY", "OLD_IMAGE", "NEW_IMAGE", "NEW_AND_OLD_IMAGES"];
+const STANDARD: &str = "STANDARD";
+const INFREQUENT_ACCESS: &str = "STANDARD_INFREQUENT_ACCESS";
+/// What an index may project beside its keys.
+const INCLUDED: [&[&str]; 3] = [&["a", "n"], &["m", "b", "s"], &["n"]];
 
 impl Draw {
-    fn any_index(&mut self, name: &'static str, schema: &[Attribute]) -> Option<Index> {
-        let ([g, h], hash) = (self.world.index_keys, *schema.first()?);
-        let keys = match name {
-            LOCAL_INDEX => vec![schema.get(1).map(|_| hash)?, self.rng.pick(g, &[h])],
-            _ => self.rng.choose(&[
-                vec![g],
-                vec![h],
-                vec![g, h],
-                vec![g, h],
-                vec![g, hash],
-                schema.iter().rev().copied().collect(),
-            ])?,
-        };
-        let mut index = Index::new(name, keys, name == LOCAL_INDEX);
-        let included = self.rng.pick(&["a", "n"][..], &[&["m", "b", "s"], &["n"]]);
-        index.included = self.rng.pick(None, &[Some(&[][..]), Some(included)]);
-        index.units += self.rng.below(10)
-            + if GLOBAL_INDEXES.last() == Some(&name) {
-                100
-            } else {
-                0
-            };
-        Some(index)
-    }
-
-    pub(super) fn definition(&mut self, schema: &[Attribute]) -> Definition {
+    /// The definition of a table with these keys, which has each possible index with this chance.
+    pub fn definition(&mut self, schema: &[Attribute], index_percent: u32) -> Definition {
         let mut definition = Definition::of(schema);
-        let global = GLOBAL_INDEXES.map(|it| (it, Feature::GlobalIndexes));
-        for (name, feature) in global
-            .into_iter()
-            .chain([(LOCAL_INDEX, Feature::LocalIndexes)])
-        {
-            if self.maybe(feature, self.world.index_percent) {
-                definition.indexes.extend(self.any_index(name, schema));
+        for name in GLOBAL_INDEXES {
+            if self.maybe(Feature::GlobalIndexes, index_percent) {
+                let index = self.global_index(name, &definition);
+                definition.indexes.push(index);
             }
         }
-        definition.capacity_units = self
-            .maybe(Feature::CapacityChanges, 25)
-            .then(|| CAPACITY_UNITS + self.rng.below(10));
+        // Only a table with a sort key can have a local index.
+        if self.maybe(Feature::LocalIndexes, index_percent) && schema.len() > 1 {
+            let sort_key = self.rng.one_of(&self.world.index_keys());
+            let mut index = Index::local(vec![definition.partition_key(), sort_key]);
+            self.vary_index(&mut index);
+            definition.indexes.push(index);
+        }
+        if self.maybe(Feature::CapacityChanges, 25) {
+            definition.capacity_units = Some(self.capacity_units());
+        }
         definition
     }
 
-    pub(super) fn create_table(&mut self, _: Name) -> Option<()> {
-        let (name, (schema, _)) = (self.target(None)?, self.rng.choose(&self.world.schemas)?);
-        let (mut definition, options) = (
-            self.definition(&schema),
-            self.machine.any_options(&mut self.rng, SETTINGS),
-        );
-        // The maxima that the options give the indexes.
-        let global = definition
-            .indexes
-            .iter_mut()
-            .filter(|it| !it.is_local && options.has_maxima);
-        for (index, position) in global
-            .zip(1..)
-            .filter(|_| definition.capacity_units.is_none())
-        {
-            index.maxima = Some(10 * position + options.offset);
+    fn global_index(&mut self, name: &'static str, table: &Definition) -> Index {
+        let [group, rank] = self.world.index_keys();
+        let inverted = table.keys.iter().rev().copied().collect();
+        let keys = self.rng.one_of(&[
+            vec![group],
+            vec![rank],
+            vec![group, rank],
+            vec![group, rank],
+            vec![group, table.partition_key()],
+            inverted,
+        ]);
+        let mut index = Index::global(name, keys);
+        self.vary_index(&mut index);
+        // The two global indexes never have the same capacity.
+        if name == SECOND_GLOBAL_INDEX {
+            index.units += 100;
         }
-        let stream = self.rng.choose(&VIEWS).filter(|_| self.chance(80));
-        let stream = stream.map_or(
-            json!({ "StreamEnabled": false }),
-            |it| json!({ "StreamEnabled": true, "StreamViewType": it }),
-        );
-        let tags = [
-            ("team", self.rng.pick("a b", &["é/1"])),
-            ("cost:centre", ""),
-        ];
-        let may_protect = self.machine.state.wait_s_left.is_none();
-        let fields = json!({
-            "StreamSpecification": self.maybe(Feature::Streams, 20).then_some(stream),
-            "TableClass": self.rng.choose(&CLASSES).filter(|_| self.maybe(SETTINGS, 20)),
-            "Tags": self.maybe(SETTINGS, 15).then(|| tags.map(|it| json!({ "Key": it.0, "Value": it.1 }))),
-            "DeletionProtectionEnabled": self.maybe(SETTINGS, 15).then(|| self.chance(50) && may_protect),
-        });
-        self.apply(Operation::CreateTableWith(
-            name, definition, options, fields,
-        ))
+        index
     }
 
-    pub(super) fn index(&mut self, table: Name) -> Option<()> {
-        self.require(Feature::IndexChanges)?;
-        let definition = self.machine.state.table(table)?.shape.definition.clone();
-        let name = self.rng.choose(&GLOBAL_INDEXES)?;
-        let mut index = self.any_index(name, &definition.keys)?;
-        index.maxima = (self.maybe(SETTINGS, 25) && definition.capacity_units.is_none())
-            .then_some(index.units);
-        // A run creates few indexes, and the request that defines only their own attributes is the harder one.
-        let change = Configure(table, Setting::ToggleIndex(index, self.chance(85)));
-        // No twin repeats a race, so on a copy its path would be blamed.
-        let races = self.world.has_table_races && !self.machine.state.table(table)?.is_copy;
-        self.amid_writes(table, if races { 100 } else { 0 }, change)
+    /// Draws the projection and the capacity of an index.
+    fn vary_index(&mut self, index: &mut Index) {
+        let include = Projection::Include(self.rng.one_of(&INCLUDED));
+        index.projection = self
+            .rng
+            .one_of(&[Projection::All, Projection::KeysOnly, include]);
+        index.units += self.rng.below(10);
     }
 
-    pub(super) fn setting(&mut self, table: Name) -> Option<()> {
-        let settings = vec![
-            (
-                Feature::Streams,
-                self.rng.choose(&VIEWS).map(Setting::ToggleStream),
-            ),
-            (
-                Feature::CapacityChanges,
-                self.capacity(table).map(Setting::Capacity),
-            ),
-            (
-                Feature::CapacityChanges,
-                self.capacity(table).map(Setting::Capacity),
-            ),
-            (SETTINGS, self.field(table).map(Setting::Field)),
-            (SETTINGS, self.field(table).map(Setting::Field)),
-            (SETTINGS, Some(Setting::ToggleProtection)),
-        ];
-        let mut settings = self.rng.sample(settings, usize::MAX).into_iter();
-        let setting =
-            settings.find_map(|(feature, it)| it.filter(|_| self.machine.has(feature)))?;
-        self.amid_writes(table, 20, Configure(table, setting))?;
-        self.machine
-            .state
-            .table(table)?
-            .is_protected()
-            .then_some(())?;
-        self.apply(Operation::DeleteTable(table))
+    fn capacity_units(&mut self) -> u64 {
+        CAPACITY_UNITS + self.rng.below(10)
     }
 
-    /// The other billing mode, or more capacity for the table, for an index or for both. A decrease has a quota (TABLE-022).
-    fn capacity(&mut self, table: Name) -> Option<Definition> {
-        let old = self.machine.state.table(table)?.shape.definition.clone();
-        let (mut new, switches) = (old.clone(), self.chance(45));
-        new.capacity_units = match old.capacity_units {
-            None => switches.then(|| CAPACITY_UNITS + self.rng.below(10)),
-            Some(units) => (!switches).then(|| units + self.rng.below(3)),
-        };
-        for index in new.indexes.iter_mut().filter(|it| !it.is_local) {
-            let is_raised = !switches
-                && self.chance(60)
-                && (old.capacity_units.is_some() || self.machine.has(SETTINGS));
-            index.units += u64::from(is_raised);
-            index.maxima = match new.capacity_units {
-                None if is_raised => Some(index.units),
-                _ => index.maxima.filter(|_| !switches),
-            };
-        }
-        (new != old).then_some(new)
-    }
-
-    /// Another class, encryption or maxima than the table has. What a copy has inherited is not known.
-    fn field(&mut self, table: Name) -> Option<Value> {
-        let table = self
+    /// The CreateTable for a definition, with drawn options and settings.
+    pub fn creation(&mut self, name: Name, mut definition: Definition) -> Operation {
+        let options = self
             .machine
             .state
-            .table(table)
-            .filter(|it| it.is_created())?;
-        let class = CLASSES
-            .into_iter()
-            .find(|it| *it != table.requested.text("TableClass").unwrap_or("STANDARD"));
-        let encryption = match table.requested.at("/SSESpecification/Enabled") == true {
-            true => Encryption::Default,
-            false => self
-                .rng
-                .pick(Encryption::ManagedKey, &[Encryption::NamedKey]),
+            .any_options(&mut self.rng, OPTIONAL_SETTINGS);
+        // The definition has to know the maxima that the options give its global indexes, so that they are read back.
+        if options.has_maxima && !definition.is_provisioned() {
+            let global = definition.indexes.iter_mut().filter(|it| !it.is_local);
+            for (position, index) in global.enumerate() {
+                index.maxima_offset = Some(options.maxima_offset_of_index(position));
+            }
+        }
+        Operation::CreateTable {
+            name,
+            definition,
+            options,
+            fields: self.settings_of_new_table(),
+        }
+    }
+
+    /// Optional fields of CreateTable. Those that the request leaves out are null.
+    fn settings_of_new_table(&mut self) -> Value {
+        let stream = match self.perhaps_one_of(80, &STREAM_VIEWS) {
+            Some(view) => json!({ "StreamEnabled": true, "StreamViewType": view }),
+            None => json!({ "StreamEnabled": false }),
         };
-        let encryption = Options {
-            encryption: Some(encryption),
-            ..Options::default()
+        let team = self.rng.one_of(&["a b", "é/1"]);
+        let tags = json!([{ "Key": "team", "Value": team }, { "Key": "cost:centre", "Value": "" }]);
+        let has_stream = self.maybe(Feature::Streams, 20);
+        let class = self.rng.one_of(&[STANDARD, INFREQUENT_ACCESS]);
+        let has_class = self.maybe(OPTIONAL_SETTINGS, 20);
+        let has_tags = self.maybe(OPTIONAL_SETTINGS, 15);
+        let has_protection = self.maybe(OPTIONAL_SETTINGS, 15);
+        // On a real clock, there may be no time to end the protection.
+        let is_protected = has_protection && self.chance(50) && !self.state().has_real_clock();
+        json!({
+            "StreamSpecification": has_stream.then_some(stream),
+            "TableClass": has_class.then_some(class),
+            "Tags": has_tags.then_some(tags),
+            "DeletionProtectionEnabled": has_protection.then_some(is_protected),
+        })
+    }
+
+    /// Creates or deletes a global index.
+    pub fn change_index(&mut self, name: Name) -> Drawn {
+        self.require(Feature::IndexChanges)?;
+        let table = self.state().table(name)?;
+        let definition = table.definition().clone();
+        // On a copy, the path that has made it would be blamed for a write that the new index loses.
+        let races = self.world.has_table_races && !table.is_copy;
+
+        let index_name = self.rng.one_of(&GLOBAL_INDEXES);
+        let mut index = self.global_index(index_name, &definition);
+        if self.maybe(OPTIONAL_SETTINGS, 25) && !definition.is_provisioned() {
+            index.maxima_offset = Some(index.units);
+        }
+        // A run creates few indexes, so most get the harder request, which defines only their own keys.
+        let setting = Setting::ToggleIndex {
+            index,
+            defines_only_own_keys: self.chance(85),
         };
+        self.perhaps_amid_writes(if races { 100 } else { 0 }, name, Configure(name, setting))
+    }
+
+    /// Changes the stream, the capacity, the protection or another setting of a table. A protected table then has to reject its deletion.
+    pub fn change_setting(&mut self, table: Name) -> Drawn {
+        let view = self.rng.one_of(&STREAM_VIEWS);
+        let candidates = vec![
+            (Feature::Streams, Some(Setting::ToggleStream(view))),
+            (Feature::CapacityChanges, self.other_capacity(table)),
+            (Feature::CapacityChanges, self.other_capacity(table)),
+            (OPTIONAL_SETTINGS, self.other_field(table)),
+            (OPTIONAL_SETTINGS, self.other_field(table)),
+            (OPTIONAL_SETTINGS, Some(Setting::ToggleProtection)),
+        ];
+        let candidates = self.rng.shuffled(candidates).into_iter();
+        let mut offered = candidates.filter(|&(feature, _)| self.has(feature));
+        let setting = offered.find_map(|(_, setting)| setting)?;
+        self.perhaps_amid_writes(20, table, Configure(table, setting))?;
+        if self.state().table(table)?.is_protected() {
+            self.apply(Operation::DeleteTable(table));
+        }
+        Some(())
+    }
+
+    /// The other billing mode, or more capacity. It never draws less, because decreases have a quota (TABLE-022).
+    fn other_capacity(&mut self, table: Name) -> Option<Setting> {
+        let old = self.state().table(table)?.definition().clone();
+        let mut new = old.clone();
+        if self.chance(45) {
+            self.switch_billing_mode(&mut new);
+        } else {
+            self.raise_capacity(&mut new);
+        }
+        (new != old).then_some(Setting::Capacity(new))
+    }
+
+    fn switch_billing_mode(&mut self, definition: &mut Definition) {
+        definition.capacity_units = match definition.capacity_units {
+            Some(_) => None,
+            None => Some(self.capacity_units()),
+        };
+        for index in &mut definition.indexes {
+            index.maxima_offset = None;
+        }
+    }
+
+    /// May raise the capacity of the table, and that of each global index. If they are billed on demand, an index gets new maxima.
+    fn raise_capacity(&mut self, definition: &mut Definition) {
+        let is_provisioned = definition.is_provisioned();
+        if let Some(units) = &mut definition.capacity_units {
+            *units += self.rng.below(3);
+        }
+        for index in definition.indexes.iter_mut().filter(|it| !it.is_local) {
+            if self.chance(60) && (is_provisioned || self.has(OPTIONAL_SETTINGS)) {
+                index.units += 1;
+                if !is_provisioned {
+                    index.maxima_offset = Some(index.units);
+                }
+            }
+        }
+    }
+
+    /// Another class, encryption or maxima than a table has. `None` for a copy, because it is not known what that has inherited.
+    fn other_field(&mut self, name: Name) -> Option<Setting> {
+        let table = self.machine.state.table(name)?;
+        if !table.is_created() {
+            return None;
+        }
+        let class = if table.requested.is("TableClass", INFREQUENT_ACCESS) {
+            STANDARD
+        } else {
+            INFREQUENT_ACCESS
+        };
+        let encryption = if table.requested.at("/SSESpecification/Enabled") == true {
+            Encryption::Default
+        } else {
+            self.rng
+                .one_of(&[Encryption::ManagedKey, Encryption::NamedKey])
+        };
+        let maxima = maxima(self.rng.between(500, 900));
         let mut fields = vec![
             json!({ "TableClass": class }),
-            json!({ "SSESpecification": encryption.table_encryption() }),
+            json!({ "SSESpecification": encryption.sse_specification() }),
         ];
-        let own = json!({ "OnDemandThroughput": maxima(self.rng.between(500, 900)) });
-        fields.extend(
-            table
-                .shape
-                .definition
-                .capacity_units
-                .is_none()
-                .then_some(own),
-        );
-        self.rng.choose(&fields)
+        if !table.definition().is_provisioned() {
+            fields.push(json!({ "OnDemandThroughput": maxima }));
+        }
+        Some(Setting::Field(self.rng.one_of(&fields)))
     }
 }

@@ -1,21 +1,29 @@
-//! Which program of a run is about what. Most follow the deck, and the others aim at the [goals](crate::goal) of one group.
+//! Which program of a run is about what. Some follow the deck or a burst, and the others aim at the [goals](crate::goal) of one group.
+//!
+//! | the run | its first turns | of each six later turns |
+//! | --- | --- | --- |
+//! | has no faults | eight programs that aim at nothing | two aim at goals |
+//! | has faults | a short program for each group of faults | four aim at goals |
 
 use std::collections::BTreeSet;
 
 use lookback_cases::case::fault::Fault;
 
 use super::Plan;
+use super::aim::Aim;
 use crate::goal::{Goal, Group};
 use crate::{Feature, Known};
 
-/// Restarts take seconds, and a defect may end a program, so it is short.
-const LENGTH: usize = 60;
-const FIRST_LENGTH: usize = 8;
 /// So many programs take the hard keys, values and writes through each path, which finds lost data soonest.
-const FIRST_PROGRAMS: u64 = 8;
+const FIRST_PROGRAM_COUNT: u64 = 8;
+const TURNS_PER_CYCLE: u64 = 6;
+/// Restarts take seconds, and a defect may end a program, so one that aims at goals is short.
+const AIMED_LENGTH: usize = 60;
+/// The first program of a group of faults is shorter still.
+const FIRST_AIMED_LENGTH: usize = 8;
 
-/// The other ways to ask for the same thing. Every other program with faults does without them, and without hard values, so that
-/// a defect in those does not end it before its faults.
+/// The features that are only other ways to ask for the same thing. A [plain](Aim::is_plain) program with faults does without them, so
+/// that a defect in one does not end it before its faults.
 const VARIANTS: [Feature; 12] = [
     Feature::IonExports,
     Feature::FilteredExports,
@@ -31,109 +39,105 @@ const VARIANTS: [Feature; 12] = [
     Feature::ImportOptions,
 ];
 
-#[derive(Clone, Debug)]
-pub(super) struct Aim {
-    pub group: Group,
-    /// In round 0, a program needs no feature.
-    pub round: u64,
-    /// The goals that it takes only when no other is left.
-    pub taken: BTreeSet<Goal>,
-}
-
-impl Aim {
-    pub fn is_plain(&self) -> bool {
-        matches!(self.group, Group::Refusals | Group::Requests)
-            || self.round == 0
-            || self.round % 2 == 1
-    }
-}
-
 impl Plan {
-    /// The plan of a run's program. It begins with a short one for each group of faults, or else with [`FIRST_PROGRAMS`]. Then four of
-    /// six aim at goals, or without faults two of six.
-    #[doc(hidden)]
+    /// The plan of the program that a run with these faults draws in this turn.
     pub fn of_turn(seed: u64, turn: u64, has_small_data: bool, faults: &[Fault]) -> Self {
-        let (plan, of_faults) = (
-            |number| Self::new(seed, number, has_small_data),
-            Group::of_faults(faults),
-        );
-        let (first_count, share) = match of_faults.len() as u64 {
-            0 => (FIRST_PROGRAMS, 2),
-            count => (count, 4),
-        };
-        let Some(later) = turn.checked_sub(first_count) else {
-            return if faults.is_empty() {
-                plan(turn)
-            } else {
-                plan(turn).aimed(&of_faults, turn, 0)
-            };
-        };
-        let number = later / 6 * share + (later % 6).min(share);
-        if later % 6 >= share {
-            return plan(turn - number - of_faults.len() as u64);
+        let plan = |number| Self::new(seed, number, has_small_data);
+        let fault_groups = Group::of_faults(faults);
+        let first_aimed_count = fault_groups.len() as u64;
+        if turn < first_aimed_count {
+            return plan(turn).aimed(&fault_groups, turn, 0);
         }
-        // These two have more goals than the others.
-        let large = [Group::Requests, Group::Refusals];
-        let mut groups = Vec::from_iter(of_faults.chunks(4).flat_map(|it| [it, &large].concat()));
-        groups.extend(large.into_iter().filter(|_| faults.is_empty()));
-        plan(turn).aimed(&groups, number, 1)
+        if faults.is_empty() && turn < FIRST_PROGRAM_COUNT {
+            return plan(turn);
+        }
+
+        let (later_turn, aimed_per_cycle) = if faults.is_empty() {
+            (turn - FIRST_PROGRAM_COUNT, 2)
+        } else {
+            (turn - first_aimed_count, 4)
+        };
+        let cycle = later_turn / TURNS_PER_CYCLE;
+        let place = later_turn % TURNS_PER_CYCLE;
+        // How many of the later turns before this one have aimed at goals.
+        let aimed_count = cycle * aimed_per_cycle + place.min(aimed_per_cycle);
+        if place < aimed_per_cycle {
+            plan(turn).aimed(&rotation(&fault_groups), aimed_count, 1)
+        } else {
+            // These programs have consecutive numbers, so that no burst is skipped.
+            plan(turn - first_aimed_count - aimed_count)
+        }
     }
 
-    /// The same plan with one of these faults, which take turns. Without any, it stays as it is.
+    /// The same plan with one of these faults, which take turns by its number. Without any, it stays as it is.
     #[must_use]
     pub fn with_one_of(self, faults: &[Fault]) -> Self {
-        match (Group::of_faults(faults), self.number) {
-            (groups, _) if groups.is_empty() => self,
-            (groups, turn) => self.aimed(&groups, turn, 1),
+        if faults.is_empty() {
+            return self;
         }
+        let turn = self.number;
+        self.aimed(&Group::of_faults(faults), turn, 1)
     }
 
+    /// The same plan, aimed at the group whose `turn` it is. Each pass through the groups is a round.
     fn aimed(mut self, groups: &[Group], turn: u64, first_round: u64) -> Self {
         let count = groups.len() as u64;
-        let group = *groups.get((turn % count) as usize).known("a group");
         let aim = Aim {
-            group,
+            group: *groups.get((turn % count) as usize).known("a group"),
             round: first_round + turn / count,
             taken: BTreeSet::new(),
         };
-        let has_faults = matches!(group, Group::During(_) | Group::After(_));
-        let is_used = |feature: &Feature| match feature {
-            _ if aim.round == 0 => false,
-            // Its probe may take a minute of real time.
-            Feature::TimeToLive => aim.round > 1,
-            _ => !(has_faults && aim.is_plain() && VARIANTS.contains(feature)),
+        self.features = Feature::all().filter(|&it| uses(&aim, it)).collect();
+        self.length = if aim.is_first() {
+            FIRST_AIMED_LENGTH
+        } else {
+            AIMED_LENGTH
         };
-        self.features = Feature::all().filter(is_used).collect();
-        self.length = if aim.round == 0 { FIRST_LENGTH } else { LENGTH };
-        Self {
-            aim: Some(aim),
-            burst: None,
-            ..self
-        }
-    }
-
-    #[doc(hidden)]
-    pub fn number(&self) -> u64 {
-        self.number
+        self.burst = None;
+        self.aim = Some(aim);
+        self
     }
 
     /// The group at whose goals it aims.
-    #[doc(hidden)]
     pub fn group(&self) -> Option<Group> {
         Some(self.aim.as_ref()?.group)
     }
 
     /// Whether it is the short, first program of a group of faults.
-    #[doc(hidden)]
     pub fn is_first(&self) -> bool {
-        self.aim.as_ref().is_some_and(|it| it.round == 0)
+        self.aim.as_ref().is_some_and(Aim::is_first)
     }
 
     /// Makes it prefer the goals that are not `taken`.
-    #[doc(hidden)]
     pub fn prefer_others(&mut self, taken: &BTreeSet<Goal>) {
         if let Some(aim) = &mut self.aim {
             aim.taken.clone_from(taken);
         }
     }
+}
+
+/// The order in which the groups get the later turns. The two without a fault have the most goals, so they come after every four others.
+fn rotation(fault_groups: &[Group]) -> Vec<Group> {
+    let large_groups = [Group::Requests, Group::Refusals];
+    if fault_groups.is_empty() {
+        return large_groups.to_vec();
+    }
+    let mut groups = Vec::new();
+    for four in fault_groups.chunks(4) {
+        groups.extend_from_slice(four);
+        groups.extend(large_groups);
+    }
+    groups
+}
+
+/// Whether a program with this aim uses a feature.
+fn uses(aim: &Aim, feature: Feature) -> bool {
+    if aim.is_first() {
+        return false;
+    }
+    if feature == Feature::TimeToLive {
+        // Its probe may take a minute of real time, which a short run is spared.
+        return aim.round > 1;
+    }
+    !(aim.group.has_fault() && aim.is_plain() && VARIANTS.contains(&feature))
 }

@@ -1,264 +1,187 @@
-//! Draws writes of every kind.
-
-use std::collections::BTreeSet;
+//! Draws writes of every kind: single ones, batches, transactions, invalid ones, races, and those beside another request.
 
 use serde_json::json;
 
-use super::{Choice, Draw};
-use crate::history::key_id;
+use super::keys::distinct_keys;
+use super::{Choice, Draw, Drawn};
+use crate::attribute::{Scalar, with_attributes};
 use crate::operation::{Name, Operation, Writers};
-use crate::state::{BAND_S, INSTANT_S};
-use crate::write::{Action, Edit, Route, Write};
+use crate::random::Random;
+use crate::time::{BAND_S, INSTANT_S};
+use crate::write::{ABSENT, BATCH_SIZE_MAX, Edit, ItemAction, Route, Write};
 use crate::{Feature, Item};
 
+/// How many races come in a row. Each has only a small chance to show a defect.
+const RACE_COUNT: usize = 3;
+
 impl Draw {
-    /// The keys that have an item.
-    pub(super) fn filled_keys(&self, table: Name) -> Vec<Item> {
-        let entries = self
-            .machine
-            .state
-            .table(table)
-            .into_iter()
-            .flat_map(|it| it.history.present().0);
-        entries
-            .filter(|it| it.1 != [None])
-            .map(|it| (*it.0).clone())
-            .collect()
-    }
-
-    pub(super) fn key(&mut self, table: Name) -> Option<Item> {
-        let table = self.machine.state.table(table)?;
-        let pool = self.world.keys(&table.shape.definition.keys);
-        let key = match self.rng.below(3) {
-            0 => self
-                .rng
-                .choose(&table.history.present().0)
-                .map(|it| (*it.0).clone()),
-            1 => self.rng.choose(pool.get(..4)?),
-            _ => None,
-        };
-        let mut key = key.or_else(|| self.rng.choose(pool))?;
-        // Another spelling of a number names the same item.
-        for text in key.values_mut().filter_map(|it| it.get_mut("N")) {
-            if let Ok(number) = text.as_str()?.parse::<i32>()
-                && self.is_hard(15)
-            {
-                *text = json!(format!("{number}{}", self.rng.pick(".0", &["E0"])));
-            }
-        }
-        Some(key)
-    }
-
-    fn edit(&mut self) -> Option<(&'static str, Edit)> {
-        let (name, member) = (
-            self.rng.pick("a", &["b", "c"]),
-            self.rng.pick("x", &["y", "z"]),
-        );
-        let index_key = self.rng.choose(&self.world.index_keys)?;
-        Some(match self.rng.below(15) {
-            0 if self.chance(50) => (name, Edit::SetIfAbsent(self.value(0))),
-            0..=2 => (name, Edit::Set(self.value(0))),
-            3..=5 => (self.rng.pick(name, &["n", "g", "h"]), Edit::Remove),
-            6 | 7 => ("n", Edit::Add(self.rng.pick(1, &[-1]))),
-            8 => (index_key.0, Edit::Set(self.index_value(index_key))),
-            9 => ("s", Edit::AddToSet(member)),
-            10 => ("s", Edit::DeleteFromSet(member)),
-            11 => ("l", Edit::Append(self.value(2))),
-            12 => ("l", Edit::RemoveFirst),
-            13 => ("m", Edit::SetEntry(self.value(2))),
-            _ if self.chance(50) => self.expiry().map(|(name, it)| (name, Edit::Set(it)))?,
-            _ => (self.expiry()?.0, Edit::Remove),
-        })
-    }
-
-    /// An update that the key's item allows.
-    fn update(&mut self, table: Name, key: Item) -> Option<Action> {
-        let old = self
-            .machine
-            .state
-            .table(table)?
-            .history
-            .latest(&key)
-            .to_vec();
-        (0..8).find_map(|_| {
-            let edits = Option::from_iter((0..self.rng.between(1, 2)).map(|_| self.edit()))?;
-            let update = Action::Update(key.clone(), edits);
-            old.iter()
-                .all(|it| update.result(it.as_deref()).is_some())
-                .then_some(update)
-        })
-    }
-
-    fn action(&mut self, table: Name, key: Item, route: Route) -> Option<Action> {
-        match (self.rng.below(12), route) {
-            (0..=2, _) => Some(Action::Delete(key)),
-            (3, Route::Transaction { .. }) => Some(Action::ConditionCheck(key)),
-            (3..=7, Route::Single | Route::Transaction { .. }) => self.update(table, key),
-            _ => self.item_for(table, &key).map(Action::Put),
-        }
-    }
-
-    /// A request with up to so many changes, some of them in other tables.
-    fn write(&mut self, table: Name, route: Route, count: u64) -> Option<Write> {
-        let (mut write, mut keys) = (Write::new(route, table, []), BTreeSet::new());
-        for _ in 0..count {
-            let other = self
-                .rng
-                .choose(&self.tables())
-                .filter(|_| count > 1 && self.chance(40));
-            let table = other.unwrap_or(table);
-            let key = self.key(table)?;
-            if keys.insert((table, key_id(&key))) {
-                write
-                    .changes
-                    .extend(self.action(table, key, route).map(|it| (table, it)));
-            }
-        }
-        write.by_arn = self.maybe(Feature::Arns, 25);
-        write.condition = (route != Route::Batch && self.chance(30)).then(|| self.chance(50));
-        write.return_values = match write.changes.first()? {
-            _ if self.chance(70) => None,
-            (_, Action::Update(..)) => {
-                self.rng
-                    .choose(&["ALL_OLD", "ALL_NEW", "UPDATED_OLD", "UPDATED_NEW"])
-            }
-            _ => Some("ALL_OLD"),
-        };
-        Some(write)
-    }
-
-    fn send(&mut self, table: Name, route: Route, count: u64) -> Option<()> {
-        let write = self.write(table, route, count)?;
+    /// Sends a request with up to so many changes.
+    fn send(&mut self, table: Name, route: Route, count_max: u64) -> Drawn {
+        let write = self.write_request(table, route, count_max)?;
         self.apply(Operation::Write(write))
     }
 
-    pub(super) fn send_batches(&mut self, table: Name, actions: &[Action]) {
-        self.apply_all(
-            Write::batches(table, actions)
-                .into_iter()
-                .map(Operation::Write),
-        );
-    }
-
-    pub(super) fn single_writes(&mut self, table: Name) -> Option<()> {
-        (0..self.rng.between(1, 3)).try_for_each(|_| self.send(table, Route::Single, 1))
-    }
-
-    pub(super) fn batch(&mut self, table: Name) -> Option<()> {
-        let count = self.rng.pick(3, &[8, 16]);
-        self.send(table, Route::Batch, count)
-    }
-
-    pub(super) fn transaction(&mut self, table: Name) -> Option<()> {
-        self.require(Feature::Transactions)?;
-        let (has_token, count) = (self.maybe(Feature::Tokens, 60), self.rng.between(1, 5));
-        self.send(table, Route::Transaction { has_token }, count)?;
-        (has_token && self.chance(50)).then_some(())?;
-        let token = self.machine.token_count;
-        self.batch(table);
-        self.apply(Operation::Repeat(token))
-    }
-
-    /// A service may have logged a part of it by the time that it meets the invalid one.
-    pub(super) fn invalid_write(&mut self, table: Name) -> Option<()> {
-        self.world.has_rejections.then_some(())?;
-        self.rejected_write(table)
-    }
-
-    pub(super) fn rejected_write(&mut self, table: Name) -> Option<()> {
-        let route = match self.maybe(Feature::Transactions, 30) {
-            true => Route::Transaction { has_token: false },
-            false => self.rng.pick(Route::Single, &[Route::Single, Route::Batch]),
-        };
-        let mut write = self.write(table, route, if route == Route::Single { 1 } else { 3 })?;
-        write.return_values = None;
-        write.condition = None;
-        let (table, last) = write.changes.last_mut()?;
-        let definition = &self.machine.state.table(table)?.shape.definition;
-        let key = definition.key(last.item())?;
-        let indexed = definition
-            .attributes()
-            .into_iter()
-            .find(|it| !key.contains_key(it.0));
-        *last = match indexed.filter(|_| route == Route::Batch || self.chance(50)) {
-            Some(it) => Action::Put(
-                key.into_iter()
-                    .chain([(it.0.to_owned(), json!({ "BOOL": true }))])
-                    .collect(),
-            ),
-            None if route == Route::Batch => return None,
-            None => Action::Update(
-                key,
-                [
-                    ("a", Edit::Set(self.value(2))),
-                    ("absent", Edit::Append(self.value(2))),
-                ]
-                .into(),
-            ),
-        };
-        self.apply(Operation::InvalidWrite(write))
-    }
-
-    /// AttributeUpdates or PartiQL.
-    pub(super) fn unusual_write(&mut self, table: Name) -> Option<()> {
-        let key = self.key(table)?;
-        let values = [("v", self.scalar("N")), ("x", self.value(1))];
-        let update = Action::Update(
-            key.clone(),
-            values.map(|(name, it)| (name, Edit::Set(it))).into(),
-        );
-        if self.maybe(Feature::LegacyUpdates, 50) {
-            return self.apply(Operation::Write(Write::new(Route::Legacy, table, [update])));
+    pub fn send_batches(&mut self, table: Name, actions: &[ItemAction]) {
+        for batch in Write::batches(table, actions) {
+            self.apply(Operation::Write(batch));
         }
-        // Only a case that takes a path gets past a service without PartiQL, and a saved case may end at any step.
-        let has_recovered = self.machine.origins.iter().any(|it| it.compares_items);
-        (has_recovered && key.keys().eq(["pk", "sk"])).then_some(())?;
-        let actions = self.rng.sample(
-            vec![
-                Action::Put(update.result(None)??),
-                update,
-                Action::Delete(key),
-            ],
-            3,
-        );
-        actions
-            .into_iter()
-            .find_map(|it| self.apply(Operation::Write(Write::new(Route::Statement, table, [it]))))
     }
 
-    /// Several writes of one key: within a second, or with an instant after each.
-    pub(super) fn one_key(&mut self, table: Name) -> Option<()> {
-        let (key, count) = (self.key(table)?, self.rng.pick(2, &[3, 4, 11]));
-        let margin_s = self
-            .rng
-            .pick(None, &[None, Some(INSTANT_S), Some(BAND_S)])
-            .filter(|_| count < 5);
-        for _ in 0..count {
-            let action = self.action(table, key.clone(), Route::Single)?;
-            self.apply(Operation::Write(Write::single(table, action)));
-            margin_s.into_iter().for_each(|it| self.quiet_instant(it));
+    /// Puts an item under each of these keys.
+    pub fn fill(&mut self, table: Name, keys: &[Item]) {
+        let keys = distinct_keys(keys).into_iter();
+        let items = keys.filter_map(|key| self.item_for(table, key));
+        let puts: Vec<ItemAction> = items.map(ItemAction::Put).collect();
+        self.send_batches(table, &puts);
+    }
+
+    pub fn single_writes(&mut self, table: Name) -> Drawn {
+        for _ in 0..self.rng.between(1, 3) {
+            self.send(table, Route::Single, 1)?;
         }
         Some(())
     }
 
-    /// Changes each item so slightly that a careless store sees no change.
-    pub(super) fn rewrite(&mut self, table: Name) -> Option<()> {
-        let entries = self.machine.state.table(table)?.history.present().0;
-        let puts = self
+    pub fn batch(&mut self, table: Name) -> Drawn {
+        let count_max = self.rng.one_of(&[3, 8, 16]);
+        self.send(table, Route::Batch, count_max)
+    }
+
+    /// Sends a transaction. If it has a token, it may be repeated after other writes, which it must not undo.
+    pub fn transaction(&mut self, table: Name) -> Drawn {
+        self.require(Feature::Transactions)?;
+        let has_token = self.maybe(Feature::Tokens, 60);
+        let count_max = self.rng.between(1, 5);
+        self.send(table, Route::Transaction { has_token }, count_max)?;
+        if has_token && self.chance(50) {
+            let token = self.latest_token();
+            self.batch(table);
+            self.apply(Operation::Repeat(token));
+        }
+        Some(())
+    }
+
+    /// An [invalid write](Self::invalid_write), in those programs that have rejections.
+    pub fn invalid_write_if_planned(&mut self, table: Name) -> Drawn {
+        if !self.world.has_rejections {
+            return None;
+        }
+        self.invalid_write(table)
+    }
+
+    /// Sends a request whose last change is invalid. A service may have logged the others by the time that it meets that one.
+    pub fn invalid_write(&mut self, table: Name) -> Drawn {
+        let route = if self.maybe(Feature::Transactions, 30) {
+            Route::TRANSACTION
+        } else {
+            self.rng
+                .one_of(&[Route::Single, Route::Single, Route::Batch])
+        };
+        let count_max = if route == Route::Single { 1 } else { 3 };
+        let mut write = self.write_request(table, route, count_max)?;
+        write.return_values = None;
+        write.condition = None;
+        let last = write.changes.last_mut()?;
+        last.action = self.invalid_action(last.table, last.action.item(), route)?;
+        self.apply(Operation::InvalidWrite(write))
+    }
+
+    /// An action on the key of `item` that has to be rejected: a put that no index can take, or an update of a missing list.
+    fn invalid_action(&mut self, table: Name, item: &Item, route: Route) -> Option<ItemAction> {
+        let definition = self.state().table(table)?.definition();
+        let key = definition.key(item)?;
+        let mut attributes = definition.attributes().into_iter();
+        let index_key = attributes.find(|attribute| !key.contains_key(attribute.name));
+        let allows_updates = route != Route::Batch;
+        if let Some(index_key) = index_key
+            && (!allows_updates || self.chance(50))
+        {
+            let wrong_type = (index_key.name, json!({ "BOOL": true }));
+            return Some(ItemAction::Put(with_attributes(&key, [wrong_type])));
+        }
+        if !allows_updates {
+            return None;
+        }
+        let valid = ("a", Edit::Set(self.flat_value()));
+        let invalid = (ABSENT, Edit::Append(self.flat_value()));
+        Some(ItemAction::update(key, [valid, invalid]))
+    }
+
+    /// Writes by AttributeUpdates or by PartiQL.
+    pub fn unusual_write(&mut self, table: Name) -> Drawn {
+        let key = self.key(table)?;
+        let edits = [
+            ("v", Edit::Set(self.scalar(Scalar::N))),
+            ("x", Edit::Set(self.value_at(1))),
+        ];
+        let update = ItemAction::update(key.clone(), edits);
+        if self.maybe(Feature::LegacyUpdates, 50) {
+            return self.apply(Operation::Write(Write::new(Route::Legacy, table, [update])));
+        }
+        // The runner replaces PartiQL for a service without it, but only in a case that takes a recovery path. A saved case may end at
+        // any step, so that path has to come before the statement.
+        let has_recovered = self.machine.origins.iter().any(|it| it.compares_items);
+        if !has_recovered || !key.keys().eq(["pk", "sk"]) {
+            return None;
+        }
+        let insert = ItemAction::Put(update.result(None).ok().flatten()?);
+        let actions = self
             .rng
-            .sample(entries, 25)
-            .into_iter()
-            .filter_map(|(key, mut candidates)| {
-                let item = candidates.pop()??;
-                Some(Action::Put(self.slightly_changed(&key, &item)))
-            });
-        let puts = Vec::from_iter(puts);
+            .shuffled(vec![insert, update, ItemAction::Delete(key)]);
+        // Which of them is possible depends on whether the key has an item.
+        actions.into_iter().find_map(|action| {
+            self.apply(Operation::Write(Write::new(
+                Route::Statement,
+                table,
+                [action],
+            )))
+        })
+    }
+
+    /// Writes one key several times: all within a second, or with an instant after each.
+    pub fn writes_of_one_key(&mut self, table: Name) -> Drawn {
+        let key = self.key(table)?;
+        let count = self.rng.one_of(&[2, 3, 4, 11]);
+        let margin_s = self
+            .rng
+            .one_of(&[None, None, Some(INSTANT_S), Some(BAND_S)]);
+        for _ in 0..count {
+            let action = self.action(table, key.clone(), Route::Single)?;
+            self.apply(Operation::single_write(table, action));
+            if let Some(margin_s) = margin_s
+                && count < 5
+            {
+                self.quiet_instant(margin_s);
+            }
+        }
+        Some(())
+    }
+
+    /// Changes a batch of items, each so slightly that a careless store sees no change.
+    pub fn rewrite(&mut self, table: Name) -> Drawn {
+        let entries = self.state().table(table)?.history.present().entries;
+        let mut puts = Vec::new();
+        for entry in self.rng.sample(entries, BATCH_SIZE_MAX) {
+            if let Some(Some(item)) = entry.candidates.last() {
+                puts.push(ItemAction::Put(self.slightly_changed(&entry.key, item)));
+            }
+        }
         self.send_batches(table, &puts);
         Some(())
     }
 
-    /// Writes of only one kind. A store may overlook that kind, and catch up with the next write of another.
-    pub(super) fn uniform_writes(&mut self, table: Name) -> Option<()> {
+    /// Deletes half of the items, or all.
+    pub fn wipe(&mut self, table: Name) -> Drawn {
+        let keys = self.filled_keys(table);
+        let count = self.rng.one_of(&[keys.len(), keys.len() / 2]);
+        let deleted = self.rng.sample(keys, count).into_iter();
+        let deletions: Vec<ItemAction> = deleted.map(ItemAction::Delete).collect();
+        self.send_batches(table, &deletions);
+        Some(())
+    }
+
+    /// Writes of only one kind. A store may overlook that kind, and would catch up with the next write of another.
+    pub fn uniform_writes(&mut self, table: Name) -> Drawn {
         let kinds: [Choice; 6] = [
             Self::batch,
             Self::batch,
@@ -267,61 +190,48 @@ impl Draw {
             Self::transaction,
             Self::single_writes,
         ];
-        self.rng.choose(&kinds)?(self, table)
+        let kind = self.rng.one_of(&kinds);
+        kind(self, table)
     }
 
-    pub(super) fn race(&mut self, table: Name) -> Option<()> {
-        (0..3).try_for_each(|_| {
+    pub fn races(&mut self, table: Name) -> Drawn {
+        for _ in 0..RACE_COUNT {
             let key = self.key(table)?;
-            let race = Operation::Race(table, self.item(&key), self.rng.pick(2, &[3, 5]));
-            self.apply(race)
-        })
-    }
-
-    pub(super) fn fill(&mut self, table: Name, keys: &[Item]) {
-        let mut seen = BTreeSet::new();
-        let keys = keys.iter().filter(|it| seen.insert(key_id(it)));
-        let puts = Vec::from_iter(
-            keys.filter_map(|it| self.item_for(table, it))
-                .map(Action::Put),
-        );
-        self.send_batches(table, &puts);
-    }
-
-    /// Deletes half of the items, or all.
-    pub(super) fn wipe(&mut self, table: Name) -> Option<()> {
-        let keys = self.filled_keys(table);
-        let count = keys.len() / self.rng.pick(1, &[2]);
-        let deletions =
-            Vec::from_iter(self.rng.sample(keys, count).into_iter().map(Action::Delete));
-        self.send_batches(table, &deletions);
+            let race = Operation::Race {
+                table,
+                item: self.item(&key),
+                client_count: self.rng.one_of(&[2, 3, 5]),
+            };
+            self.apply(race)?;
+        }
         Some(())
     }
 
-    /// Performs an operation, with this chance while other clients write to a table.
-    pub(super) fn amid_writes(
+    /// Performs an operation. With this chance, other clients write to a table meanwhile.
+    pub fn perhaps_amid_writes(
         &mut self,
-        table: Name,
         percent: u32,
+        table: Name,
         operation: Operation,
-    ) -> Option<()> {
+    ) -> Drawn {
         if !self.chance(percent) {
             return self.apply(operation);
         }
-        let count = self.rng.pick(4, &[7]);
+        let count = self.rng.one_of(&[4, 7]);
         let writes = if self.chance(40) {
-            let keys = self.rng.sample(self.filled_keys(table), count).into_iter();
-            keys.map(|it| Write::single(table, Action::Delete(it)))
-                .collect()
+            let keys = self.rng.sample(self.filled_keys(table), count);
+            let deletion = |key| Write::single(table, ItemAction::Delete(key));
+            keys.into_iter().map(deletion).collect()
         } else {
             (0..count)
-                .filter_map(|_| self.write(table, Route::Single, 1))
+                .filter_map(|_| self.write_request(table, Route::Single, 1))
                 .collect()
         };
         let writers = Writers {
             writes,
             at_once: self.chance(40),
         };
-        self.apply(Operation::Overlap(Box::new(operation), writers))
+        let operation = Box::new(operation);
+        self.apply(Operation::Overlap { operation, writers })
     }
 }

@@ -2,16 +2,20 @@
 
 use std::collections::BTreeMap;
 
-use super::{CHANGE_S_MAX, DAY_S, EXPIRY_WAIT_S, State, Table, Time};
+use super::State;
+use super::tables::Table;
 use crate::Item;
 use crate::step::variable;
+use crate::time::{CHANGE_S_MAX, DAY_S, EXPIRY_WAIT_S, Time};
 
-/// An item whose time is older stays (TTL-005).
+/// An item whose time to live is further in the past is never deleted (TTL-005).
 pub(crate) const EXPIRY_AGE_S_MAX: i64 = 5 * 365 * DAY_S;
 
-/// The attributes that hold a time to live. All but the first need a placeholder in an expression, or resemble another.
-pub(crate) const EXPIRY_NAMES: [&str; 9] = [
-    crate::EXPIRES,
+/// The usual attribute of the time to live.
+pub(crate) const EXPIRES: &str = "expires_s";
+
+/// The other attributes that hold a time to live. Each needs a placeholder in an expression, or resembles another.
+pub(crate) const HARD_EXPIRY_NAMES: [&str; 8] = [
     "ttl",
     "ExpiresAt",
     "expires.at",
@@ -22,68 +26,97 @@ pub(crate) const EXPIRY_NAMES: [&str; 9] = [
     "_ttl",
 ];
 
-/// What stands before and after the whole seconds of a time to live.
+/// All attributes that hold a time to live, the usual one first.
+pub(crate) fn expiry_names() -> impl Iterator<Item = &'static str> {
+    std::iter::once(EXPIRES).chain(HARD_EXPIRY_NAMES)
+}
+
+/// A way to write the number of a time to live: what stands before and after its whole seconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Spelling(&'static str, &'static str);
+pub(crate) struct Spelling {
+    /// Its name in the keys of items.
+    pub name: &'static str,
+    prefix: &'static str,
+    suffix: &'static str,
+}
 
 impl Spelling {
-    pub const WHOLE: Self = Self("", "");
-    /// Each with its name. The last takes the seconds to have ten digits.
-    pub const OTHERS: [(&str, Self); 4] = [
-        ("a fraction", Self("", ".25")),
-        ("a fraction of zero", Self("", ".0")),
-        ("a negative exponent", Self("", "000E-3")),
-        ("a positive exponent", Self("0.", "E+10")),
+    pub const WHOLE: Self = Self::new("whole seconds", "", "");
+    pub const UNUSUAL: [Self; 4] = [
+        Self::new("a fraction", "", ".25"),
+        Self::new("a fraction of zero", "", ".0"),
+        Self::new("a negative exponent", "", "000E-3"),
+        // The seconds since 1970 have ten digits.
+        Self::new("a positive exponent", "0.", "E+10"),
     ];
 
-    /// What items have for the time to live of this number.
+    const fn new(name: &'static str, prefix: &'static str, suffix: &'static str) -> Self {
+        Self {
+            name,
+            prefix,
+            suffix,
+        }
+    }
+
+    /// The text that items have for the time to live of this number.
     pub fn text(self, number: usize) -> String {
-        format!("{}{}{}", self.0, variable("expiry", number), self.1)
+        let seconds = variable("expiry", number);
+        format!("{}{seconds}{}", self.prefix, self.suffix)
     }
 }
 
 impl Table {
-    /// When an item expires, unless it never does.
+    /// When an item of this table expires. `None` if it never does. `expiries` has the time for each text of a time to live.
     fn expiry(&self, expiries: &BTreeMap<String, Time>, item: &Item, now: Time) -> Option<Time> {
-        let time = expiries.get(item.get(self.expiry_attribute?)?.get("N")?.as_str()?)?;
-        (now.s_min - time.s_min < EXPIRY_AGE_S_MAX).then_some(*time)
+        let text = item.get(self.expiry_attribute?)?.get("N")?.as_str()?;
+        let time = *expiries.get(text)?;
+        (now.s_min - time.s_min < EXPIRY_AGE_S_MAX).then_some(time)
     }
 
-    /// An item may be gone as soon as its time may have come, and is gone after one long wait (TTL-006).
-    pub(super) fn expire(&mut self, expiries: &BTreeMap<String, Time>, [before, now]: [Time; 2]) {
+    /// Records the deletions between `before` and `now`. An item may be gone as soon as its time may have come. It is certainly
+    /// gone only if it has been due for one long wait (TTL-006).
+    pub fn expire_items(&mut self, expiries: &BTreeMap<String, Time>, before: Time, now: Time) {
         if self.expiry_attribute.is_none() {
             return;
         }
-        for (key, mut candidates) in self.history.present().0 {
-            let items = candidates.iter().flatten();
-            let times = Vec::from_iter(items.map(|it| self.expiry(expiries, it, before)));
-            let may_have_come = |it: &Time| it.s_max <= now.s_max + CHANGE_S_MAX;
-            if !times.iter().flatten().any(may_have_come) {
+        let may_be_due = |time: &Time| time.s_max <= now.s_max + CHANGE_S_MAX;
+        let is_overdue = |time: Time| time.s_min.max(before.s_min) + EXPIRY_WAIT_S <= now.s_min;
+        for mut entry in self.history.present().entries {
+            let times: Vec<Option<Time>> = entry
+                .items()
+                .map(|item| self.expiry(expiries, item, before))
+                .collect();
+            if !times.iter().flatten().any(may_be_due) {
                 continue;
             }
-            if !candidates.contains(&None) {
-                candidates.push(None);
-                self.history.record(&key, before.s_min, candidates);
+            if !entry.candidates.contains(&None) {
+                entry.candidates.push(None);
+                self.history
+                    .record(&entry.key, before.s_min, entry.candidates);
             }
-            let is_overdue = |it: Time| it.s_min.max(before.s_min) + EXPIRY_WAIT_S <= now.s_min;
-            if times.iter().all(|it| it.is_some_and(is_overdue)) {
-                self.history.record(&key, now.s_min, vec![None]);
+            if times.iter().all(|time| time.is_some_and(is_overdue)) {
+                self.history.record(&entry.key, now.s_min, vec![None]);
             }
         }
     }
 }
 
 impl State {
-    /// Whether a wait of this length would see items expire.
+    /// Whether an item of any table would become due during a wait of this length.
     pub fn would_expire(&self, seconds: i64) -> bool {
-        let tables = self.names.keys().map(|it| self.existing(it));
-        let mut tables = tables.filter(|it| it.expiry_attribute.is_some());
-        tables.any(|table| {
-            let contents = table.history.present().0;
-            let items = contents.iter().flat_map(|it| &it.1).flatten();
-            items
-                .filter_map(|it| table.expiry(&self.expiries, it, self.now))
-                .any(|it| it.s_min < self.now.s_min + seconds)
-        })
+        let end_s = self.now.s_min + seconds;
+        for name in self.table_names() {
+            let table = self.existing(name);
+            if table.expiry_attribute.is_none() {
+                continue;
+            }
+            for item in table.history.present().possible_items() {
+                let expiry = table.expiry(&self.expiries, item, self.now);
+                if expiry.is_some_and(|time| time.s_min < end_s) {
+                    return true;
+                }
+            }
+        }
+        false
     }
 }

@@ -1,95 +1,129 @@
-//! What an export would hold.
+//! The exports of the state, and what an export has to hold.
 
 use serde_json::{Value, json};
 
-use super::{BAND_S, DAY_S, Exported, JOB_S_MAX, PERIOD_S_MIN, State};
+use super::State;
+use super::tables::Snapshot;
+use crate::Known;
+use crate::canonical::is_same_item;
+use crate::contents::Contents;
 use crate::definition::Definition;
-use crate::history::{Contents, canonical};
-use crate::object::Format;
+use crate::history::Record;
 use crate::operation::{Export, Name, Number, Scope};
 use crate::selection::Selection;
-use crate::step::merged;
-use crate::{Item, Known};
+use crate::step::without_nulls;
+use crate::time::{BAND_S, DAY_S, JOB_S_MAX, PERIOD_S_MIN, Time};
+
+/// Safely less than the 90 days for which a service describes an export.
+const DESCRIBED_S_MAX: i64 = 80 * DAY_S;
+
+/// An export that has been requested.
+#[derive(Clone)]
+pub(crate) struct Exported {
+    pub request: Export,
+    pub snapshot: Snapshot,
+    /// The records of an incremental export, unless they are uncertain.
+    pub records: Option<Vec<Value>>,
+    /// The step that has first compared its files.
+    pub first_read: Option<usize>,
+    pub created: Time,
+}
 
 impl Export {
-    pub fn format(&self) -> Format {
-        if self.is_ion {
-            Format::Ion
-        } else {
-            Format::Json
+    fn selection(&self, definition: &Definition) -> Selection {
+        match self.filter {
+            Some(filter) => filter.selection(definition),
+            None => Selection::everything(),
         }
     }
+}
 
-    fn selection(&self, definition: &Definition) -> Selection {
-        self.filter
-            .map_or(Selection::of(json!({})), |it| it.selection(definition))
+impl Record {
+    /// Whether the item ends its period as it began.
+    fn is_unchanged(&self) -> bool {
+        match (&self.old, &self.new) {
+            (Some(old), Some(new)) => is_same_item(old, new),
+            (None, None) => true,
+            _ => false,
+        }
     }
 }
 
 impl State {
-    /// The two times of a period that a table can export (EXPORT-INCR-006, EXPORT-INCR-007).
-    pub fn period(&self, name: Name, from: Number, to: Number) -> Option<[i64; 2]> {
-        let (from, to) = (self.recoverable(name, from)?, self.recoverable(name, to)?);
-        let (shortest_s, longest_s) = (to.s_min - from.s_min, to.s_max - from.s_max);
-        // Only an instant that is computed from the other one can be right at a limit.
-        let margin_s = i64::from(shortest_s != longest_s);
-        let is_valid = shortest_s - margin_s >= PERIOD_S_MIN && longest_s + margin_s <= DAY_S;
-        is_valid.then_some([from.s_min, to.s_min])
+    #[track_caller]
+    pub fn export(&self, number: Number) -> &Exported {
+        self.exports.get(number).known("an export")
     }
 
-    /// Whether a period has the same records if it lasts until the present (EXPORT-INCR-004).
-    pub fn may_end_now(&self, name: Name, from: Number, to_s: i64) -> bool {
-        self.table(name)
-            .zip(self.instants.get(from))
-            .is_some_and(|(table, from)| {
-                table.history.write_count(to_s - BAND_S) == table.history.write_count(i64::MAX)
-                    && table.expiry_attribute.is_none()
-                    && self.now.s_max - from.s_max + JOB_S_MAX < DAY_S
-            })
+    /// Whether the service still has to describe an export, without which its files cannot be found.
+    pub fn is_described(&self, export: Number) -> bool {
+        self.now.s_max - self.export(export).created.s_max < DESCRIBED_S_MAX
     }
 
-    /// The records of an incremental export, unless they are uncertain.
+    /// Whether a table can export the changes between two instants (EXPORT-INCR-006, EXPORT-INCR-007).
+    pub fn is_valid_period(&self, name: Name, from: Number, to: Number) -> bool {
+        let (Some(from), Some(to)) = (
+            self.time_in_window(name, from),
+            self.time_in_window(name, to),
+        ) else {
+            return false;
+        };
+        let shortest_s = to.s_min - from.s_min;
+        let longest_s = to.s_max - from.s_max;
+        // Only a period whose end is computed from its start has an exact length, and so may be right at a limit.
+        let margin_s = if shortest_s == longest_s { 0 } else { 1 };
+        shortest_s - margin_s >= PERIOD_S_MIN && longest_s + margin_s <= DAY_S
+    }
+
+    /// Whether a valid period stays valid and has the same records if it lasts until the present instead (EXPORT-INCR-004).
+    pub fn may_end_now(&self, name: Name, from: Number, to: Number) -> bool {
+        let table = self.existing(name);
+        let quiet_since_s = self.instant(to).s_min - BAND_S;
+        let has_later_writes =
+            table.history.write_count(quiet_since_s) < table.history.write_count(i64::MAX);
+        let longest_s = self.now.s_max - self.instant(from).s_max + JOB_S_MAX;
+        !has_later_writes && table.expiry_attribute.is_none() && longest_s < DAY_S
+    }
+
+    /// The records of an incremental export. `None` if they are uncertain, or if it is a full export.
     pub fn records(&self, export: Export) -> Option<Vec<Value>> {
-        let Scope::Period {
-            from,
-            to,
-            has_old_images,
-        } = export.scope
-        else {
+        let Scope::Period(period) = export.scope else {
             return None;
         };
-        let [from_s, to_s] = self.period(export.table, from, to)?;
-        let (table, mut records) = (self.table(export.table)?, Vec::new());
-        let selection = export.selection(&table.shape.definition);
-        let selects = |it: &Item| selection.view(it).is_some();
-        for record in &table.history.changes(from_s, to_s, BAND_S)? {
-            let (old, new) = (record.old.as_deref(), record.new.as_deref());
-            let is_unchanged = old
-                .zip(new)
-                .map_or(old == new, |(old, new)| is_same(old, new));
-            // An item that ends as it began may have a record, which only its old image tells from a wrong one.
-            (has_old_images || !is_unchanged || new.is_none()).then_some(())?;
+        if !self.is_valid_period(export.table, period.from, period.to) {
+            return None;
+        }
+        let table = self.existing(export.table);
+        let selection = export.selection(table.definition());
+        let from_s = self.instant(period.from).s_min;
+        let to_s = self.instant(period.to).s_min;
+        let mut records = Vec::new();
+        for record in table.history.records(from_s, to_s, BAND_S)? {
+            let old = record.old.as_deref();
+            let new = record.new.as_deref();
+            if record.is_unchanged() {
+                // A service may write a record for such an item. Only its old image tells that record from a wrong one.
+                if new.is_some() && !period.has_old_images {
+                    return None;
+                }
+                continue;
+            }
             // The filter sees the latest image (EXPORT-INCR-027).
-            if !is_unchanged && new.or(old).is_some_and(selects) {
-                let images = json!({ "old": old.filter(|_| has_old_images), "new": new });
-                records.push(merged(json!({ "keys": *record.key }), images));
+            let latest = new.or(old);
+            if latest.is_some_and(|image| selection.view(image).is_some()) {
+                let old = if period.has_old_images { old } else { None };
+                let record = json!({ "keys": *record.key, "old": old, "new": new });
+                records.push(without_nulls(record));
             }
         }
         Some(records)
     }
 
+    /// The items of a full export, after its filter.
     pub fn exported_items(&self, export: &Exported) -> Contents {
-        let table = self.tables.get(export.snapshot.table);
-        let definition = &table.known("an exported table").shape.definition;
+        let definition = self.table_of(export.snapshot).definition();
         let selection = export.request.selection(definition);
-        self.contents(export.snapshot).view(|it| selection.view(it))
+        let contents = self.contents(export.snapshot);
+        contents.view(|item| selection.view(item))
     }
-}
-
-fn is_same(one: &Item, other: &Item) -> bool {
-    one.keys().eq(other.keys())
-        && one
-            .values()
-            .map(canonical)
-            .eq(other.values().map(canonical))
 }

@@ -1,72 +1,97 @@
-//! What an import would put into its table.
+//! What an import has to put into its table.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use super::State;
 use crate::Item;
+use crate::attribute::Scalar;
+use crate::canonical::key_id;
+use crate::contents::{Contents, Entry};
 use crate::definition::Definition;
-use crate::history::{Contents, key_id};
-use crate::object::{Encoding, Format, Object};
-use crate::operation::{Files, Number, Scope};
+use crate::object::{Format, Object};
+use crate::operation::{Files, Import, Location, Number};
+
+pub(crate) struct Imported {
+    pub contents: Contents,
+    /// Whether the files have only valid items, so that the import has to complete.
+    pub is_valid: bool,
+}
 
 impl State {
-    /// The items of the new table, and whether the files have only valid ones. `None` if that is uncertain, or if none is valid.
-    pub fn imported(&self, files: &Files, definition: &Definition) -> Option<(Contents, bool)> {
-        let items = match files {
-            Files::Under(prefix, encoding) => self.uploaded(prefix, encoding, definition)?,
-            Files::OfExport(number) => self.exported(*number)?,
+    /// The result of an import. `None` if that is uncertain, or if no item is valid.
+    pub fn imported(&self, import: &Import) -> Option<Imported> {
+        let definition = &import.definition;
+        let items = match &import.files {
+            Files::Uploaded(location) => self.uploaded_items(location, definition)?,
+            Files::OfExport(number) => self.certain_items_of_export(*number)?,
         };
-        // Any item of a key may win (IMPORT-014). An invalid one fails the import, which keeps the others (IMPORT-016).
-        let (attributes, mut entries, mut is_valid) =
-            (definition.attributes(), BTreeMap::new(), true);
+        let mut entries = BTreeMap::new();
+        let mut is_valid = true;
         for item in items {
-            match definition
-                .key(&item)
-                .filter(|_| attributes.iter().all(|it| it.admits(&item)))
-            {
-                Some(key) => entries
-                    .entry(key_id(&key))
-                    .or_insert((Rc::new(key), Vec::new()))
-                    .1
-                    .push(Some(Rc::new(item))),
-                None => is_valid = false,
+            match definition.key(&item) {
+                Some(key) if definition.admits(&item) => {
+                    let entry = entries.entry(key_id(&key)).or_insert_with(|| Entry {
+                        key: Rc::new(key),
+                        candidates: Vec::new(),
+                    });
+                    // Of several items with one key, any may win (IMPORT-014).
+                    entry.candidates.push(Some(Rc::new(item)));
+                }
+                // An invalid item fails the import, but the table keeps the others (IMPORT-016).
+                _ => is_valid = false,
             }
         }
-        (!entries.is_empty()).then(|| (Contents(entries.into_values().collect()), is_valid))
+        if entries.is_empty() {
+            return None;
+        }
+        let contents = Contents {
+            entries: entries.into_values().collect(),
+        };
+        Some(Imported { contents, is_valid })
     }
 
     pub fn objects_under(&self, prefix: &str) -> impl Iterator<Item = &Object> {
         let objects = self.objects.values();
-        objects.filter(move |it| it.key.starts_with(prefix))
+        objects.filter(move |object| object.key.starts_with(prefix))
     }
 
-    /// The items under a prefix, if all its objects have this encoding.
-    fn uploaded(
-        &self,
-        prefix: &str,
-        encoding: &Encoding,
-        definition: &Definition,
-    ) -> Option<Vec<Item>> {
-        // The whole bucket would have the files of exports too.
-        (!prefix.is_empty() || self.exports.is_empty()).then_some(())?;
-        // No clause says how a cell holds bytes.
-        (encoding.format != Format::Csv || definition.attributes().iter().all(|it| it.1 != "B"))
-            .then_some(())?;
-        let objects = self.objects_under(prefix);
-        let lists = objects.map(|it| (it.encoding == *encoding).then(|| it.imported(definition)));
-        let lists = Option::<Vec<_>>::from_iter(lists)?;
-        let mut items = lists.concat();
-        // Only one source says that an empty object is no error (IMPORT-021). As an invalid item, it leaves the status open.
-        items.extend(lists.iter().any(Vec::is_empty).then(Item::new));
+    /// The items of the objects under a prefix. `None` if it is not known how an import reads them.
+    fn uploaded_items(&self, location: &Location, definition: &Definition) -> Option<Vec<Item>> {
+        // An import of the whole bucket would read the files of exports too.
+        if location.prefix.is_empty() && !self.exports.is_empty() {
+            return None;
+        }
+        // No clause says how a cell of CSV holds bytes.
+        let has_binary_key = definition
+            .attributes()
+            .iter()
+            .any(|it| it.kind == Scalar::B);
+        if location.encoding.format == Format::Csv && has_binary_key {
+            return None;
+        }
+        let mut items = Vec::new();
+        for object in self.objects_under(&location.prefix) {
+            if object.encoding != location.encoding {
+                return None;
+            }
+            if object.items.is_empty() {
+                // Only one source says that an empty object is no error (IMPORT-021). It counts as an invalid item, so that the
+                // import may complete or fail.
+                items.push(Item::new());
+            }
+            items.extend(object.imported(definition));
+        }
         Some(items)
     }
 
-    /// The items of a full export, if they are certain.
-    fn exported(&self, number: Number) -> Option<Vec<Item>> {
+    /// `None` unless it is a full export whose items are all certain.
+    fn certain_items_of_export(&self, number: Number) -> Option<Vec<Item>> {
         let export = self.exports.get(number)?;
         let contents = self.exported_items(export);
-        let is_full = !matches!(export.request.scope, Scope::Period { .. });
-        (is_full && contents.is_certain()).then(|| contents.certain_items().cloned().collect())
+        if export.request.scope.is_incremental() || !contents.is_certain() {
+            return None;
+        }
+        Some(contents.certain_items().cloned().collect())
     }
 }

@@ -2,65 +2,90 @@
 
 use lookback_cases::program::Call;
 
-use super::{BAND_S, HOUR_S, Job, State, Time};
+use super::State;
 use crate::operation::{Export, Name, Number};
+use crate::time::{BAND_S, HOUR_S, TRANSACTION_TOKEN_S, Time};
 use crate::write::Write;
 
+/// How long a service knows the token of an export or an import (EXPORT-API-003, IMPORT-037). The time counts from the end of the
+/// job, which comes before the program's next wait.
+const JOB_TOKEN_S: i64 = 8 * HOUR_S;
+
+/// A request that can be repeated.
 #[derive(Clone)]
 pub(crate) struct Sent {
     pub token: String,
-    /// Without what was demanded or kept of its response.
+    /// The bare request, without what was demanded or kept of its response.
     pub request: Call,
-    pub kind: Kind,
-    pub first: Time,
-    pub last: Time,
+    pub kind: SentKind,
+    pub first_sent: Time,
+    pub last_sent: Time,
 }
 
-/// A job has the variable with its ARN.
 #[derive(Clone)]
-pub(crate) enum Kind {
+pub(crate) enum SentKind {
     Transaction(Write),
-    /// With its number, unless it has failed.
-    Export(Export, String, Option<Number>),
-    /// With the name of its table, and its full name.
-    Import(Option<Name>, String, String),
+    Export(SentExport),
+    Import(SentImport),
+}
+
+#[derive(Clone)]
+pub(crate) struct SentExport {
+    pub export: Export,
+    /// The variable with its ARN.
+    pub arn: String,
+    /// Its number in the state. `None` if it has failed.
+    pub number: Option<Number>,
+}
+
+#[derive(Clone)]
+pub(crate) struct SentImport {
+    /// The name of its table. `None` if that is only compared.
+    pub name: Option<Name>,
+    pub full_name: String,
+    /// The variable with the ARN of the import.
+    pub arn: String,
 }
 
 /// What a service does with a token.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Memory {
     Knows,
+    /// The token is about as old as it may get.
+    Uncertain,
     HasForgotten,
 }
 
 impl State {
-    /// `None` around the end of its ten minutes (ITEM-019) or eight hours (EXPORT-API-003, IMPORT-037). Those of a job begin when it
-    /// ends, which is before the next wait.
-    pub fn memory_of(&self, sent: &Sent) -> Option<Memory> {
+    pub fn memory_of(&self, sent: &Sent) -> Memory {
         let lifetime_s = match sent.kind {
-            Kind::Transaction(_) => 600,
-            _ => 8 * HOUR_S,
+            SentKind::Transaction(_) => TRANSACTION_TOKEN_S,
+            SentKind::Export(_) | SentKind::Import(_) => JOB_TOKEN_S,
         };
-        if self.now.s_max - sent.first.s_max < lifetime_s - BAND_S {
-            return Some(Memory::Knows);
+        // A service may count the lifetime from the first request, or from the latest repetition.
+        if self.now.s_max - sent.first_sent.s_max < lifetime_s - BAND_S {
+            Memory::Knows
+        } else if self.now.s_min - sent.last_sent.s_min > lifetime_s + BAND_S {
+            Memory::HasForgotten
+        } else {
+            Memory::Uncertain
         }
-        (self.now.s_min - sent.last.s_min > lifetime_s + BAND_S).then_some(Memory::HasForgotten)
     }
 
-    /// Keeps the requests about a table from being repeated, since a service may check one before it looks at its token.
-    pub fn retire_tokens(&mut self, table: Name, is_deleted: bool) {
-        self.tokens.retain(|_, it| match &it.kind {
-            Kind::Transaction(write) => write.changes.iter().all(|it| it.0 != table),
-            Kind::Export(export, ..) => !is_deleted || export.table != table,
-            Kind::Import(..) => true,
+    /// Keeps the transactions on a table from being repeated. A service may validate a request before it looks at the token, and so
+    /// reject the repetition once the table has changed.
+    pub fn retire_transactions_on(&mut self, table: Name) {
+        self.tokens.retain(|_, sent| match &sent.kind {
+            SentKind::Transaction(write) => !write.changes_table(table),
+            SentKind::Export(_) | SentKind::Import(_) => true,
         });
     }
 
-    /// Whether a running job is making the table of this full name.
-    pub fn is_making(&self, table: &str) -> bool {
-        let mut jobs = self.jobs.iter();
-        jobs.any(
-            |it| matches!(it, Job::Restore(it, _) | Job::Import(it, ..) if it.full_name == table),
-        )
+    /// Keeps the exports of a deleted table from being repeated, since a service may look for the table before the token.
+    pub fn retire_exports_of(&mut self, table: Name) {
+        self.tokens.retain(|_, sent| match &sent.kind {
+            SentKind::Export(sent) => sent.export.table != table,
+            SentKind::Transaction(_) | SentKind::Import(_) => true,
+        });
     }
 }

@@ -1,76 +1,96 @@
-//! What a write would leave in its tables.
+//! What a write would leave in its tables, and whether it is certain to be accepted or rejected.
 
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use serde_json::json;
-
 use super::State;
 use crate::Item;
-use crate::history::{Candidates, key_id};
+use crate::attribute::Scalar;
+use crate::canonical::key_id;
+use crate::contents::Candidates;
 use crate::operation::Name;
-use crate::write::{Action, Edit, LARGE, Route, Write};
+use crate::write::{Edit, ItemAction, LARGE, RACED, Route, Write};
+
+/// What a key may hold after a write.
+pub(crate) struct Written {
+    pub table: Name,
+    pub key: Item,
+    pub candidates: Candidates,
+}
 
 impl State {
-    /// The key of a change, and what it may hold afterwards. `None` if the change is not certain to be valid.
-    pub fn result_of(
-        &self,
-        route: Route,
-        name: Name,
-        action: &Action,
-    ) -> Option<(Item, Candidates)> {
+    /// The result of one change. `None` unless it is valid, whichever candidate its key holds now.
+    pub fn result_of(&self, route: Route, name: Name, action: &ItemAction) -> Option<Written> {
         let table = self.table(name)?;
-        let key = table.shape.definition.key(action.item())?;
-        let is_admitted = |item: &Item| table.shape.indexed.iter().all(|it| it.admits(item));
-        let results = table.history.latest(&key).iter().map(|old| {
-            let (old, is_put) = (old.as_deref(), matches!(action, Action::Put(_)));
-            // INSERT needs a new key, and UPDATE an item.
-            (route != Route::Statement || is_put == old.is_none()).then_some(())?;
-            let new = action.result(old)?;
-            new.iter().all(is_admitted).then(|| new.map(Rc::new))
-        });
-        let mut results = Option::<Vec<_>>::from_iter(results)?;
-        results.dedup();
-        Some((key, results))
+        let key = table.definition().key(action.item())?;
+        let is_put = matches!(action, ItemAction::Put(_));
+        let mut candidates = Candidates::new();
+        for old in table.history.latest(&key) {
+            // In PartiQL, INSERT needs a free key, and the other statements need an item.
+            if route == Route::Statement && is_put == old.is_some() {
+                return None;
+            }
+            let new = action.result(old.as_deref()).ok()?;
+            if let Some(item) = &new
+                && !table.shape.indexed.iter().all(|it| it.admits(item))
+            {
+                return None;
+            }
+            candidates.push(new.map(Rc::new));
+        }
+        candidates.dedup();
+        Some(Written {
+            table: name,
+            key,
+            candidates,
+        })
     }
 
-    /// The same for each item that a request writes. No two of its changes may have the same key.
-    pub fn results_of(&self, write: &Write) -> Option<Vec<(Name, Item, Candidates)>> {
-        let (mut results, mut keys) = (Vec::new(), BTreeSet::new());
-        for &(name, ref action) in &write.changes {
-            let (key, candidates) = self.result_of(write.route, name, action)?;
-            keys.insert((name, key_id(&key))).then_some(())?;
-            if !matches!(action, Action::ConditionCheck(_)) {
-                results.push((name, key, candidates));
+    /// The result for each item that a request writes. `None` unless all its changes are valid, and have different keys.
+    pub fn results_of(&self, write: &Write) -> Option<Vec<Written>> {
+        let mut results = Vec::new();
+        let mut keys = BTreeSet::new();
+        for change in &write.changes {
+            let written = self.result_of(write.route, change.table, &change.action)?;
+            let is_new_key = keys.insert((change.table, key_id(&written.key)));
+            if !is_new_key {
+                return None;
+            }
+            if !matches!(change.action, ItemAction::ConditionCheck(_)) {
+                results.push(written);
             }
         }
         Some(results)
     }
 
-    /// Whether the last change of a request is certain to be invalid.
+    /// Whether the last change of a request is certain to be invalid. It is if it puts a value of the wrong type into the key of an
+    /// index, or appends to a list that the item lacks.
     pub fn rejects(&self, write: &Write) -> bool {
-        let last = write.changes.last();
-        match last.and_then(|(name, it)| Some((self.table(name)?, it))) {
-            Some((table, Action::Put(item))) => !table
-                .shape
-                .definition
-                .attributes()
-                .iter()
-                .all(|it| it.admits(item)),
-            Some((table, Action::Update(key, edits))) => edits.iter().any(|(name, edit)| {
+        let Some(change) = write.changes.last() else {
+            return false;
+        };
+        let Some(table) = self.table(change.table) else {
+            return false;
+        };
+        match &change.action {
+            ItemAction::Put(item) => !table.definition().admits(item),
+            ItemAction::Update { key, edits } => edits.iter().any(|(&name, edit)| {
                 let mut items = table.history.latest(key).iter().flatten();
-                matches!(edit, Edit::Append(_)) && items.all(|it| !it.contains_key(*name))
+                matches!(edit, Edit::Append(_)) && !items.any(|item| item.contains_key(name))
             }),
-            _ => false,
+            ItemAction::Delete(_) | ItemAction::ConditionCheck(_) => false,
         }
     }
 
-    /// The key of an item, if puts of it and updates of its attribute `v` are valid in any order.
-    pub fn key_of_race(&self, name: Name, item: &Item) -> Option<Item> {
-        let (key, _) = self.result_of(Route::Single, name, &Action::Put(item.clone()))?;
+    /// The key of an item, if puts of it and updates of its attribute [`RACED`] are valid in any order.
+    pub fn key_of_race(&self, table: Name, item: &Item) -> Option<Item> {
+        if item.contains_key(LARGE) {
+            return None;
+        }
+        let put = ItemAction::Put(item.clone());
+        let key = self.result_of(Route::Single, table, &put)?.key;
         // An update may come first, and is rejected if it leaves an item that an index cannot take.
-        let update = Action::Update(key.clone(), [("v", Edit::Set(json!({ "S": "a" })))].into());
-        self.result_of(Route::Single, name, &update)?;
-        (!item.contains_key(LARGE)).then_some(key)
+        let update = ItemAction::update(key, [(RACED, Edit::Set(Scalar::S.value("a")))]);
+        Some(self.result_of(Route::Single, table, &update)?.key)
     }
 }

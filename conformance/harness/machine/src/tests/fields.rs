@@ -1,4 +1,4 @@
-//! Everything that can be sent is drawn: this test holds the requests of random programs against the API model.
+//! Everything that can be sent is drawn: this test compares the requests of random programs with the API model.
 
 use std::collections::BTreeSet;
 
@@ -7,10 +7,10 @@ use lookback_protocol::shape::{self, Kind, Member, Shape};
 use serde_json::{Value, json};
 
 use crate::Plan;
-use crate::goal::{NEVER_SENT, is_never_sent};
+use crate::goal::fields::{NEVER_SENT, is_never_sent};
 use crate::step::merged;
 
-/// The operations have one of these in their names. Query and Scan count only on an index.
+/// The test covers the operations that have one of these in their names. Query and Scan count only on an index.
 const WORDS: [&str; 9] = [
     "Backup",
     "Restore",
@@ -43,7 +43,7 @@ const ALWAYS_SENT: [(&str, &str); 15] = [
     ("CreateTable/AttributeDefinitions", "as for the keys"),
 ];
 
-/// Optional fields of one request that starts a job, and that no program sends together.
+/// The pairs of optional fields of one request that no program sends together, each with the reason.
 #[rustfmt::skip]
 const NEVER_TOGETHER: [([&str; 2], &str); 4] = [
     (["SourceTableArn", "SourceTableName"], "PITR-RESTORE-001"),
@@ -51,68 +51,6 @@ const NEVER_TOGETHER: [([&str; 2], &str); 4] = [
     (["ProvisionedThroughputOverride", "OnDemandThroughputOverride"], "RESTORE-024"),
     (["ProvisionedThroughput", "OnDemandThroughput"], "a table or an index has one billing mode"),
 ];
-
-/// What requests have shown, or could show. A path is that of a field, or ends with `=` and a value of an enumeration.
-#[derive(Default)]
-struct Paths {
-    sent: BTreeSet<String>,
-    left_out: BTreeSet<String>,
-    /// The path of a structure, and two of its optional fields.
-    together: BTreeSet<(String, [String; 2])>,
-}
-
-fn is_listed(excuses: &[(&str, &str)], path: &str) -> bool {
-    excuses.iter().any(|it| path.ends_with(it.0))
-}
-
-impl Paths {
-    /// Without a `value`, it notes all that the shape allows.
-    fn note(&mut self, path: &str, shape: &Shape, value: Option<&Value>) {
-        match (&shape.kind, value) {
-            (Kind::Structure(members), _) => self.note_structure(path, members, value),
-            (Kind::List { element, .. }, None) => self.note(path, element, None),
-            (Kind::List { element, .. }, Some(Value::Array(list))) => list
-                .iter()
-                .for_each(|it| self.note(path, element, Some(it))),
-            (
-                Kind::String {
-                    values: allowed, ..
-                },
-                _,
-            ) => {
-                let values = allowed.iter();
-                let values = values.filter(|it| value.is_none_or(|value| value == *it));
-                self.sent.extend(values.map(|it| format!("{path}={it}")));
-            }
-            _ => {}
-        }
-    }
-
-    fn note_structure(&mut self, path: &str, members: &[Member], value: Option<&Value>) {
-        let mut earlier = Vec::<String>::new();
-        for member in members {
-            let (own, field) = (
-                format!("{path}/{}", member.name),
-                value.and_then(|it| it.get(&member.name)),
-            );
-            let is_sent = value.is_none() || field.is_some();
-            self.sent.extend(is_sent.then(|| own.clone()));
-            if is_never_sent(&own) {
-                continue;
-            }
-            if is_sent {
-                self.note(&own, &member.shape, field);
-            }
-            if !member.required {
-                self.left_out.extend(field.is_none().then_some(own));
-                let others = earlier.iter().filter(|_| is_sent);
-                let pairs = others.map(|it| (path.to_owned(), [it.clone(), member.name.clone()]));
-                self.together.extend(pairs);
-                earlier.extend(is_sent.then(|| member.name.clone()));
-            }
-        }
-    }
-}
 
 /// The [`form`] of the shortest legal requests. A new index needs only the definitions of its own keys.
 const SHORTEST: [&str; 5] = [
@@ -123,97 +61,193 @@ const SHORTEST: [&str; 5] = [
     "Scan IndexName TableName",
 ];
 
-/// An operation and its fields, each list with its length.
-fn form(operation: &str, input: &Value) -> String {
-    let fields = input
-        .as_object()
-        .unwrap()
-        .iter()
-        .map(|(name, it)| match it.as_array() {
-            Some(list) => format!(" {name}:{}", list.len()),
-            None => format!(" {name}"),
-        });
-    operation.to_owned() + &String::from_iter(BTreeSet::from_iter(fields))
+/// What requests have shown, or could show. A path is that of a field, or ends with `=` and a value of an enumeration.
+#[derive(Default)]
+struct Paths {
+    sent: BTreeSet<String>,
+    left_out: BTreeSet<String>,
+    together: BTreeSet<Pair>,
 }
 
-/// The requests that a step stands for.
+/// Two optional fields of one structure.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Pair {
+    structure: String,
+    names: [String; 2],
+}
+
+impl Paths {
+    /// Notes what the part of a request at `path` has. Without a `value`, it notes all that the shape allows.
+    fn note(&mut self, path: &str, shape: &Shape, value: Option<&Value>) {
+        match (&shape.kind, value) {
+            (Kind::Structure(members), _) => self.note_structure(path, members, value),
+            (Kind::List { element, .. }, None) => self.note(path, element, None),
+            (Kind::List { element, .. }, Some(Value::Array(list))) => {
+                for entry in list {
+                    self.note(path, element, Some(entry));
+                }
+            }
+            (Kind::String { values, .. }, _) => {
+                for allowed in values {
+                    if value.is_none_or(|value| value == allowed) {
+                        self.sent.insert(format!("{path}={allowed}"));
+                    }
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn note_structure(&mut self, path: &str, members: &[Member], value: Option<&Value>) {
+        let mut optional_names: Vec<&String> = Vec::new();
+        for member in members {
+            let member_path = format!("{path}/{}", member.name);
+            let field = value.and_then(|value| value.get(&member.name));
+            let is_sent = value.is_none() || field.is_some();
+            if is_sent {
+                self.sent.insert(member_path.clone());
+            }
+            if is_never_sent(&member_path) {
+                continue;
+            }
+            if is_sent {
+                self.note(&member_path, &member.shape, field);
+            }
+            if member.required {
+                continue;
+            }
+            if field.is_none() {
+                self.left_out.insert(member_path);
+            }
+            if is_sent {
+                for &earlier in &optional_names {
+                    self.together.insert(Pair {
+                        structure: path.to_owned(),
+                        names: [earlier.clone(), member.name.clone()],
+                    });
+                }
+                optional_names.push(&member.name);
+            }
+        }
+    }
+}
+
+impl Pair {
+    fn is_excused(&self) -> bool {
+        let is_listed =
+            |names: &[&str; 2]| self.names.iter().all(|it| names.contains(&it.as_str()));
+        // Most changes of a table have to come alone (TABLE-010, TABLE-032).
+        self.structure.starts_with("UpdateTable")
+            || self.structure.starts_with("List")
+            || NEVER_TOGETHER
+                .iter()
+                .any(|(names, _reason)| is_listed(names))
+    }
+}
+
+/// An operation and its fields, each list with its length.
+fn form(operation: &str, input: &Value) -> String {
+    let mut fields = BTreeSet::new();
+    for (name, value) in input.as_object().unwrap() {
+        match value.as_array() {
+            Some(list) => fields.insert(format!(" {name}:{}", list.len())),
+            None => fields.insert(format!(" {name}")),
+        };
+    }
+    operation.to_owned() + &String::from_iter(fields)
+}
+
+/// The valid requests that the runner sends for a step, each as its operation and its body.
 fn requests(step: &Action) -> Vec<(&str, Value)> {
     match step {
-        Action::Call(it) if it.expect.as_ref().is_some_and(|it| it.wants_error()) => Vec::new(),
-        Action::Call(it) => vec![(&it.call, it.input.clone())],
-        Action::Pages(it)
-            if !it.pages.starts_with("List") && it.input.get("IndexName").is_none() =>
+        Action::Call(call) if !step.wants_error() => vec![(&call.call, call.input.clone())],
+        Action::Pages(read)
+            if read.pages.starts_with("List") || read.input.get("IndexName").is_some() =>
         {
-            Vec::new()
+            let with_cursor = merged(read.input.clone(), json!({ &read.as_input: "" }));
+            vec![
+                (&read.pages, read.input.clone()),
+                (&read.pages, with_cursor),
+            ]
         }
-        Action::Pages(it) => {
-            let next = merged(it.input.clone(), json!({ &it.as_input: "" }));
-            vec![(&it.pages, it.input.clone()), (&it.pages, next)]
-        }
-        Action::Export(it) => vec![("DescribeExport", json!({ "ExportArn": it.export }))],
-        Action::Wait(it) if it.wait_s.number().is_none() => {
+        Action::Export(files) => vec![("DescribeExport", json!({ "ExportArn": files.export }))],
+        // A wait for the lag asks for the latest restorable time.
+        Action::Wait(wait) if wait.wait_s.number().is_none() => {
             vec![("DescribeContinuousBackups", json!({ "TableName": "" }))]
         }
         _ => Vec::new(),
     }
 }
 
-/// What the API model allows, no program has sent so far, and nothing excuses.
+/// What the API model allows, no program has done so far, and nothing excuses.
 fn gaps(allowed: &Paths, drawn: &Paths) -> Vec<String> {
-    let unsent = allowed.sent.difference(&drawn.sent);
-    let unsent = unsent.filter(|it| !is_never_sent(it));
-    let constant = allowed.left_out.difference(&drawn.left_out);
-    let constant = constant.filter(|it| !is_listed(&ALWAYS_SENT, it));
-    let apart = allowed.together.difference(&drawn.together);
-    let apart = apart.filter(|(path, pair)| {
-        let is_excused = |it: &([&str; 2], &str)| pair.iter().all(|name| it.0.contains(&&**name));
-        // Most changes of a table have to come alone (TABLE-010, TABLE-032).
-        !path.starts_with("List")
-            && !path.starts_with("UpdateTable")
-            && !NEVER_TOGETHER.iter().any(is_excused)
-    });
-    unsent
-        .map(|it| format!("never sent: {it}"))
-        .chain(constant.map(|it| format!("never left out: {it}")))
-        .chain(apart.map(|(path, [one, other])| format!("never together: {path}/{one}, {other}")))
-        .collect()
+    let mut gaps = Vec::new();
+    for path in allowed.sent.difference(&drawn.sent) {
+        if !is_never_sent(path) {
+            gaps.push(format!("never sent: {path}"));
+        }
+    }
+    for path in allowed.left_out.difference(&drawn.left_out) {
+        if !ALWAYS_SENT.iter().any(|(end, _reason)| path.ends_with(end)) {
+            gaps.push(format!("never left out: {path}"));
+        }
+    }
+    for pair in allowed.together.difference(&drawn.together) {
+        if !pair.is_excused() {
+            gaps.push(format!(
+                "never together: {}/{}",
+                pair.structure,
+                pair.names.join(", ")
+            ));
+        }
+    }
+    gaps
+}
+
+fn is_covered(operation: &str) -> bool {
+    WORDS.iter().any(|word| operation.contains(word)) && !operation.contains("Replica")
 }
 
 #[test]
 fn every_field_of_a_request_is_drawn_with_the_others_and_left_out_or_is_excused() {
-    let mut operations = Vec::from_iter(&shape::api().unwrap().operations);
-    operations
-        .retain(|(name, _)| WORDS.iter().any(|it| name.contains(it)) && !name.contains("Replica"));
-    let [mut allowed, mut drawn] = [Paths::default(), Paths::default()];
-    for (name, operation) in &operations {
-        allowed.note(name, &operation.input, None);
+    let operations = &shape::api().unwrap().operations;
+    let mut allowed = Paths::default();
+    for (name, operation) in operations {
+        if is_covered(name) {
+            allowed.note(name, &operation.input, None);
+        }
     }
-    let mut shortest = BTreeSet::from(SHORTEST);
-    // Chance decides how many programs it takes. Most are those that aim at fields, which are cheap.
-    for turn in (0..2_000).filter(|it| it % 6 == 2 || it % 60 == 0) {
-        let program = Plan::of_turn(7, turn, true, &[]).script();
-        for (name, input) in program.program.steps.iter().flat_map(requests) {
-            if let Some((_, operation)) = operations.iter().find(|it| it.0 == name) {
-                drawn.note(name, &operation.input, Some(&input));
-                shortest.remove(&*form(name, &input));
+
+    let mut drawn = Paths::default();
+    let mut missing_forms = BTreeSet::from(SHORTEST);
+    // Chance decides how many programs it takes. Most of these turns aim at fields, and so are cheap to draw.
+    for turn in (0..2_000).filter(|turn| turn % 6 == 2 || turn % 60 == 0) {
+        let steps = Plan::of_turn(7, turn, true, &[]).script().program.steps;
+        for (name, input) in steps.iter().flat_map(requests) {
+            if is_covered(name) {
+                drawn.note(name, &operations[name].input, Some(&input));
+                missing_forms.remove(form(name, &input).as_str());
             }
         }
-        if shortest.is_empty() && gaps(&allowed, &drawn).is_empty() {
+        if missing_forms.is_empty() && gaps(&allowed, &drawn).is_empty() {
             break;
         }
     }
+
     assert_eq!(
         gaps(&allowed, &drawn),
         [""; 0],
         "draw these, or excuse them"
     );
-    for end in NEVER_SENT.iter().flat_map(|it| it.0.split(' ')) {
-        let mut unsent = allowed.sent.difference(&drawn.sent);
-        assert!(unsent.any(|it| it.ends_with(end)), "{end} needs no excuse");
-    }
-    assert_eq!(
-        Vec::from_iter(shortest),
-        [""; 0],
-        "draw these shortest forms"
+    assert!(
+        missing_forms.is_empty(),
+        "draw these shortest forms: {missing_forms:?}"
     );
+    for end in NEVER_SENT {
+        let mut unsent = allowed.sent.difference(&drawn.sent);
+        assert!(
+            unsent.any(|path| path.ends_with(end)),
+            "{end} needs no excuse"
+        );
+    }
 }

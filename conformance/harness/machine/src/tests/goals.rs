@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use lookback_cases::case::fault::Fault;
-use lookback_cases::json::{Json, anywhere};
+use lookback_cases::program::Action;
 use serde_json::Value;
 
-use crate::{Feature, Goal, Group, Plan};
+use crate::{Api, Feature, Goal, Group, Plan};
 
 const FAULTS: [Fault; 6] = [
     Fault::CleanStop,
@@ -42,14 +42,14 @@ fn every_goal_is_reached() {
 
 #[test]
 fn a_program_takes_the_only_open_goal() {
-    let kill = Goal::During(Fault::Kill, "ExportTableToPointInTime");
+    let kill = Goal::During(Fault::Kill, Api::ExportTableToPointInTime);
     let mut taken = Goal::all(&FAULTS, |_| true);
     assert!(taken.remove(&kill));
     for seed in 0..3 {
         let mut plan = Plan::new(seed, 1, true).with_one_of(&[Fault::Kill]);
         plan.length = 4;
         plan.prefer_others(&taken);
-        assert!(plan.script().goals().any(|it| it.0 == kill));
+        assert!(plan.script().goals().any(|(goal, _)| goal == kill));
     }
 }
 
@@ -58,24 +58,20 @@ fn a_goal_whose_result_is_never_read_stays_open() {
     let whole = Plan::of_turn(7, 0, true, &[Fault::LostResponse]).script();
     let (goal, steps) = whole
         .goals()
-        .find(|it| matches!(it.0, Goal::During(..)))
+        .find(|(goal, _)| matches!(goal, Goal::During(..)))
         .unwrap();
-    assert!(
-        !whole
-            .ending_at(*steps.end() - 1)
-            .goals()
-            .any(|it| it.0 == goal)
-    );
+    let without_read = whole.ending_at(*steps.end() - 1);
+    assert!(!without_read.goals().any(|(other, _)| other == goal));
 }
 
 #[test]
 fn each_fault_has_a_short_first_program_that_needs_no_feature() {
-    let plans = (0..).map(|it| Plan::of_turn(7, it, false, &FAULTS));
+    let plans = (0..).map(|turn| Plan::of_turn(7, turn, false, &FAULTS));
     let mut groups = BTreeSet::new();
     for plan in plans.take_while(Plan::is_first) {
         let script = plan.script();
         assert!(plan.features.is_empty() && script.program.steps.len() < 100);
-        groups.extend(script.goals().map(|it| it.0.group()));
+        groups.extend(script.goals().map(|(goal, _)| goal.group()));
     }
     assert!(groups.is_superset(&Group::of_faults(&FAULTS).into_iter().collect()));
 }
@@ -86,21 +82,35 @@ fn a_service_has_no_goal_for_what_it_lacks() {
     assert!(!goals.iter().any(|it| it.to_string().contains("Export")));
 }
 
+/// The numbers of all fields such as ReadCapacityUnits, at any depth.
+fn capacities(value: &Value) -> Vec<u64> {
+    match value {
+        Value::Array(elements) => elements.iter().flat_map(capacities).collect(),
+        Value::Object(fields) => {
+            let mut numbers = Vec::new();
+            for (name, field) in fields {
+                match field.as_u64() {
+                    Some(number) if name.ends_with("Units") => numbers.push(number),
+                    _ => numbers.extend(capacities(field)),
+                }
+            }
+            numbers
+        }
+        _ => Vec::new(),
+    }
+}
+
 #[test]
 fn no_two_capacities_of_a_request_are_equal() {
-    let mut count = 0;
+    let mut has_seen_index_capacity = false;
     for turn in [8, 14, 20] {
-        for step in Plan::of_turn(7, turn, true, &[]).script().program.steps {
-            let units = std::cell::RefCell::new(Vec::new());
-            anywhere(step.request().map_or(&Value::Null, |it| it.1), &|it| {
-                let own = it.fields("").filter(|it| it.0.ends_with("Units"));
-                units.borrow_mut().extend(own.map(|it| it.1.as_u64()));
-                false
-            });
-            let units = units.into_inner();
-            assert_eq!(BTreeSet::from_iter(&units).len(), units.len(), "{step:?}");
-            count += usize::from(units.len() > 2);
+        let steps = Plan::of_turn(7, turn, true, &[]).script().program.steps;
+        for (operation, input) in steps.iter().filter_map(Action::request) {
+            let numbers = capacities(input);
+            let distinct: BTreeSet<&u64> = numbers.iter().collect();
+            assert_eq!(distinct.len(), numbers.len(), "{operation} {input}");
+            has_seen_index_capacity |= numbers.len() > 2;
         }
     }
-    assert!(count > 0);
+    assert!(has_seen_index_capacity);
 }

@@ -1,32 +1,87 @@
-//! What an item may have under the attribute of the time to live.
+//! What an item may have in the attribute of its time to live. Each value has a name, which the labels of items use.
 
 use serde_json::{Value, json};
 
+use crate::Known;
+use crate::attribute::Scalar;
+use crate::operation::Operation;
 use crate::state::expiry::{EXPIRY_AGE_S_MAX, Spelling};
-use crate::state::{DAY_S, EXPIRY_WAIT_S, HOUR_S};
-use crate::step::variable;
+use crate::time::{DAY_S, EXPIRY_WAIT_S, HOUR_S};
 
-/// Later than every change of a setting.
-pub(super) const DUE_S: i64 = 3 * DAY_S;
-pub(super) const WAIT_S: i64 = DUE_S + EXPIRY_WAIT_S + HOUR_S;
-/// The times to live in whole seconds, by their numbers: a name, and the seconds from the start.
-pub(super) const TIMES: [(&str, i64); 6] = [
-    ("due", DUE_S),
-    ("past", -HOUR_S),
-    ("not yet due", WAIT_S + 3 * DAY_S),
-    ("four years old", 365 * DAY_S - EXPIRY_AGE_S_MAX),
-    ("six years old", -365 * DAY_S - EXPIRY_AGE_S_MAX),
+/// It comes during the long wait.
+pub(super) const DUE: &str = "due";
+/// It has come before the program begins.
+pub(super) const PAST: &str = "past";
+/// It comes days after the long wait.
+pub(super) const NOT_YET_DUE: &str = "not yet due";
+pub(super) const FOUR_YEARS_OLD: &str = "four years old";
+pub(super) const A_STRING: &str = "a string";
+/// The item lacks the attribute.
+pub(super) const NONE: &str = "none";
+
+/// When the time [`DUE`] comes: later than every change of a setting.
+const DUE_S: i64 = 3 * DAY_S;
+/// After this wait, every item that is [`DUE`] has to be gone.
+pub(super) const LONG_WAIT_S: i64 = DUE_S + EXPIRY_WAIT_S + HOUR_S;
+const YEAR_S: i64 = 365 * DAY_S;
+
+/// The name of each time in whole seconds, and its distance from the start of the program.
+const WHOLE_TIMES: [(&str, i64); 6] = [
+    (DUE, DUE_S),
+    (PAST, -HOUR_S),
+    (NOT_YET_DUE, LONG_WAIT_S + 3 * DAY_S),
+    (FOUR_YEARS_OLD, -EXPIRY_AGE_S_MAX + YEAR_S),
+    ("six years old", -EXPIRY_AGE_S_MAX - YEAR_S),
     ("due in its low 32 bits", DUE_S + (1 << 32)),
 ];
 
-/// What an item has under the attribute of the time to live, with its name.
-type Version = (&'static str, Option<Value>);
+#[derive(Clone)]
+pub(crate) struct NamedValue {
+    pub name: &'static str,
+    pub value: Value,
+}
 
-/// Values that resemble the time to live of this number, and expire nothing (TTL-005).
-pub(crate) fn lookalikes(number: usize) -> [(&'static str, Value); 9] {
-    let time = variable("expiry", number);
-    [
-        ("a string", json!({ "S": time })),
+/// A time that the program defines at its start.
+struct DefinedTime {
+    name: &'static str,
+    ahead_s: i64,
+    spelling: Spelling,
+}
+
+/// The times in the order of their numbers: those in whole seconds, and then [`DUE`] in each unusual spelling.
+fn defined_times() -> impl Iterator<Item = DefinedTime> {
+    let whole = WHOLE_TIMES.map(|(name, ahead_s)| DefinedTime {
+        name,
+        ahead_s,
+        spelling: Spelling::WHOLE,
+    });
+    let unusual = Spelling::UNUSUAL.map(|spelling| DefinedTime {
+        name: spelling.name,
+        ahead_s: DUE_S,
+        spelling,
+    });
+    whole.into_iter().chain(unusual)
+}
+
+/// The operations that define the times.
+pub(super) fn definitions() -> Vec<Operation> {
+    let define = |time: DefinedTime| Operation::DefineExpiry {
+        ahead_s: time.ahead_s,
+        spelling: time.spelling,
+    };
+    defined_times().map(define).collect()
+}
+
+/// The value of the first time that a program defines after the [`definitions`], in whole seconds.
+pub(super) fn next_defined() -> Value {
+    Scalar::N.value(&Spelling::WHOLE.text(defined_times().count()))
+}
+
+/// Values that resemble the first time to live of a program, and expire nothing (TTL-005).
+pub(crate) fn lookalikes() -> [NamedValue; 9] {
+    let time = Spelling::WHOLE.text(0);
+    let values = [
+        (A_STRING, json!({ "S": time })),
         ("a set", json!({ "NS": [time] })),
         ("a list", json!({ "L": [{ "N": time }] })),
         ("null", json!({ "NULL": true })),
@@ -35,19 +90,26 @@ pub(crate) fn lookalikes(number: usize) -> [(&'static str, Value); 9] {
         ("zero", json!({ "N": "0" })),
         ("a duration", json!({ "N": "3600" })),
         ("beyond 64 bits", json!({ "N": "1E+30" })),
-    ]
+    ];
+    values.map(|(name, value)| NamedValue { name, value })
 }
 
-pub(super) fn versions() -> Vec<Version> {
-    let whole = TIMES.map(|it| (it.0, Spelling::WHOLE));
-    let times = whole.into_iter().chain(Spelling::OTHERS).enumerate();
-    let times = times.map(|(number, (name, it))| (name, json!({ "N": it.text(number) })));
-    let values = times
-        .chain(lookalikes(0))
-        .map(|(name, it)| (name, Some(it)));
-    values.chain([("none", None)]).collect()
+/// Every defined time, and every lookalike.
+pub(super) fn all() -> Vec<NamedValue> {
+    let times = defined_times()
+        .enumerate()
+        .map(|(number, time)| NamedValue {
+            name: time.name,
+            value: Scalar::N.value(&time.spelling.text(number)),
+        });
+    times.chain(lookalikes()).collect()
 }
 
-pub(super) fn version(name: &str) -> Option<Value> {
-    versions().into_iter().find(|it| it.0 == name)?.1
+/// The value of this name. Only [`NONE`] has none.
+pub(super) fn value_of(name: &str) -> Option<Value> {
+    if name == NONE {
+        return None;
+    }
+    let named = all().into_iter().find(|time| time.name == name);
+    Some(named.known("a time to live").value)
 }

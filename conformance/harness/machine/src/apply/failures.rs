@@ -1,0 +1,84 @@
+//! Exports and imports that name a missing bucket. They must not damage the jobs that come after them.
+
+use lookback_cases::program::Call;
+use serde_json::{Value, json};
+
+use super::imports::import_request;
+use super::retries::with_field;
+use crate::operation::{Export, Import, Name};
+use crate::state::tokens::{SentExport, SentKind};
+use crate::step::{body, call, missing_bucket, variable, variable_name};
+use crate::time::{JOB_S_MAX, POLL_S_MAX};
+use crate::{Api, Machine};
+
+/// How the API describes one kind of job.
+struct JobFields {
+    describe: Api,
+    /// The field of responses that has the description, and the fields of that description.
+    description: &'static str,
+    arn: &'static str,
+    status: &'static str,
+}
+
+const EXPORT: JobFields = JobFields {
+    describe: Api::DescribeExport,
+    description: "ExportDescription",
+    arn: "ExportArn",
+    status: "ExportStatus",
+};
+
+const IMPORT: JobFields = JobFields {
+    describe: Api::DescribeImport,
+    description: "ImportTableDescription",
+    arn: "ImportArn",
+    status: "ImportStatus",
+};
+
+impl Machine {
+    pub fn fail_export(&mut self, export: Export) {
+        let token = self.new_token();
+        let number = self.next_number();
+        let request = self.export_request(export, &token);
+        let request = with_field(request, "/S3Bucket", missing_bucket());
+        let sent = SentExport {
+            export,
+            arn: variable("failed", number),
+            number: None,
+        };
+        self.remember(token, &request, SentKind::Export(sent));
+        self.about("export to a missing bucket", "EXPORT-FULL-013");
+        self.send_and_see_fail(request, &EXPORT, number);
+    }
+
+    pub fn fail_import(&mut self, import: &Import) {
+        let token = self.new_token();
+        let number = self.next_number();
+        let location = self.locate(&import.files);
+        let request = import_request(import, &location, &self.target_name(import.name), &token);
+        let request = with_field(request, "/S3BucketSource/S3Bucket", missing_bucket());
+        self.about("import from a missing bucket", "IMPORT-023");
+        self.send_and_see_fail(request, &IMPORT, number);
+    }
+
+    /// Starts a job, waits for its end, and checks that it has failed. The `number` names the variable with its ARN.
+    fn send_and_see_fail(&mut self, request: Call, job: &JobFields, number: usize) {
+        let arn_pointer = format!("/{}/{}", job.description, job.arn);
+        let describe = call(job.describe, json!({ job.arn: variable("failed", number) }));
+        let has_status = |status: Value| body(json!({ job.description: { job.status: status } }));
+        let has_ended = has_status(json!({ "$one_of": ["COMPLETED", "FAILED"] }));
+        self.use_bucket();
+        self.send(request.bind(variable_name("failed", number), &arn_pointer));
+        self.send(describe.clone().until(has_ended, POLL_S_MAX));
+        self.send(describe.expect(has_status(json!("FAILED"))));
+        self.state.may_take(JOB_S_MAX);
+    }
+
+    /// Accepts any response, and waits as long as the export could take. The catalogue checks how such an export fails.
+    pub fn stray_export(&mut self, name: Name) {
+        let input =
+            json!({ "TableArn": self.arn(name), "S3Bucket": missing_bucket(), "S3Prefix": "out" });
+        self.about("failing export", "");
+        self.send(call(Api::ExportTableToPointInTime, input).observed());
+        self.wait(JOB_S_MAX);
+    }
+}

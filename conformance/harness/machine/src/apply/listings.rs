@@ -1,0 +1,129 @@
+//! Lists backups, exports and imports. One that no listing has is lost to a client that has missed its response.
+
+use lookback_cases::program::build;
+use lookback_traffic::rng::SeededRng;
+use serde_json::{Value, json};
+
+use crate::operation::{Name, Number};
+use crate::random::Random;
+use crate::state::tokens::SentKind;
+use crate::step::{NOW, define, full_name, seconds_after, variable, without_nulls};
+use crate::time::DAY_S;
+use crate::{Api, Machine};
+
+/// How an operation returns its pages.
+struct Listing {
+    operation: Api,
+    /// The JSON pointer to the entries of a page.
+    entries: &'static str,
+    /// The JSON pointer to the cursor of a page.
+    cursor: &'static str,
+    /// The field of the next request that takes the cursor.
+    cursor_field: &'static str,
+}
+
+const BACKUPS: Listing = Listing {
+    operation: Api::ListBackups,
+    entries: "/BackupSummaries",
+    cursor: "/LastEvaluatedBackupArn",
+    cursor_field: "ExclusiveStartBackupArn",
+};
+
+const EXPORTS: Listing = Listing {
+    operation: Api::ListExports,
+    entries: "/ExportSummaries",
+    cursor: "/NextToken",
+    cursor_field: "NextToken",
+};
+
+const IMPORTS: Listing = Listing {
+    operation: Api::ListImports,
+    entries: "/ImportSummaryList",
+    cursor: "/NextToken",
+    cursor_field: "NextToken",
+};
+
+impl Machine {
+    /// Lists the backups of some table, the exports of this one, and all imports. Only jobs that were sent with a token are demanded.
+    pub fn list_jobs(&mut self, name: Name, page_size: Option<usize>) {
+        self.list_backups(&mut SeededRng::new(self.seed, 1));
+
+        let mut exports = Vec::new();
+        let mut imports = Vec::new();
+        for sent in self.state.tokens.values() {
+            match &sent.kind {
+                SentKind::Export(sent) if sent.export.table == name && sent.number.is_some() => {
+                    exports.push(json!({ "ExportArn": sent.arn }));
+                }
+                SentKind::Import(sent) => imports.push(json!({ "ImportArn": sent.arn })),
+                _ => {}
+            }
+        }
+        if !exports.is_empty() {
+            let input = json!({ "TableArn": self.arn(name), "MaxResults": page_size });
+            self.about("listing of jobs", "EXPORT-API-010");
+            self.list(&EXPORTS, input, &exports);
+        }
+        if !imports.is_empty() {
+            // A table has one import, so only the listing of the whole account has a second page.
+            self.about("listing of jobs", "IMPORT-043");
+            self.list(&IMPORTS, json!({ "PageSize": page_size }), &imports);
+        }
+    }
+
+    /// Draws a backup. If it was taken on demand, lists all such backups of its table, with drawn options.
+    pub fn list_backups(&mut self, rng: &mut SeededRng) {
+        let Some(drawn) = rng.choose(&self.state.existing_backups()) else {
+            return;
+        };
+        let backup = self.state.backup(drawn);
+        let name = self.state.table_of(backup.snapshot).name;
+        // Successive tables of one name may or may not share a listing (SURVIVAL-003), so only the latest is asked for.
+        let latest_table = self.state.tables.iter().rposition(|it| it.name == name);
+        if backup.is_system() || latest_table != Some(backup.snapshot.table) {
+            return;
+        }
+        let entries: Vec<Value> = self
+            .on_demand_backups_of(backup.snapshot.table)
+            .into_iter()
+            .map(|number| json!({ "BackupArn": variable("backup", number) }))
+            .collect();
+
+        self.about("listing of backups", "LIST-BACKUPS-001");
+        let upper_bound = rng.one_in(4).then(|| self.define_tomorrow());
+        let has_one_page = rng.one_in(4);
+        let input = json!({
+            "TableName": full_name(name),
+            "Limit": (!has_one_page).then_some(entries.len().div_ceil(2)),
+            "BackupType": rng.one_of(&[None, None, Some("USER"), Some("ALL")]),
+            "TimeRangeUpperBound": upper_bound,
+        });
+        self.list(&BACKUPS, input, &entries);
+    }
+
+    fn on_demand_backups_of(&self, table_position: usize) -> Vec<Number> {
+        let mut numbers = self.state.on_demand_backups();
+        numbers.retain(|&number| self.state.backup(number).snapshot.table == table_position);
+        numbers
+    }
+
+    /// Defines a variable with the time a day from now, and returns it.
+    fn define_tomorrow(&mut self) -> String {
+        let number = self.next_number();
+        self.push(define("until", number, seconds_after(NOW, DAY_S)));
+        variable("until", number)
+    }
+
+    /// Follows a listing to its end. Its pages have to hold at least these entries.
+    fn list(&mut self, listing: &Listing, input: Value, entries: &[Value]) {
+        let operation = listing.operation.name();
+        let paging = [listing.entries, listing.cursor, listing.cursor_field];
+        let pattern = json!({ "$contains": entries });
+        self.push(build::pages(
+            operation,
+            without_nulls(input),
+            paging,
+            Some(pattern),
+        ));
+    }
+}

@@ -1,0 +1,135 @@
+//! Starts a restore from a backup or to a point in time. `jobs` compares the copy when it has ended.
+
+use lookback_cases::program::Call;
+use serde_json::json;
+
+use crate::operation::{Name, Number, Overrides, Source, Writers};
+use crate::options::Options;
+use crate::state::jobs::Job;
+use crate::state::tables::{Shape, Snapshot};
+use crate::step::{call, full_name, merged, status, variable};
+use crate::{Api, Feature, Machine, Path};
+
+/// One in about so many restores to a point in time names its source by its ARN.
+const ARN_INTERVAL: usize = 3;
+
+/// The request of a restore without its overrides, and what the copy gets from its source.
+struct Restore {
+    request: Call,
+    snapshot: Snapshot,
+    shape: Shape,
+}
+
+impl Machine {
+    pub fn restore(
+        &mut self,
+        source: Source,
+        name: Option<Name>,
+        overrides: &Overrides,
+        writers: Option<&Writers>,
+    ) {
+        let target = self.target_name(name);
+        let options = overrides.options;
+        let mut restore = match source {
+            Source::Backup(number) => self.restore_of_backup(number, &target),
+            Source::Instant { table, instant } => {
+                self.restore_of_time(table, Some(instant), &target, options)
+            }
+            Source::Latest(table) => self.restore_of_time(table, None, &target, options),
+        };
+        restore.apply_overrides(overrides);
+        if name.is_none() {
+            // No program writes to this copy, and the restore itself consumes no capacity (RESTORE-031).
+            restore.minimise_write_capacity();
+        }
+
+        let table = self.new_table(target, name, restore.shape);
+        let mut request = restore.request;
+        if let Source::Backup(_) = source {
+            request = self.retried_while_busy(request);
+            // The new table has kept the clause about its items. The request itself is judged by this one.
+            self.origin.clause = "RESTORE-002";
+        }
+        self.send_amid(request, writers);
+        let snapshot = restore.snapshot;
+        self.state.jobs.push(Job::Restore { table, snapshot });
+    }
+
+    fn restore_of_backup(&mut self, number: Number, target: &str) -> Restore {
+        let backup = self.state.backup(number).clone();
+        if backup.is_system() {
+            self.about_path(Path::SystemBackup, "SYSTEM backup", "SYSTEM-BACKUP-007");
+        } else {
+            self.about_path(Path::Backup, "backup", "CONSISTENCY-001");
+        }
+        let input = json!({ "BackupArn": variable("backup", number), "TargetTableName": target });
+        Restore {
+            request: call(Api::RestoreTableFromBackup, input),
+            snapshot: backup.snapshot,
+            shape: backup.shape,
+        }
+    }
+
+    /// Without an `instant`, it restores the latest restorable time.
+    fn restore_of_time(
+        &mut self,
+        table: Name,
+        instant: Option<Number>,
+        target: &str,
+        options: Options,
+    ) -> Restore {
+        let source = if self.has(Feature::Arns) && self.number_count.is_multiple_of(ARN_INTERVAL) {
+            json!({ "SourceTableArn": self.arn(table), "TargetTableName": target })
+        } else {
+            json!({ "SourceTableName": full_name(table), "TargetTableName": target })
+        };
+        let (subject, time, snapshot) = if let Some(instant) = instant {
+            let time = json!({
+                "RestoreDateTime": variable("instant", instant),
+                "UseLatestRestorableTime": options.if_stated(false),
+            });
+            (
+                "point in time",
+                time,
+                self.state.snapshot_at(table, instant),
+            )
+        } else {
+            let time = json!({ "UseLatestRestorableTime": true });
+            let snapshot = self.state.snapshot_at_latest_time(table);
+            ("latest restorable time", time, snapshot)
+        };
+        self.about_path(Path::PointInTime, subject, "PITR-RESTORE-011");
+
+        let mut request = call(Api::RestoreTableToPointInTime, merged(source, time));
+        if self.is_probe() && self.has(Feature::RecentRestores) {
+            request = request
+                .expect(status(200))
+                .or_unsupported("a time after the latest restorable one is rejected");
+        }
+        Restore {
+            request,
+            snapshot,
+            shape: self.state.shape_at(snapshot),
+        }
+    }
+}
+
+impl Restore {
+    fn apply_overrides(&mut self, overrides: &Overrides) {
+        let encryption = overrides.options.table_encryption();
+        let mut fields = json!({ "SSESpecificationOverride": encryption });
+        // An override of indexes or capacity is valid only for a source whose own are known.
+        if self.shape.is_complete {
+            fields = merged(fields, self.shape.definition.override_with(overrides));
+        }
+        self.request.input = merged(self.request.input.take(), fields);
+    }
+
+    /// If the request gives the copy a capacity, asks for a single write unit.
+    fn minimise_write_capacity(&mut self) {
+        let pointer = "/ProvisionedThroughputOverride/WriteCapacityUnits";
+        if let Some(units) = self.request.input.pointer_mut(pointer) {
+            *units = json!(1);
+        }
+    }
+}

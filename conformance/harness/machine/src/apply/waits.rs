@@ -1,0 +1,112 @@
+//! Waits, and the instants that a program saves in order to restore or export them later.
+
+use lookback_cases::program::build;
+use serde_json::json;
+
+use crate::Machine;
+use crate::operation::{Name, Number, Operation};
+use crate::step::{NOW, define, seconds_after, variable};
+use crate::time::{BAND_S, INSTANT_S, LAG_WAIT_S, NO_LAG_WAIT_S, WINDOW_EXTENSION_S_MAX};
+
+impl Machine {
+    pub fn wait(&mut self, seconds: i64) {
+        // Jobs are compared first. A copy that is ACTIVE before it has all its items would fill up unseen during the wait.
+        self.await_jobs();
+        self.about("wait", "");
+        self.push(build::wait(seconds as f64));
+        self.state.spend(seconds);
+        // The runner may take a longer wait for one that waits out the lag, and extend it.
+        let may_be_extended = seconds >= LAG_WAIT_S / 2;
+        let extension_s = if may_be_extended {
+            WINDOW_EXTENSION_S_MAX
+        } else {
+            0
+        };
+        self.state.pass(seconds, extension_s);
+    }
+
+    /// Waits until `gap_s` after an event, if there was one.
+    pub fn wait_after(&mut self, event_s: Option<i64>, gap_s: i64) {
+        let remaining_s = self.state.remaining_s(event_s, gap_s);
+        if remaining_s > 0 {
+            self.wait(remaining_s);
+        }
+    }
+
+    /// Waits until the present is restorable.
+    pub fn await_restorable(&mut self) {
+        self.await_jobs();
+        self.about("wait", "");
+        self.push(build::wait_for_lag());
+        self.state.restorable_s = Some(self.state.now.s_min);
+        self.state.spend(self.state.lag_s());
+        // On a real clock, the runner ends this wait early if the service reports no lag.
+        let shortest_s = if self.state.has_real_clock() {
+            NO_LAG_WAIT_S
+        } else {
+            LAG_WAIT_S
+        };
+        let longest_s = LAG_WAIT_S + WINDOW_EXTENSION_S_MAX;
+        self.state.pass(shortest_s, longest_s - shortest_s);
+    }
+
+    /// Waits until a past time is restorable. Does nothing if it is already, or if the program may not wait so long.
+    pub fn wait_until_restorable(&mut self, at_s: i64) {
+        if !self.state.is_restorable(at_s) {
+            self.attempt(&Operation::AwaitRestorable);
+        }
+    }
+
+    /// Like [`Self::wait_until_restorable`], for an instant in the window of a table.
+    pub fn await_instant(&mut self, table: Name, instant: Number) {
+        if let Some(time) = self.state.time_in_window(table, instant) {
+            self.wait_until_restorable(time.s_min);
+        }
+    }
+
+    pub fn save_instant(&mut self) {
+        let number = self.state.next_instant();
+        let now = self.state.now;
+        self.push(define("instant", number, json!(NOW)));
+        self.state.instants.push(now);
+        for table in &mut self.state.tables {
+            if let Some(window) = &mut table.window
+                && window.since_s + INSTANT_S <= now.s_min
+            {
+                window.instants.push(number);
+            }
+        }
+    }
+
+    /// Saves the time that is exactly so many seconds after the instant `from`, once it is far enough in the past.
+    pub fn save_instant_after(&mut self, table: Name, from: Number, seconds: i64) {
+        let number = self.state.next_instant();
+        let time = self.state.instant(from).plus(seconds);
+        self.wait_after(Some(time.s_min), BAND_S);
+        let sum = seconds_after(&variable("instant", from), seconds);
+        self.push(define("instant", number, sum));
+        self.state.instants.push(time);
+        self.state.window_mut(table).instants.push(number);
+    }
+
+    pub fn forget_instant(&mut self, table: Name, instant: Number) {
+        let window = self.state.window_mut(table);
+        window.instants.retain(|&other| other != instant);
+    }
+
+    /// Defines a [`variable`] with the whole seconds of `time` plus `ahead_s`, as the text of a number. Returns the variable.
+    pub fn define_whole_seconds(
+        &mut self,
+        kind: &str,
+        number: usize,
+        time: &str,
+        ahead_s: i64,
+    ) -> String {
+        let exact = format!("exact_{kind}");
+        self.push(define(&exact, number, seconds_after(time, ahead_s)));
+        // The added point makes the exact number a text, and gives it a point to be cut at.
+        let before_point = json!({ "$first": [variable(&exact, number) + ".", "."] });
+        self.push(define(kind, number, before_point));
+        variable(kind, number)
+    }
+}

@@ -1,0 +1,61 @@
+//! Tells whether two values are equal to DynamoDB, which ignores the spelling of a number and the order of a set.
+
+use lookback_protocol::number::Number;
+use serde_json::{Value, json};
+
+use crate::{Item, Known};
+
+/// Equal for two keys of a table if they name the same item.
+pub(crate) type KeyId = Vec<String>;
+
+pub(crate) fn key_id(key: &Item) -> KeyId {
+    key.values().map(canonical).collect()
+}
+
+pub(crate) fn is_same_item(one: &Item, other: &Item) -> bool {
+    let values = one.values().map(canonical);
+    one.keys().eq(other.keys()) && values.eq(other.values().map(canonical))
+}
+
+/// The name of a value's type, such as `SS`, and what it has under that name.
+pub(crate) fn type_and_content(value: &Value) -> Option<(&str, &Value)> {
+    let (name, content) = value.as_object()?.iter().next()?;
+    Some((name, content))
+}
+
+/// `None` if the value is no number, or refers to a variable.
+pub(crate) fn number(value: &Value) -> Option<Number> {
+    value.get("N")?.as_str()?.parse().ok()
+}
+
+/// A text that is the same for all equal values.
+pub(crate) fn canonical(value: &Value) -> String {
+    match type_and_content(value) {
+        Some(("L", Value::Array(elements))) => {
+            let elements: Vec<String> = elements.iter().map(canonical).collect();
+            format!("L[{}]", elements.join(","))
+        }
+        Some((set_type, Value::Array(members))) => canonical_set(set_type, members),
+        Some((_, Value::Object(entries))) => {
+            let entries: String = entries
+                .iter()
+                .map(|(name, value)| format!("{name:?}:{},", canonical(value)))
+                .collect();
+            format!("M[{entries}]")
+        }
+        _ => match number(value) {
+            Some(number) => number.to_string(),
+            None => value.to_string(),
+        },
+    }
+}
+
+fn canonical_set(set_type: &str, members: &[Value]) -> String {
+    let member_type = set_type.strip_suffix('S').known("the type of a set");
+    let mut members: Vec<String> = members
+        .iter()
+        .map(|member| canonical(&json!({ member_type: member })))
+        .collect();
+    members.sort_unstable();
+    format!("{set_type}[{}]", members.join(","))
+}

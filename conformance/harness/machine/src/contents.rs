@@ -1,0 +1,144 @@
+//! What a table may hold at one time, and what a read of it therefore has to return.
+//!
+//! The contract often leaves a choice. For example, a backup may or may not have a write of the same minute. Such a key has several
+//! *candidates*, and a step demands only what holds for all of them.
+
+use std::rc::Rc;
+
+use serde_json::{Value, json};
+
+use crate::Item;
+
+/// What one key may hold, with `None` for no item.
+pub(crate) type Candidates = Vec<Option<Rc<Item>>>;
+
+/// A key, with what it may hold.
+#[derive(Clone)]
+pub(crate) struct Entry {
+    pub key: Rc<Item>,
+    pub candidates: Candidates,
+}
+
+/// An entry for every key that a table has ever had.
+#[derive(Clone, Default)]
+pub(crate) struct Contents {
+    pub entries: Vec<Entry>,
+}
+
+/// What a read has to return.
+pub(crate) enum Expected {
+    Exactly(Vec<Value>),
+    Partly {
+        /// Parts of items. Each is in some item of the result.
+        contain: Vec<Value>,
+        /// Parts of items. None is in any item of the result.
+        lack: Vec<Value>,
+    },
+}
+
+impl Entry {
+    pub fn is_certain(&self) -> bool {
+        self.candidates.len() == 1
+    }
+
+    /// Whether the key is certain to have no item.
+    pub fn is_absent(&self) -> bool {
+        self.candidates == [None]
+    }
+
+    /// The items among its candidates.
+    pub fn items(&self) -> impl Iterator<Item = &Item> {
+        self.candidates.iter().filter_map(Option::as_deref)
+    }
+
+    pub fn owned_key(&self) -> Item {
+        Item::clone(&self.key)
+    }
+
+    /// The key, and the attributes on which all candidates agree. `None` if there may be no item.
+    fn common_part(&self) -> Option<Item> {
+        if self.candidates.contains(&None) {
+            return None;
+        }
+        let mut common = self.items().next()?.clone();
+        common.retain(|name, value| {
+            self.key.contains_key(name) || self.items().all(|item| item.get(name) == Some(value))
+        });
+        Some(common)
+    }
+
+    /// Whether one of its candidates has an attribute of each name that `item` has.
+    fn has_candidate_with_names_of(&self, item: &Item) -> bool {
+        self.items()
+            .any(|candidate| item.keys().all(|name| candidate.contains_key(name)))
+    }
+}
+
+impl Contents {
+    pub fn is_certain(&self) -> bool {
+        self.entries.iter().all(Entry::is_certain)
+    }
+
+    /// The items that are the only candidates of their keys.
+    pub fn certain_items(&self) -> impl Iterator<Item = &Item> {
+        let certain = self.entries.iter().filter(|entry| entry.is_certain());
+        certain.flat_map(Entry::items)
+    }
+
+    /// Every item that any key may hold.
+    pub fn possible_items(&self) -> impl Iterator<Item = &Item> {
+        self.entries.iter().flat_map(Entry::items)
+    }
+
+    /// Whether a read may return nothing, as far as its certain items tell.
+    pub fn has_no_certain_item(&self) -> bool {
+        self.certain_items().next().is_none()
+    }
+
+    /// What an index or a filter shows of these contents, given what it shows of one item.
+    pub fn view(&self, view_of_item: impl Fn(&Item) -> Option<Item>) -> Self {
+        let mut entries = Vec::new();
+        for entry in &self.entries {
+            let mut candidates = Candidates::new();
+            for candidate in &entry.candidates {
+                let shown = candidate.as_deref().and_then(&view_of_item);
+                candidates.push(shown.map(Rc::new));
+            }
+            candidates.dedup();
+            let key = Rc::clone(&entry.key);
+            entries.push(Entry { key, candidates });
+        }
+        Self { entries }
+    }
+
+    /// The items that a service would have if it merged two candidates of a key, instead of replacing one by the other. A mixture is
+    /// left out if a real candidate has all its attributes, since a step could not tell the two apart.
+    pub fn mixtures(&self) -> Vec<Item> {
+        let mut mixtures = Vec::new();
+        for entry in &self.entries {
+            for older in entry.items() {
+                for newer in entry.items() {
+                    let mut mixture = older.clone();
+                    mixture.extend(newer.clone());
+                    if !entry.has_candidate_with_names_of(&mixture) {
+                        mixtures.push(mixture);
+                    }
+                }
+            }
+        }
+        mixtures
+    }
+
+    /// What holds whichever candidates the service has chosen.
+    pub fn expected(&self) -> Expected {
+        if self.is_certain() {
+            return Expected::Exactly(self.certain_items().map(|item| json!(item)).collect());
+        }
+        let common_parts = self.entries.iter().filter_map(Entry::common_part);
+        let absent = self.entries.iter().filter(|entry| entry.is_absent());
+        Expected::Partly {
+            contain: common_parts.map(Value::from).collect(),
+            lack: absent.map(|entry| json!(*entry.key)).collect(),
+        }
+    }
+}

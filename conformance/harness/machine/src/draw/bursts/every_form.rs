@@ -1,0 +1,219 @@
+//! The bursts that take every hard key, every hard value or every kind of write through each path.
+//!
+//! In the other programs, a later write often replaces an item before a recovery has seen it. Here each has a key of its own.
+
+use serde_json::json;
+
+use crate::attribute::{Scalar, numbered_key, with_attributes};
+use crate::draw::hard::{hard_attributes, lookalikes};
+use crate::draw::keys::distinct_keys;
+use crate::draw::{Draw, Drawn};
+use crate::object::{Encoding, Format};
+use crate::operation::{Export, Name, Operation, Scope};
+use crate::random::Random;
+use crate::time::{BAND_S, PERIOD_S_MIN};
+use crate::write::{ALIASED, Condition, Edit, ItemAction, Route, Write};
+use crate::{Feature, Item};
+
+impl Draw {
+    /// Each key schema gets a table, in which each of its keys is written twice.
+    pub(super) fn every_key(&mut self) -> Drawn {
+        let names = self.world.names.clone();
+        for (table, pool) in names.into_iter().zip(self.world.key_pools.clone()) {
+            let definition = self.definition(&pool.schema, self.world.index_percent);
+            self.apply(Operation::create_table(table, definition))?;
+            self.fill(table, &pool.keys);
+            self.enable_recovery(table);
+
+            let keys = distinct_keys(&pool.keys);
+            let mut changes = Vec::new();
+            for &key in &keys {
+                if self.chance(6) {
+                    changes.push(ItemAction::Delete(key.clone()));
+                } else {
+                    changes.push(ItemAction::Put(self.item(key)));
+                }
+            }
+            self.change_and_recover(table, &[], Write::batches(table, &changes));
+
+            for format in self.import_formats(&pool.schema) {
+                let items: Vec<Item> = keys
+                    .iter()
+                    .map(|key| self.uploaded_item(key, format))
+                    .collect();
+                self.import_items(&pool.schema, Encoding::uncompressed(format), &items);
+            }
+        }
+        self.prepared_table_count = self.world.key_pools.len();
+        Some(())
+    }
+
+    /// Each hard value replaces one that resembles it, by a put or an update.
+    pub(super) fn every_value(&mut self) -> Drawn {
+        let (table, schema) = self.recoverable_table()?;
+        let mut items = Vec::new();
+        let mut earlier = Vec::new();
+        let mut puts = Vec::new();
+        let mut updates = Vec::new();
+        for (attributes, number) in hard_attributes(&mut self.rng).into_iter().zip(1_000..) {
+            let key = numbered_key(&schema, number, 7);
+            let item = with_attributes(&key, attributes);
+            let value = item.get("a")?.clone();
+            let similar = self.rng.choose(&lookalikes(&value));
+            let similar = similar.unwrap_or(Scalar::S.plain(0));
+            earlier.push(ItemAction::Put(with_attributes(&item, [("a", similar)])));
+            if self.chance(50) {
+                puts.push(ItemAction::Put(item.clone()));
+            } else {
+                let update = ItemAction::update(key, [("a", Edit::Set(value))]);
+                updates.push(Write::single(table, update));
+            }
+            items.push(item);
+        }
+        let mut changes = Write::batches(table, &puts);
+        changes.extend(updates);
+        self.change_and_recover(table, &earlier, changes);
+        for format in self.import_formats(&schema) {
+            self.import_items(&schema, Encoding::uncompressed(format), &items);
+        }
+        Some(())
+    }
+
+    /// Each action by each kind of request, once on an item and once on a free key.
+    pub(super) fn every_write(&mut self) -> Drawn {
+        let (table, schema) = self.recoverable_table()?;
+        let mut earlier = Vec::new();
+        let mut writes = Vec::new();
+        for (route, condition) in self.kinds_of_request() {
+            let action_count = self.every_action(&Item::new(), route).len();
+            for has_item in [true, false] {
+                for position in 0..action_count {
+                    let key = numbered_key(&schema, 1_000 + writes.len() as u64, 3);
+                    if has_item {
+                        earlier.push(ItemAction::Put(self.editable_item(&key)));
+                    }
+                    let action = self.every_action(&key, route).swap_remove(position);
+                    let mut write = Write::new(route, table, [action]);
+                    write.condition = condition;
+                    writes.push(write);
+                }
+            }
+        }
+        let writes = self.rng.shuffled(writes);
+        self.change_and_recover(table, &earlier, writes);
+        Some(())
+    }
+
+    /// The routes that the program has, each with the conditions that it can carry.
+    fn kinds_of_request(&self) -> Vec<(Route, Option<Condition>)> {
+        let mut kinds = vec![
+            (Route::Batch, None),
+            (Route::Single, None),
+            (Route::Single, Some(Condition::Holds)),
+            (Route::Single, Some(Condition::Fails)),
+        ];
+        if self.has(Feature::LegacyUpdates) {
+            kinds.push((Route::Legacy, None));
+        }
+        if self.has(Feature::Transactions) {
+            kinds.push((Route::TRANSACTION, None));
+            kinds.push((Route::TRANSACTION, Some(Condition::Fails)));
+        }
+        kinds
+    }
+
+    /// One action on a key of each kind that a route has.
+    fn every_action(&self, key: &Item, route: Route) -> Vec<ItemAction> {
+        let mut actions = Vec::new();
+        if route != Route::Legacy {
+            actions.push(ItemAction::Put(key.clone()));
+            actions.push(ItemAction::Put(self.editable_item(key)));
+            actions.push(ItemAction::Delete(key.clone()));
+        }
+        if route != Route::Batch {
+            actions.extend(self.every_update(key));
+        }
+        if let Route::Transaction { .. } = route {
+            actions.push(ItemAction::ConditionCheck(key.clone()));
+        }
+        actions
+    }
+
+    /// An update with each kind of edit that an [editable item](Self::editable_item) allows.
+    fn every_update(&self, key: &Item) -> Vec<ItemAction> {
+        let indexed = self.world.group_key;
+        let edits = [
+            ("a", Edit::Set(Scalar::S.plain(1))),
+            ("a", Edit::SetIfAbsent(Scalar::S.plain(1))),
+            (ALIASED, Edit::Set(Scalar::S.plain(1))),
+            ("a", Edit::Remove),
+            (indexed.name, Edit::Set(indexed.kind.plain(2))),
+            (indexed.name, Edit::Remove),
+            // The sum does not fit a 64-bit float.
+            ("n", Edit::Add(1 << 53)),
+            ("s", Edit::AddToSet("y")),
+            ("s", Edit::DeleteFromSet("x")),
+            ("l", Edit::Append(Scalar::N.plain(3))),
+            ("l", Edit::RemoveFirst),
+            ("m", Edit::SetEntry(Scalar::N.plain(2))),
+        ];
+        let mut updates = Vec::from(edits.map(|edit| ItemAction::update(key.clone(), [edit])));
+        let swap = [("a", Edit::SetFrom("n")), ("n", Edit::SetFrom("a"))];
+        updates.push(ItemAction::update(key.clone(), swap));
+        updates
+    }
+
+    /// An item with a string, a number, a set, a list, a map and the keys of every index.
+    fn editable_item(&self, key: &Item) -> Item {
+        let attributes = [
+            ("a", Scalar::S.plain(0)),
+            ("n", Scalar::N.plain(1)),
+            ("s", json!({ "SS": ["x"] })),
+            (
+                "l",
+                json!({ "L": [Scalar::N.plain(1), Scalar::N.plain(2)] }),
+            ),
+            ("m", json!({ "M": { "a": Scalar::N.plain(1) } })),
+        ];
+        let mut item = with_attributes(key, attributes);
+        for index_key in self.world.index_keys() {
+            index_key.set_plain(&mut item, 1);
+        }
+        item
+    }
+
+    /// Writes the `earlier` items, changes them right after a backup, and recovers both states and the period between them.
+    fn change_and_recover(&mut self, table: Name, earlier: &[ItemAction], changes: Vec<Write>) {
+        let before = self.state().next_instant();
+        let after = before + 1;
+        self.send_batches(table, earlier);
+        self.quiet_instant(BAND_S);
+        self.plain_backup(table);
+        for write in changes {
+            self.apply_uncounted(&Operation::Write(write));
+        }
+        self.quiet_instant(PERIOD_S_MIN);
+        self.plain_backup(table);
+        for instant in [before, after] {
+            self.recover_instant(table, instant);
+            self.apply(Operation::Await);
+        }
+
+        // The exports of those instants were in DynamoDB JSON.
+        let full = Export::plain(table, Scope::Present);
+        let incremental = Export::plain(table, Scope::between(before, after));
+        self.export_if_offered(Feature::Exports, full.in_format(Format::Ion));
+        self.export_if_offered(Feature::IncrementalExports, incremental);
+        self.export_if_offered(
+            Feature::IncrementalExports,
+            incremental.in_format(Format::Ion),
+        );
+    }
+
+    fn export_if_offered(&mut self, feature: Feature, export: Export) {
+        let has_format = export.format != Format::Ion || self.has(Feature::IonExports);
+        if self.has(feature) && has_format {
+            self.apply_all([Operation::Export(export), Operation::Await]);
+        }
+    }
+}

@@ -1,0 +1,140 @@
+//! Items whose time to live is changed by a second write: each transition, by each kind of request. A service that keeps a schedule
+//! of deletions has to update it on every one of them.
+
+use super::table::ExpiringTable;
+use super::times::{self, A_STRING, DUE, NONE, NOT_YET_DUE, PAST};
+use crate::Item;
+use crate::write::{Condition, Edit, ItemAction, Route, Write};
+
+/// How the second write reaches an item.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Method {
+    Put(Route),
+    Update(Route),
+    /// An update of another attribute, which leaves the time to live as it is.
+    Touch,
+    /// A put whose condition fails, which leaves it as it is too.
+    RejectedPut,
+    DeleteAndPut,
+}
+
+/// Each with its name in the label of the item.
+const METHODS: [(&str, Method); 8] = [
+    ("PutItem", Method::Put(Route::Single)),
+    ("UpdateItem", Method::Update(Route::Single)),
+    ("a batch", Method::Put(Route::Batch)),
+    ("a put in a transaction", Method::Put(Route::TRANSACTION)),
+    (
+        "an update in a transaction",
+        Method::Update(Route::TRANSACTION),
+    ),
+    ("an update of another attribute", Method::Touch),
+    ("a rejected put", Method::RejectedPut),
+    ("a deletion and a put", Method::DeleteAndPut),
+];
+
+/// The names of the time to live before and after the second write.
+const TRANSITIONS: [(&str, &str); 7] = [
+    (DUE, NOT_YET_DUE),
+    (DUE, NONE),
+    (DUE, A_STRING),
+    (NOT_YET_DUE, DUE),
+    (NONE, DUE),
+    (PAST, NOT_YET_DUE),
+    (PAST, NONE),
+];
+
+/// An item, and the writes that change it.
+pub(super) struct ChangedItem {
+    pub first_version: Item,
+    /// Whether the first version is due as soon as it is written.
+    pub is_expired: bool,
+    pub writes: Vec<Write>,
+}
+
+impl Method {
+    fn needs_transactions(self) -> bool {
+        matches!(
+            self,
+            Self::Put(Route::TRANSACTION) | Self::Update(Route::TRANSACTION)
+        )
+    }
+}
+
+impl ExpiringTable {
+    pub fn changed_items(&mut self, has_transactions: bool) -> Vec<ChangedItem> {
+        let mut items = Vec::new();
+        for (method_name, method) in METHODS {
+            if method.needs_transactions() && !has_transactions {
+                continue;
+            }
+            for (old, new) in TRANSITIONS {
+                let label = match method {
+                    Method::Touch => format!("{old}, then {method_name}"),
+                    _ => format!("{old}, then {new} by {method_name}"),
+                };
+                items.extend(self.changed_item(&label, old, new, method));
+            }
+        }
+        items
+    }
+
+    /// An item whose time to live goes from the one named `old` to the one named `new`.
+    fn changed_item(
+        &mut self,
+        label: &str,
+        old: &str,
+        new: &str,
+        method: Method,
+    ) -> Option<ChangedItem> {
+        let first_version = self.new_item(label, times::value_of(old))?;
+        let is_expired = old == PAST;
+        // The result of that update would depend on whether the service has deleted the item already.
+        if is_expired && method == Method::Touch {
+            return None;
+        }
+        let mut second_version = first_version.clone();
+        self.set_time(&mut second_version, times::value_of(new));
+        Some(ChangedItem {
+            first_version,
+            is_expired,
+            writes: self.writes_of(second_version, method)?,
+        })
+    }
+
+    /// The requests that write the second version of an item, or try to.
+    fn writes_of(&self, item: Item, method: Method) -> Option<Vec<Write>> {
+        let key = self.definition.key(&item)?;
+        let single = |action| Write::single(self.name, action);
+        let writes = match method {
+            Method::Put(route) => vec![Write::new(route, self.name, [ItemAction::Put(item)])],
+            Method::Update(route) => {
+                vec![Write::new(route, self.name, [self.update_to(key, &item)])]
+            }
+            Method::Touch => vec![single(ItemAction::increment(key))],
+            Method::RejectedPut => vec![Write {
+                condition: Some(Condition::Fails),
+                ..single(ItemAction::Put(item))
+            }],
+            Method::DeleteAndPut => vec![
+                single(ItemAction::Delete(key)),
+                single(ItemAction::Put(item)),
+            ],
+        };
+        Some(writes)
+    }
+
+    /// An update that sets all attributes of an item, so that it leaves the same one if the service has deleted the first version.
+    fn update_to(&self, key: Item, item: &Item) -> ItemAction {
+        let mut edits = Vec::new();
+        for name in ["a", "g", self.attribute] {
+            if let Some(value) = item.get(name) {
+                edits.push((name, Edit::Set(value.clone())));
+            }
+        }
+        if !item.contains_key(self.attribute) {
+            edits.push((self.attribute, Edit::Remove));
+        }
+        ItemAction::update(key, edits)
+    }
+}

@@ -1,0 +1,114 @@
+//! The items of an expiring table. A report shows only the key of a wrong item, so a key that is a string has a label which says what
+//! its item is there for.
+
+use serde_json::{Value, json};
+
+use super::table::{ExpiringTable, Role};
+use super::times::{self, DUE, NONE, NOT_YET_DUE};
+use crate::Item;
+use crate::attribute::{Scalar, numbered_key};
+use crate::operation::Operation;
+use crate::state::expiry::expiry_names;
+use crate::write::{ItemAction, LARGE, Write};
+
+/// So many items of 280 KB fill the first page of a Scan.
+const LARGE_ITEM_COUNT: usize = 4;
+
+impl ExpiringTable {
+    /// The key of the item with this number and label.
+    pub fn key(&self, number: u64, label: &str) -> Item {
+        let keys = &self.definition.keys;
+        let number = 1_000 + number;
+        // Where the time to live is the sort key, items with the same time need partitions of their own.
+        let per_partition = if self.role == Role::ExpiryAsKey { 1 } else { 3 };
+        let mut key = numbered_key(keys, number, per_partition);
+        if let Some(last) = keys.last()
+            && last.kind == Scalar::S
+        {
+            key.insert(
+                last.name.to_owned(),
+                json!({ "S": format!("{number}: {label}") }),
+            );
+        }
+        key
+    }
+
+    /// The next item, with this value as its time to live. `None` if the table's keys or indexes do not allow that value.
+    pub fn new_item(&mut self, label: &str, time: Option<Value>) -> Option<Item> {
+        self.item_count += 1;
+        let mut item = self.key(self.item_count, label);
+        item.insert("a".to_owned(), Scalar::S.plain(0));
+        if !self.definition.indexes.is_empty() {
+            item.insert("g".to_owned(), Scalar::S.plain(0));
+        }
+        self.set_time(&mut item, time);
+        let is_valid = self.definition.key(&item).is_some() && self.definition.admits(&item);
+        is_valid.then_some(item)
+    }
+
+    /// The next item, with the time to live of this name, which is also its label.
+    fn item_that_is(&mut self, name: &str) -> Option<Item> {
+        self.new_item(name, times::value_of(name))
+    }
+
+    /// Gives an item this time to live, or none.
+    pub fn set_time(&self, item: &mut Item, time: Option<Value>) {
+        match time {
+            Some(time) => item.insert(self.attribute.to_owned(), time),
+            None => item.remove(self.attribute),
+        };
+    }
+
+    /// The items that every table has, of which the first is due. None expires before the long wait, since that would leave it
+    /// uncertain in a copy, or after a change of the setting.
+    pub fn basic_items(&mut self) -> Vec<Item> {
+        let mut items = Vec::new();
+        for name in [DUE, DUE, DUE, NOT_YET_DUE, NONE] {
+            items.extend(self.item_that_is(name));
+        }
+        items.extend(self.item_due_under_other_names());
+        items
+    }
+
+    /// An item that stays, although it has a due time under every other name, and under the right one within a map.
+    fn item_due_under_other_names(&mut self) -> Option<Item> {
+        let mut item = self.new_item("due under other names", None)?;
+        let due = times::value_of(DUE)?;
+        for name in expiry_names().filter(|&name| name != self.attribute) {
+            item.insert(name.to_owned(), due.clone());
+        }
+        // A service may take the name `expires.at` for a path into this map.
+        let nested = json!({ "M": { "at": due, self.attribute: due } });
+        item.insert("expires".to_owned(), nested);
+        Some(item)
+    }
+
+    /// So many items that stay, and then as many that are due. Those that stay come first, both by their keys and by their writes.
+    pub fn crowds(&mut self, size: usize) -> Vec<Item> {
+        let mut items: Vec<Item> = (0..size)
+            .filter_map(|_| self.item_that_is(NOT_YET_DUE))
+            .collect();
+        for item in items.iter_mut().take(LARGE_ITEM_COUNT) {
+            item.insert(LARGE.to_owned(), json!({ "S": "${repeat:x:280000}" }));
+        }
+        items.extend((0..size).filter_map(|_| self.item_that_is(DUE)));
+        items
+    }
+
+    /// An item with each time to live, with each value that only resembles one, and without any.
+    pub fn items_with_every_time(&mut self) -> Vec<Item> {
+        let mut items = Vec::new();
+        for time in times::all() {
+            items.extend(self.new_item(time.name, Some(time.value)));
+        }
+        items.extend(self.item_that_is(NONE));
+        items
+    }
+
+    /// The batches that put these items.
+    pub fn puts(&self, items: &[Item]) -> Vec<Operation> {
+        let puts: Vec<ItemAction> = items.iter().cloned().map(ItemAction::Put).collect();
+        let batches = Write::batches(self.name, &puts);
+        batches.into_iter().map(Operation::Write).collect()
+    }
+}

@@ -1,0 +1,178 @@
+//! What happens to an expiring table before the long wait.
+
+use lookback_traffic::rng::SeededRng;
+
+use super::table::{ExpiringTable, Role};
+use super::times::{self, FOUR_YEARS_OLD, PAST};
+use crate::object::{Encoding, Format, Object};
+use crate::operation::Operation::{self, Configure, DeleteTable, Upload};
+use crate::operation::{Files, Import, Overrides, Setting, Source};
+use crate::random::Random;
+use crate::state::expiry::expiry_names;
+use crate::{Item, Known};
+
+/// How many items a table has if it has only the basic ones.
+const BASIC_ITEM_COUNT: usize = 6;
+
+/// All tables go through one stage before any begins the next, so that they share the waits between changes of their settings.
+#[derive(Default)]
+pub(super) struct Stages {
+    /// The table is created and gets its items, and its time to live is turned on.
+    pub setup: Vec<Operation>,
+    /// An hour later, its items or its settings change, or it is made from a backup or from files.
+    pub changes: Vec<Operation>,
+    /// When those jobs have ended, its time to live may be turned on.
+    pub last_changes: Vec<Operation>,
+}
+
+impl Stages {
+    pub fn extend(&mut self, other: Self) {
+        self.setup.extend(other.setup);
+        self.changes.extend(other.changes);
+        self.last_changes.extend(other.last_changes);
+    }
+
+    pub fn into_operations(self) -> Vec<Operation> {
+        [self.setup, self.changes, self.last_changes].concat()
+    }
+}
+
+/// How much a program does.
+#[derive(Clone, Copy)]
+pub(super) struct Extent {
+    pub has_transactions: bool,
+    /// How many items of the large table stay, and how many are due.
+    pub crowd_size: usize,
+}
+
+impl ExpiringTable {
+    pub fn stages(&mut self, rng: &mut SeededRng, extent: Extent) -> Stages {
+        let mut items = match self.role {
+            Role::Large => self.crowds(extent.crowd_size),
+            _ => Vec::new(),
+        };
+        items.extend(self.basic_items());
+        match self.role {
+            Role::Items => self.stages_with_every_item(rng, items, extent),
+            Role::Restored | Role::RestoredAndTurnedOn => self.stages_of_restore(),
+            Role::Imported => self.stages_of_import(items),
+            _ => self.stages_of_settings(&items),
+        }
+    }
+
+    /// The stages of a table whose items are written once, and whose settings may change.
+    fn stages_of_settings(&self, items: &[Item]) -> Stages {
+        let mut stages = Stages {
+            setup: self.setup(items),
+            ..Stages::default()
+        };
+        match self.role {
+            Role::TurnedOff => stages.changes.push(self.toggle()),
+            Role::TurnedOnAgain | Role::OtherAttribute => {
+                stages.changes.push(self.toggle());
+                stages.last_changes.push(self.toggle());
+            }
+            Role::Updated => {
+                let stream = Setting::ToggleStream("KEYS_ONLY");
+                stages.changes.push(Configure(self.name, stream));
+            }
+            Role::Recreated => {
+                stages
+                    .changes
+                    .extend([DeleteTable(self.name), self.create()]);
+                stages.changes.extend(self.puts(items));
+            }
+            _ => {}
+        }
+        stages
+    }
+
+    fn stages_with_every_item(
+        &mut self,
+        rng: &mut SeededRng,
+        mut items: Vec<Item>,
+        extent: Extent,
+    ) -> Stages {
+        items.extend(self.items_with_every_time());
+        // These are written right before their second writes, so that a service is likely to have them still.
+        let mut expired_items = Vec::new();
+        let mut second_writes = Vec::new();
+        for changed in self.changed_items(extent.has_transactions) {
+            if changed.is_expired {
+                expired_items.push(changed.first_version);
+            } else {
+                items.push(changed.first_version);
+            }
+            second_writes.extend(changed.writes.into_iter().map(Operation::Write));
+        }
+        // A service that looks for expired items only from the time of its last look on would miss these.
+        for name in [PAST, FOUR_YEARS_OLD] {
+            let label = format!("{name}, and written late");
+            expired_items.extend(self.new_item(&label, times::value_of(name)));
+        }
+        Stages {
+            setup: self.setup(&rng.shuffled(items)),
+            changes: [self.puts(&expired_items), second_writes].concat(),
+            last_changes: Vec::new(),
+        }
+    }
+
+    fn stages_of_restore(&self) -> Stages {
+        let mut stages = Stages::default();
+        stages.changes.push(Operation::Restore {
+            source: Source::Backup(0),
+            name: Some(self.name),
+            overrides: Overrides::default(),
+        });
+        if self.role == Role::RestoredAndTurnedOn {
+            stages.last_changes.push(self.toggle());
+        }
+        stages
+    }
+
+    fn stages_of_import(&self, items: Vec<Item>) -> Stages {
+        let encoding = Encoding::uncompressed(Format::Json);
+        let object = Object::new("in/a".to_owned(), &encoding, items);
+        let files = Files::under("in/".to_owned(), encoding);
+        let import = Import {
+            name: Some(self.name),
+            ..Import::plain(files, self.definition.clone())
+        };
+        Stages {
+            setup: vec![Upload(object)],
+            changes: vec![Operation::Import(import)],
+            last_changes: vec![self.toggle()],
+        }
+    }
+
+    /// Creates the table, and writes some items before its time to live is turned on and the others after that.
+    fn setup(&self, items: &[Item]) -> Vec<Operation> {
+        let early_count = if items.len() > BASIC_ITEM_COUNT {
+            items.len() / 2
+        } else {
+            1
+        };
+        let (early, late) = items.split_at(early_count);
+        let mut operations = vec![self.create()];
+        operations.extend(self.puts(early));
+        match self.role {
+            Role::Off => {}
+            Role::OtherAttribute => {
+                let other = expiry_names().find(|&name| name != self.attribute);
+                let setting = Setting::ToggleTimeToLive(other.known("another attribute"));
+                operations.push(Configure(self.name, setting));
+            }
+            _ => operations.push(self.toggle()),
+        }
+        operations.extend(self.puts(late));
+        operations
+    }
+
+    fn create(&self) -> Operation {
+        Operation::create_table(self.name, self.definition.clone())
+    }
+
+    fn toggle(&self) -> Operation {
+        Configure(self.name, Setting::ToggleTimeToLive(self.attribute))
+    }
+}

@@ -1,0 +1,123 @@
+//! One table of the program with every kind of time to live: what it is there for, and its definition.
+
+use crate::Feature;
+use crate::attribute::{Attribute, Scalar};
+use crate::definition::{Definition, GLOBAL_INDEX, Index, Projection};
+use crate::operation::Name;
+use crate::state::expiry::EXPIRES;
+
+/// What a table is there for. Its time to live is turned on between its first writes, unless this says otherwise.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Role {
+    Plain,
+    /// Its items have every kind of time to live, and every change of it.
+    Items,
+    /// Expired items have to leave its indexes too.
+    Indexes,
+    /// The time to live is the sort key of its indexes.
+    IndexOnExpiry,
+    /// The time to live is its sort key.
+    ExpiryAsKey,
+    /// Its first page and its first hundreds of keys have nothing to delete.
+    Large,
+    /// Its time to live is never turned on.
+    Off,
+    TurnedOff,
+    TurnedOnAgain,
+    /// An UpdateTable follows, which must leave the time to live on.
+    Updated,
+    /// The time to live is first turned on for another attribute.
+    OtherAttribute,
+    /// It is deleted and created again, and must not inherit the time to live.
+    Recreated,
+    /// It is restored from a backup of the plain table, and must not inherit the time to live.
+    Restored,
+    /// It is restored, and then gets a time to live for items that were never written to it.
+    RestoredAndTurnedOn,
+    /// The same with an import.
+    Imported,
+}
+
+impl Role {
+    pub fn is_restored(self) -> bool {
+        matches!(self, Self::Restored | Self::RestoredAndTurnedOn)
+    }
+
+    /// The feature that such a table needs, beside the time to live.
+    pub fn feature(self) -> Option<Feature> {
+        match self {
+            Self::Restored | Self::RestoredAndTurnedOn => Some(Feature::Backups),
+            Self::Updated => Some(Feature::Streams),
+            Self::Imported => Some(Feature::Imports),
+            _ => None,
+        }
+    }
+}
+
+/// A table before it has got the attribute of its time to live.
+#[derive(Clone, Copy)]
+pub(super) struct Design {
+    pub name: Name,
+    pub role: Role,
+    /// Those of its partition key `pk`, and of its sort key `sk` if it has one.
+    pub key_types: &'static [Scalar],
+}
+
+pub(super) struct ExpiringTable {
+    pub name: Name,
+    pub role: Role,
+    /// The attribute of its time to live.
+    pub attribute: &'static str,
+    pub definition: Definition,
+    /// How many items have been made for it, which is also the number in the latest key.
+    pub item_count: u64,
+}
+
+impl ExpiringTable {
+    /// A table whose time to live is in `attribute`. If that is to be a key, it takes the usual name instead.
+    pub fn new(design: Design, attribute: &'static str) -> Self {
+        let attribute = match design.role {
+            Role::IndexOnExpiry | Role::ExpiryAsKey => EXPIRES,
+            _ => attribute,
+        };
+        Self {
+            name: design.name,
+            role: design.role,
+            attribute,
+            definition: definition(design, Attribute::new(attribute, Scalar::N)),
+            item_count: 0,
+        }
+    }
+}
+
+fn definition(design: Design, expiry: Attribute) -> Definition {
+    let keys = ["pk", "sk"].into_iter().zip(design.key_types);
+    let keys: Vec<Attribute> = keys
+        .map(|(name, &kind)| Attribute::new(name, kind))
+        .collect();
+    let mut definition = Definition::of(&keys);
+    let partition = definition.partition_key();
+    let group = Attribute::new("g", Scalar::S);
+    match design.role {
+        Role::ExpiryAsKey => definition.keys.push(expiry),
+        Role::Indexes => {
+            definition.indexes = vec![
+                keys_only(Index::global(GLOBAL_INDEX, vec![group, partition])),
+                Index::local(vec![partition, group]),
+            ];
+        }
+        Role::IndexOnExpiry => {
+            definition.indexes = vec![
+                Index::global(GLOBAL_INDEX, vec![group, expiry]),
+                keys_only(Index::local(vec![partition, expiry])),
+            ];
+        }
+        _ => {}
+    }
+    definition
+}
+
+fn keys_only(mut index: Index) -> Index {
+    index.projection = Projection::KeysOnly;
+    index
+}

@@ -1,0 +1,86 @@
+//! Draws the time to live in a usual program: its times, its setting, and the values that items get. The burst with every kind of it
+//! is in `expiry`.
+
+use serde_json::Value;
+
+use super::expiry::lookalikes;
+use super::{Draw, Drawn};
+use crate::Feature;
+use crate::attribute::Scalar;
+use crate::operation::Operation::{Configure, DefineExpiry};
+use crate::operation::{Name, Setting};
+use crate::random::Random;
+use crate::state::expiry::Spelling;
+use crate::time::{BAND_S, DAY_S, EXPIRY_WAIT_S, HOUR_S};
+
+/// How far ahead lies the latest time to live that a program waits for.
+const DUE_S_MAX: i64 = 3 * DAY_S;
+/// After a wait of this length, all items that are meant to expire are gone.
+pub(super) const WAIT_FOR_ALL_DUE_S: i64 = DUE_S_MAX + EXPIRY_WAIT_S;
+
+impl Draw {
+    /// Defines the times that the first items can have: one soon, one in days, and one that no program reaches.
+    pub fn define_first_expiries(&mut self) {
+        if self.has(Feature::TimeToLive) && self.state().expiries.is_empty() {
+            for ahead_s in [10 * BAND_S, DUE_S_MAX, 400 * DAY_S] {
+                self.define_expiry(ahead_s);
+            }
+        }
+    }
+
+    fn define_expiry(&mut self, ahead_s: i64) {
+        let unusual = self.perhaps_one_of(35, &Spelling::UNUSUAL);
+        // The state would take two spellings of one time for different values, so no two times are equal.
+        let shift_s = self.state().expiries.len() as i64;
+        self.apply(DefineExpiry {
+            ahead_s: ahead_s + shift_s,
+            spelling: unusual.unwrap_or(Spelling::WHOLE),
+        });
+    }
+
+    /// Writes items before and after a change of the time to live, and usually waits for them to expire.
+    pub fn time_to_live(&mut self, table: Name) -> Drawn {
+        self.require(Feature::TimeToLive)?;
+        let ahead_s = self.rng.one_of(&[-HOUR_S, 30, DAY_S, -400 * DAY_S]);
+        self.define_expiry(ahead_s);
+        self.batch(table);
+        self.pause(table);
+        if self.state().table(table)?.expiry_attribute.is_none() {
+            self.toggle_time_to_live(table);
+        } else if self.chance(50) {
+            // The first toggle turns it off, and a second turns it on for the other attribute.
+            let toggle = Configure(
+                table,
+                Setting::ToggleTimeToLive(self.world.other_expiry_name),
+            );
+            let count = self.rng.one_of(&[1, 2]);
+            self.apply_all(vec![toggle; count]);
+        }
+        self.batch(table);
+        if self.chance(70) {
+            self.wait_between_instants(WAIT_FOR_ALL_DUE_S);
+        }
+        Some(())
+    }
+
+    pub fn toggle_time_to_live(&mut self, table: Name) -> Drawn {
+        self.apply(Configure(
+            table,
+            Setting::ToggleTimeToLive(self.world.expiry_name),
+        ))
+    }
+
+    /// The name and the value of an attribute that holds a time to live, or only resembles one. `None` if no time is defined.
+    pub fn expiry_attribute(&mut self) -> Option<(&'static str, Value)> {
+        let texts: Vec<String> = self.state().expiries.keys().cloned().collect();
+        let text = self.rng.choose(&texts)?;
+        let usual = self.world.expiry_name;
+        let name = self
+            .rng
+            .one_of(&[self.world.other_expiry_name, usual, usual, usual]);
+        match self.perhaps_one_of(20, &lookalikes()) {
+            Some(lookalike) => Some((name, lookalike.value)),
+            None => Some((name, Scalar::N.value(&text))),
+        }
+    }
+}

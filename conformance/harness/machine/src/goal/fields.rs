@@ -1,0 +1,164 @@
+//! The goals that are fields of requests. The API model says which there are.
+//!
+//! A goal is an optional field, or one value of an enumeration. Its path is a JSON pointer without the positions in lists, such as
+//! `/GlobalSecondaryIndexes/OnDemandThroughput` or `/InputCompressionType=ZSTD`.
+
+use lookback_cases::json::Json;
+use lookback_client::access::Access;
+use lookback_protocol::shape::{self, Kind, Shape};
+use serde_json::Value;
+
+use super::Goal;
+use crate::{Api, Feature, Known};
+
+/// The feature that a field needs if its path contains this text.
+const FEATURES: [(&str, Feature); 17] = [
+    ("/GlobalSecondaryIndex", Feature::GlobalIndexes),
+    ("/LocalSecondaryIndex", Feature::LocalIndexes),
+    ("Override", Feature::Overrides),
+    ("/Stream", Feature::Streams),
+    ("/Provisioned", Feature::CapacityChanges),
+    ("/Update/", Feature::CapacityChanges),
+    ("/DeletionProtection", Feature::DeletionProtection),
+    ("/TableClass", Feature::DeletionProtection),
+    ("/Tags", Feature::DeletionProtection),
+    ("/SSE", Feature::DeletionProtection),
+    ("/OnDemand", Feature::DeletionProtection),
+    ("/RecoveryPeriod", Feature::RecoveryPeriods),
+    ("/FilterSpecification", Feature::FilteredExports),
+    ("/Incremental", Feature::IncrementalExports),
+    ("/S3Sse", Feature::ExportOptions),
+    ("/Csv", Feature::CsvImports),
+    ("=ZSTD", Feature::ZstdImports),
+];
+
+/// The ends of the paths that no program sends, and that are therefore no goals.
+pub(crate) const NEVER_SENT: [&str; 21] = [
+    // The reference model has no vector indexes.
+    "/VectorIndexOverride",
+    "/VectorIndexes",
+    "/VectorIndexUpdates",
+    // The reference model has no global tables.
+    "/ReplicaUpdates",
+    "/MultiRegionConsistency",
+    "/GlobalTableWitnessUpdates",
+    "/GlobalTableSourceArn",
+    "/GlobalTableSettingsReplicationMode",
+    "/DisassociationProtectionEnabled",
+    // AWS bills it, and imports and restores reject it (IMPORT-056, RESTORE-039).
+    "/WarmThroughput",
+    // A policy could keep the run from deleting its table.
+    "/ResourcePolicy",
+    // The API reference calls KMS the only type.
+    "/SSEType=AES256",
+    // No program uses AWS Backup.
+    "/BackupType=AWS_BACKUP",
+    // Item programs send the legacy parameters.
+    "/AttributesToGet",
+    "/KeyConditions",
+    "/QueryFilter",
+    "/ScanFilter",
+    "/ConditionalOperator",
+    // Item programs add up the results of segments and pages.
+    "/Segment",
+    "/TotalSegments",
+    "/Select=COUNT",
+];
+
+pub(crate) fn is_never_sent(path: &str) -> bool {
+    NEVER_SENT.iter().any(|end| path.ends_with(end))
+}
+
+/// The features that a field needs, beside that of its operation.
+pub(super) fn features_of(path: &str) -> impl Iterator<Item = Feature> {
+    let matching = FEATURES.into_iter().filter(|(part, _)| path.contains(part));
+    matching.map(|(_, feature)| feature)
+}
+
+/// The goals of all fields that an operation can have.
+pub(super) fn possible(operation: Api) -> Vec<Goal> {
+    goals(operation, Source::Model)
+}
+
+/// The goals of the fields that one request has.
+pub(super) fn sent(operation: Api, input: &Value) -> Vec<Goal> {
+    goals(operation, Source::Request(input))
+}
+
+/// Whose fields are collected.
+#[derive(Clone, Copy)]
+enum Source<'a> {
+    /// All that the API model allows.
+    Model,
+    /// Those that this part of a request has.
+    Request(&'a Value),
+}
+
+fn goals(operation: Api, source: Source<'_>) -> Vec<Goal> {
+    // Item programs cover the fields of writes.
+    if Access::of(operation.name()).writes_items() {
+        return Vec::new();
+    }
+    let model = shape::api().ok().known("the API model");
+    let shapes = model.operations.get(operation.name()).known("an operation");
+    let mut paths = Vec::new();
+    collect_paths("", &shapes.input, source, &mut paths);
+    let goals = paths.into_iter().map(|path| Goal::Field(operation, path));
+    goals.collect()
+}
+
+/// Adds the goals below `path`, where a request has this shape.
+fn collect_paths(path: &str, shape: &Shape, source: Source<'_>, paths: &mut Vec<String>) {
+    match &shape.kind {
+        Kind::Structure(members) => {
+            for member in members {
+                let member_path = format!("{path}/{}", member.name);
+                if let Some(member_source) = source.member(&member.name)
+                    && !is_never_sent(&member_path)
+                {
+                    collect_paths(&member_path, &member.shape, member_source, paths);
+                    if !member.required {
+                        paths.push(member_path);
+                    }
+                }
+            }
+        }
+        Kind::List { element, .. } => {
+            for element_source in source.elements() {
+                collect_paths(path, element, element_source, paths);
+            }
+        }
+        Kind::String { values, .. } => {
+            for value in values {
+                let value_path = format!("{path}={value}");
+                if source.has_text(value) && !is_never_sent(&value_path) {
+                    paths.push(value_path);
+                }
+            }
+        }
+        _ => {}
+    }
+}
+
+impl Source<'_> {
+    fn member(self, name: &str) -> Option<Self> {
+        match self {
+            Self::Model => Some(Self::Model),
+            Self::Request(structure) => structure.get(name).map(Self::Request),
+        }
+    }
+
+    fn elements(self) -> Vec<Self> {
+        match self {
+            Self::Model => vec![Self::Model],
+            Self::Request(list) => list.list("").iter().map(Self::Request).collect(),
+        }
+    }
+
+    fn has_text(self, text: &str) -> bool {
+        match self {
+            Self::Model => true,
+            Self::Request(value) => value == text,
+        }
+    }
+}

@@ -1,0 +1,147 @@
+//! Chooses the instants and periods of a table that are worth recovering: those that differ in the writes before them.
+
+use std::collections::BTreeSet;
+
+use lookback_traffic::rng::SeededRng;
+
+use crate::operation::{Export, Name, Number, Period, Scope};
+use crate::random::Random;
+use crate::state::State;
+use crate::time::{BAND_S, INSTANT_S};
+
+/// An instant in the window of a table, with its place among the table's writes.
+#[derive(Clone, Copy)]
+struct Instant {
+    number: Number,
+    place: Place,
+}
+
+/// Two instants with the same place show the table in the same state.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Place {
+    /// How many writes are certainly before the instant.
+    certain_writes: usize,
+    /// How many may be before it.
+    possible_writes: usize,
+}
+
+impl Place {
+    /// Whether no write is so near that it may or may not be recovered.
+    fn is_quiet(self) -> bool {
+        self.certain_writes == self.possible_writes
+    }
+
+    /// Whether a recovery of it has to return exactly known items, after at least one write.
+    fn is_telling(self) -> bool {
+        self.is_quiet() && self.certain_writes > 0
+    }
+}
+
+/// The runs of consecutive instants that show the table in the same state.
+fn by_state(instants: &[Instant]) -> impl DoubleEndedIterator<Item = &[Instant]> {
+    instants.chunk_by(|one, next| one.place == next.place)
+}
+
+impl State {
+    /// The instants in the window of a table, oldest first. A write is near one if it is less than `tolerance_s` from it.
+    fn placed_instants(&self, name: Name, tolerance_s: i64) -> Vec<Instant> {
+        let mut instants = Vec::new();
+        for number in 0..self.instants.len() {
+            if let Some(time) = self.time_in_window(name, number) {
+                let history = &self.existing(name).history;
+                let place = Place {
+                    certain_writes: history.write_count(time.s_min - tolerance_s),
+                    possible_writes: history.write_count(time.s_min + tolerance_s - 1),
+                };
+                instants.push(Instant { number, place });
+            }
+        }
+        instants
+    }
+
+    /// In how many different states a table can be restored.
+    pub fn recoverable_state_count(&self, name: Name) -> usize {
+        by_state(&self.placed_instants(name, INSTANT_S)).count()
+    }
+
+    /// The instants that have a write in their own second.
+    pub fn instants_amid_writes(&self, name: Name) -> Vec<Number> {
+        let instants = self.placed_instants(name, 1).into_iter();
+        let amid_writes = instants.filter(|instant| !instant.place.is_quiet());
+        amid_writes.map(|instant| instant.number).collect()
+    }
+
+    /// Draws up to `count` instants at which a table was in different states, none of which is its latest. The oldest comes first.
+    pub fn earlier_instants(
+        &self,
+        rng: &mut SeededRng,
+        name: Name,
+        tolerance_s: i64,
+        count: usize,
+    ) -> Vec<Number> {
+        let instants = self.placed_instants(name, tolerance_s);
+        let earlier_states = by_state(&instants).rev().skip(1);
+        let one_of_each = earlier_states.map(|run| rng.one_of(run)).collect();
+        let mut drawn: Vec<Instant> = rng.shuffled(one_of_each);
+        // Four in five of the instants that tell little move to the end.
+        drawn.sort_by_cached_key(|instant| !instant.place.is_telling() && !rng.one_in(5));
+        let mut numbers: Vec<Number> = drawn.iter().take(count).map(|it| it.number).collect();
+        numbers.sort_unstable();
+        numbers
+    }
+
+    /// Draws up to `count` incremental exports whose records are certain, each of other writes. The first is the longest of those that
+    /// end last.
+    pub fn any_periods(&self, rng: &mut SeededRng, name: Name, count: usize) -> Vec<Export> {
+        let mut pairs = self.pairs_around_writes(name).into_iter();
+        let longest = pairs.next();
+        let others = rng.shuffled(pairs.collect());
+
+        let mut exports = Vec::new();
+        let mut seen = BTreeSet::new();
+        for (from, to) in longest.into_iter().chain(others) {
+            if exports.len() == count {
+                break;
+            }
+            if seen.insert((from.place, to.place)) {
+                exports.extend(self.any_certain_export(rng, name, from.number, to.number));
+            }
+        }
+        exports
+    }
+
+    /// The starts and ends of the valid periods that have a write, but none near either end. The latest end comes first, and for each
+    /// end the earliest start.
+    fn pairs_around_writes(&self, name: Name) -> Vec<(Instant, Instant)> {
+        let mut instants = self.placed_instants(name, BAND_S);
+        instants.retain(|instant| instant.place.is_quiet());
+        let mut pairs = Vec::new();
+        for &to in instants.iter().rev() {
+            for &from in &instants {
+                if from.place != to.place && self.is_valid_period(name, from.number, to.number) {
+                    pairs.push((from, to));
+                }
+            }
+        }
+        pairs
+    }
+
+    /// Draws an export of a period. Without old images its records may be uncertain, and then one with them takes its place.
+    fn any_certain_export(
+        &self,
+        rng: &mut SeededRng,
+        name: Name,
+        from: Number,
+        to: Number,
+    ) -> Option<Export> {
+        let period = Period {
+            from,
+            to,
+            has_old_images: !rng.one_in(4),
+        };
+        let preferred = self.any_export(rng, name, Scope::Period(period));
+        let fallback = self.any_export(rng, name, Scope::between(from, to));
+        let mut exports = [preferred, fallback].into_iter();
+        exports.find(|&export| self.records(export).is_some())
+    }
+}

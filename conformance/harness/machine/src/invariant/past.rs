@@ -1,0 +1,149 @@
+//! The part of the invariant that is about the past of a table: restores to a point in time, and full and incremental exports.
+
+use lookback_cases::case::ExportStep;
+use lookback_cases::program::Action;
+use lookback_traffic::rng::SeededRng;
+use serde_json::json;
+
+use crate::operation::{Export, Name, Number, Operation, Scope, Source};
+use crate::random::Random;
+use crate::step::{define, files_of, variable};
+use crate::time::{BAND_S, INSTANT_S};
+use crate::{Feature, Machine, Path};
+
+impl Machine {
+    /// Recovers the latest state of a table and about `count` earlier ones, on each path. Earlier instants come first, because each
+    /// job brings them closer to the end of the window.
+    pub(super) fn check_past(&mut self, rng: &mut SeededRng, name: Name, count: usize) {
+        let Some(window) = self.state.window(name) else {
+            return;
+        };
+        let last = window.instants.last().copied();
+        if self.has(Feature::PointInTime) {
+            self.check_restores(rng, name, last, count);
+        }
+        if self.has(Feature::Exports) {
+            self.check_full_exports(rng, name, last, count.div_ceil(2));
+        }
+        if self.has(Feature::IncrementalExports) {
+            for export in self.state.any_periods(rng, name, count + 1) {
+                self.check_incremental_export(rng, export);
+            }
+        }
+    }
+
+    /// Restores `count` earlier instants, and then the `last` one or the latest restorable time.
+    fn check_restores(
+        &mut self,
+        rng: &mut SeededRng,
+        table: Name,
+        last: Option<Number>,
+        count: usize,
+    ) {
+        let mut instants = self.state.earlier_instants(rng, table, INSTANT_S, count);
+        instants.extend(last);
+        let restores_latest_time = rng.one_in(2);
+        // On a movable clock, the latest time has the items of the last instant. On a real one, writes may have followed that.
+        if restores_latest_time && !self.state.has_real_clock() {
+            instants.pop();
+        }
+        for instant in instants {
+            self.recover_with_any_overrides(rng, Source::Instant { table, instant });
+        }
+        if restores_latest_time {
+            self.recover_with_any_overrides(rng, Source::Latest(table));
+        }
+    }
+
+    /// Exports `count` earlier instants, and then the `last` one or the present.
+    fn check_full_exports(
+        &mut self,
+        rng: &mut SeededRng,
+        table: Name,
+        last: Option<Number>,
+        count: usize,
+    ) {
+        let earlier = self.state.earlier_instants(rng, table, BAND_S, count);
+        let mut scopes: Vec<Scope> = earlier.into_iter().map(Scope::Instant).collect();
+        let last_scope = match last {
+            // On a real clock, writes may have followed the last instant.
+            Some(instant) if !self.state.has_real_clock() => Scope::Instant(instant),
+            _ => Scope::Present,
+        };
+        scopes.push(rng.one_of(&[Scope::Present, last_scope]));
+        for scope in scopes {
+            let export = self.state.any_export(rng, table, scope);
+            self.recover(&Operation::Export(export));
+        }
+    }
+
+    /// Exports a period, perhaps with an open end, and then again in two parts.
+    fn check_incremental_export(&mut self, rng: &mut SeededRng, export: Export) {
+        let preferred = Export {
+            is_open_ended: self.has(Feature::OpenPeriods) && rng.chance(40),
+            ..export
+        };
+        // An open end is not possible if writes have followed the period.
+        let has_started =
+            self.recover(&Operation::Export(preferred)) || self.recover(&Operation::Export(export));
+        if !has_started {
+            return;
+        }
+        for edge in rng.shuffled(self.state.instants_amid_writes(export.table)) {
+            if self.export_in_parts(edge) {
+                break;
+            }
+        }
+    }
+
+    /// Exports the period of the latest export again, in two parts that meet at the instant `edge`. Either part may get the writes
+    /// around that instant, but together they have to equal the whole (CONSISTENCY-007). Returns whether that was possible.
+    fn export_in_parts(&mut self, edge: Number) -> bool {
+        let whole = self.state.exports.len() - 1;
+        let request = self.state.export(whole).request;
+        let Scope::Period(period) = request.scope else {
+            return false;
+        };
+        // Records can be joined only if they have both images, and none was filtered out.
+        if !period.has_old_images || request.filter.is_some() {
+            return false;
+        }
+        let Some(first) = self.uncertain_part(request, period.from, edge) else {
+            return false;
+        };
+        let Some(second) = self.uncertain_part(request, edge, period.to) else {
+            return false;
+        };
+        if !(self.attempt(&first) && self.attempt(&second)) {
+            return false;
+        }
+        self.await_jobs();
+
+        let parts = [
+            variable("records", whole + 1),
+            variable("records", whole + 2),
+        ];
+        let subject = "adjoining incremental exports";
+        self.about_path(Path::Incremental, subject, "CONSISTENCY-007");
+        self.origin.first_read = self.state.export(whole).first_read;
+        self.push(define("joined", whole, json!({ "$compose": parts })));
+        let read_of_whole = ExportStep {
+            changes: Some(variable("joined", whole).into()),
+            ..files_of(whole)
+        };
+        self.compare(Action::Export(read_of_whole), false);
+        true
+    }
+
+    /// The export of a part of a period, if that is valid and its records are uncertain. Only then does its read keep them in a
+    /// variable.
+    fn uncertain_part(&self, whole: Export, from: Number, to: Number) -> Option<Operation> {
+        let part = Export {
+            scope: Scope::between(from, to),
+            is_open_ended: false,
+            ..whole
+        };
+        let is_valid = self.state.is_valid_period(whole.table, from, to);
+        (is_valid && self.state.records(part).is_none()).then_some(Operation::Export(part))
+    }
+}

@@ -1,0 +1,293 @@
+//! The operations of each feature's probe.
+
+use lookback_cases::case::files::Compress;
+use lookback_cases::case::step::OtherCaller;
+use serde_json::json;
+
+use crate::attribute::{Attribute, Scalar};
+use crate::definition::{CAPACITY_UNITS, Definition, GLOBAL_INDEX, Index};
+use crate::object::{Encoding, Format};
+use crate::operation::Operation::{
+    self, Await, AwaitRestorable, Configure, CreateBackup, DeleteTable, Namesake, Repeat, Restore,
+    SaveInstant, Wait,
+};
+use crate::operation::{Export, Overrides, Scope, Setting, Source};
+use crate::options::Options;
+use crate::sample::{
+    KEYS, TABLE, create_table, import, item, kept_by, key, object, put, with_expiry,
+};
+use crate::selection::{Expressions, Filter};
+use crate::state::expiry::EXPIRES;
+use crate::time::{BAND_S, EXPIRY_WAIT_S, INSTANT_S, PERIOD_S_MIN};
+use crate::write::{ItemAction, Route, Write};
+use crate::{Feature, Item, Path};
+
+const INDEX_KEYS: [Attribute; 2] = [
+    Attribute::new("pk", Scalar::S),
+    Attribute::new("g", Scalar::S),
+];
+
+/// If the service `has_backups`, the probe of a setting takes one first.
+pub(super) fn of(feature: Feature, has_backups: bool) -> Vec<Operation> {
+    let full_export = Export::plain(TABLE, Scope::Present);
+    let configured = |setting| change_of_setting(setting, has_backups);
+    match feature {
+        Feature::Backups => recovery_after_deletion(Path::Backup),
+        Feature::PointInTime => recovery_after_deletion(Path::PointInTime),
+        Feature::Exports => recovery_after_deletion(Path::Export),
+        Feature::IncrementalExports => recovery_after_deletion(Path::Incremental),
+        Feature::SystemBackups => after_keeping(Path::SystemBackup, [Operation::check(0)]),
+
+        Feature::Imports => import_of(Format::Json, None, Options::default()),
+        Feature::IonImports => import_of(Format::Ion, None, Options::default()),
+        Feature::CsvImports => import_of(Format::Csv, None, Options::default()),
+        Feature::ZstdImports => import_of(Format::Json, Some(Compress::Zstd), Options::default()),
+        Feature::ImportOptions => import_of(Format::Json, None, Options::FULLEST),
+        Feature::GzipMembers => import_in_parts(Compress::Gzip),
+        Feature::ZstdFrames => import_in_parts(Compress::Zstd),
+
+        Feature::IonExports => exports([full_export.in_format(Format::Ion)]),
+        Feature::FilteredExports => exports([with_plain_filter(full_export)]),
+        Feature::ExportOptions => {
+            exports([Options::FULLEST, Options::SHORTEST].map(|options| Export {
+                options,
+                ..full_export
+            }))
+        }
+        Feature::OpenPeriods => open_ended_export(),
+
+        Feature::RestoreOptions => restore_with_every_option(),
+        Feature::Overrides => restore_with_index_override(),
+        Feature::SystemIndexes => restore_of_deleted_table_with_indexes(),
+        Feature::NoLag => after_keeping(Path::PointInTime, [AwaitRestorable]),
+        Feature::RecentRestores => restore_of_recent_instant(),
+
+        Feature::Transactions => on_plain_table([Operation::Write(increment(Route::TRANSACTION))]),
+        Feature::Tokens => {
+            let transaction = Operation::Write(increment(Route::TRANSACTION_WITH_TOKEN));
+            on_plain_table([transaction, Repeat(1)])
+        }
+        Feature::Arns => on_plain_table([Operation::Write(Write {
+            by_arn: true,
+            ..increment(Route::Single)
+        })]),
+        Feature::LegacyUpdates => on_plain_table([Operation::Write(increment(Route::Legacy))]),
+        Feature::GlobalIndexes => on_table_with(vec![global_index()], []),
+        Feature::LocalIndexes => on_table_with(vec![local_index()], []),
+        Feature::OtherRegions => on_plain_table([Namesake(TABLE, OtherCaller::OtherRegion)]),
+        Feature::OtherAccounts => on_plain_table([Namesake(TABLE, OtherCaller::OtherAccount)]),
+
+        Feature::RecoveryPeriods => configured(Setting::Recovery {
+            period_days: Some(7),
+        }),
+        Feature::IndexChanges => configured(Setting::ToggleIndex {
+            index: global_index(),
+            defines_only_own_keys: false,
+        }),
+        Feature::Streams => configured(Setting::ToggleStream("KEYS_ONLY")),
+        Feature::CapacityChanges => configured(Setting::Capacity(Definition {
+            capacity_units: Some(CAPACITY_UNITS),
+            ..Definition::of(&KEYS)
+        })),
+        Feature::DeletionProtection => every_optional_setting(),
+        Feature::TimeToLive => expiry_of_one_item(),
+    }
+}
+
+fn two_items() -> Vec<Item> {
+    vec![item("a", "first"), item("k1", "first")]
+}
+
+fn global_index() -> Index {
+    Index::global(GLOBAL_INDEX, INDEX_KEYS.to_vec())
+}
+
+fn local_index() -> Index {
+    Index::local(INDEX_KEYS.to_vec())
+}
+
+fn increment(route: Route) -> Write {
+    Write::new(route, TABLE, [ItemAction::increment(key("a"))])
+}
+
+/// Lets a path keep two items, and then performs further operations.
+fn after_keeping(path: Path, further: impl IntoIterator<Item = Operation>) -> Vec<Operation> {
+    let mut operations = kept_by(path, two_items().into_iter().map(put));
+    operations.extend(further);
+    operations
+}
+
+/// Creates a table with one item, performs further operations, and checks the invariant.
+fn on_table_with(
+    indexes: Vec<Index>,
+    further: impl IntoIterator<Item = Operation>,
+) -> Vec<Operation> {
+    let definition = Definition {
+        indexes,
+        ..Definition::of(&KEYS)
+    };
+    let mut operations = vec![
+        Operation::create_table(TABLE, definition),
+        put(item("a", "first")),
+    ];
+    operations.extend(further);
+    operations.push(Operation::check(0));
+    operations
+}
+
+fn on_plain_table(further: impl IntoIterator<Item = Operation>) -> Vec<Operation> {
+    on_table_with(Vec::new(), further)
+}
+
+/// A path has to bring back an item that was deleted since.
+fn recovery_after_deletion(path: Path) -> Vec<Operation> {
+    let deletion = Operation::single_write(TABLE, ItemAction::Delete(key("a")));
+    after_keeping(path, [deletion, Operation::check(1)])
+}
+
+fn import_of(format: Format, compression: Option<Compress>, options: Options) -> Vec<Operation> {
+    import(
+        object(&Encoding::new(format, compression), two_items()),
+        options,
+    )
+}
+
+/// Each of the two items is compressed by itself.
+fn import_in_parts(compression: Compress) -> Vec<Operation> {
+    let mut object = object(&Encoding::new(Format::Json, Some(compression)), two_items());
+    object.layout.is_flushed = true;
+    import(object, Options::default())
+}
+
+/// Each export ends before the next one starts.
+fn exports(exports: impl IntoIterator<Item = Export>) -> Vec<Operation> {
+    let awaited = |export| [Operation::Export(export), Await];
+    after_keeping(Path::Export, exports.into_iter().flat_map(awaited))
+}
+
+fn with_plain_filter(mut export: Export) -> Export {
+    export.filter = Some(Filter {
+        expressions: Expressions {
+            has_filter: true,
+            has_projection: true,
+        },
+        has_key_condition: true,
+        seed: None,
+    });
+    export
+}
+
+fn open_ended_export() -> Vec<Operation> {
+    // The instants 0 and 1 lie before and after the two items, and 2 is saved here.
+    let export = Export {
+        is_open_ended: true,
+        ..Export::plain(TABLE, Scope::between(0, 2))
+    };
+    let further = [Wait(PERIOD_S_MIN), SaveInstant, Operation::Export(export)];
+    after_keeping(Path::Incremental, further)
+}
+
+fn restore_of_first_backup(overrides: Overrides) -> Operation {
+    Restore {
+        source: Source::Backup(0),
+        name: None,
+        overrides,
+    }
+}
+
+fn restore_with_every_option() -> Vec<Operation> {
+    let restore = restore_of_first_backup(Overrides {
+        is_on_demand: true,
+        options: Options::FULLEST,
+        ..Overrides::default()
+    });
+    after_keeping(Path::Backup, [restore, Await])
+}
+
+fn restore_with_index_override() -> Vec<Operation> {
+    let restore = restore_of_first_backup(Overrides {
+        global: Some(vec![GLOBAL_INDEX]),
+        ..Overrides::default()
+    });
+    on_table_with(
+        vec![global_index()],
+        [Wait(BAND_S), CreateBackup(TABLE), restore],
+    )
+}
+
+/// The copy takes the name of the deleted table, so that the probe's last question can describe it.
+fn restore_of_deleted_table_with_indexes() -> Vec<Operation> {
+    let restore = Restore {
+        source: Source::Backup(0),
+        name: Some(TABLE),
+        overrides: Overrides::default(),
+    };
+    let further = [
+        Operation::enable_recovery(TABLE),
+        DeleteTable(TABLE),
+        restore,
+    ];
+    on_table_with(vec![global_index(), local_index()], further)
+}
+
+/// Restores an instant without waiting out the lag. The copy has to have the item from before the window, and lack the later one.
+fn restore_of_recent_instant() -> Vec<Operation> {
+    vec![
+        create_table(),
+        put(item("a", "first")),
+        Wait(INSTANT_S),
+        Operation::enable_recovery(TABLE),
+        Wait(INSTANT_S),
+        SaveInstant,
+        Wait(INSTANT_S),
+        put(item("b", "first")),
+        Operation::restore(Source::Instant {
+            table: TABLE,
+            instant: 0,
+        }),
+        Await,
+    ]
+}
+
+fn change_of_setting(setting: Setting, has_backups: bool) -> Vec<Operation> {
+    let change = Configure(TABLE, setting);
+    if has_backups {
+        on_plain_table([Wait(BAND_S), CreateBackup(TABLE), change])
+    } else {
+        on_plain_table([change])
+    }
+}
+
+/// Gives a table maxima, tags, encryption, a class and deletion protection. Its deletion has to be rejected.
+fn every_optional_setting() -> Vec<Operation> {
+    let change = |field| Configure(TABLE, Setting::Field(field));
+    vec![
+        Operation::CreateTable {
+            name: TABLE,
+            definition: Definition::of(&KEYS),
+            options: Options::FULLEST,
+            fields: json!({ "Tags": [{ "Key": "team", "Value": "a" }] }),
+        },
+        change(json!({ "TableClass": "STANDARD_INFREQUENT_ACCESS" })),
+        change(json!({ "SSESpecification": { "Enabled": false } })),
+        put(item("a", "first")),
+        Configure(TABLE, Setting::ToggleProtection),
+        DeleteTable(TABLE),
+        Configure(TABLE, Setting::ToggleProtection),
+        Operation::check(0),
+    ]
+}
+
+fn expiry_of_one_item() -> Vec<Operation> {
+    vec![
+        create_table(),
+        Configure(TABLE, Setting::ToggleTimeToLive(EXPIRES)),
+        Operation::define_expiry(0),
+        put(with_expiry(&key("b"))),
+        Wait(EXPIRY_WAIT_S),
+        Operation::SeeExpiry {
+            table: TABLE,
+            key: key("b"),
+        },
+    ]
+}

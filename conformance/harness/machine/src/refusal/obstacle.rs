@@ -1,0 +1,80 @@
+//! What can make a request impossible, and how reports name it.
+
+use crate::Feature;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Obstacle {
+    MissingTable,
+    TakenName,
+    UnknownBackup,
+    DeletedBackup,
+    ExpiredBackup,
+    SystemBackup,
+    NoRecovery,
+    BeforeWindow,
+    Future,
+    ShortPeriod,
+    LongPeriod,
+    LongRecoveryPeriod,
+    PeriodWithoutRecovery,
+    SameTimeToLive,
+    OtherTimeToLive,
+    SecondStream,
+    NewIndex,
+    RepeatedKey,
+    // The last four are no edits of a valid request. The machine has an operation for each.
+    Protection,
+    UsedToken,
+    FalseCondition,
+    InvalidWrite,
+}
+
+impl Obstacle {
+    /// Its name in a report, after "with".
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::MissingTable => "a missing table",
+            Self::TakenName => "a name that is taken",
+            Self::UnknownBackup => "an unknown backup",
+            Self::DeletedBackup => "a deleted backup",
+            Self::ExpiredBackup => "an expired SYSTEM backup",
+            Self::SystemBackup => "a SYSTEM backup",
+            Self::NoRecovery => "a table without point-in-time recovery",
+            Self::BeforeWindow => "a time before the recovery window",
+            Self::Future => "a time in the future",
+            Self::ShortPeriod => "a period under 15 minutes",
+            Self::LongPeriod => "a period over 24 hours",
+            Self::LongRecoveryPeriod => "a recovery period over 35 days",
+            Self::PeriodWithoutRecovery => "a period for disabled recovery",
+            Self::SameTimeToLive => "the present setting",
+            Self::OtherTimeToLive => "another attribute",
+            Self::SecondStream => "a second stream",
+            Self::NewIndex => "an index that its source lacks",
+            Self::RepeatedKey => "one key twice",
+            Self::Protection => "a protected table",
+            Self::UsedToken => "the token of another request",
+            Self::FalseCondition => "a false condition",
+            Self::InvalidWrite => "an invalid value",
+        }
+    }
+
+    /// The subject of the step that sends a request with it.
+    pub(crate) fn subject(self) -> String {
+        format!("request with {}", self.name())
+    }
+
+    /// The feature that it needs, beside that of its operation.
+    pub(crate) fn feature(self) -> Option<Feature> {
+        match self {
+            Self::ExpiredBackup | Self::SystemBackup => Some(Feature::SystemBackups),
+            Self::ShortPeriod | Self::LongPeriod => Some(Feature::IncrementalExports),
+            Self::LongRecoveryPeriod | Self::PeriodWithoutRecovery => {
+                Some(Feature::RecoveryPeriods)
+            }
+            Self::SecondStream => Some(Feature::Streams),
+            Self::NewIndex => Some(Feature::Overrides),
+            Self::Protection => Some(Feature::DeletionProtection),
+            _ => None,
+        }
+    }
+}

@@ -1,0 +1,79 @@
+//! The one table of fixed scenarios and probes, its plain items, and the operations that take them along a recovery path.
+
+use crate::attribute::{Attribute, Scalar, with_attributes};
+use crate::definition::Definition;
+use crate::object::{Encoding, Object};
+use crate::operation::Operation::{self, Await, CreateBackup, DeleteTable, Upload, Wait};
+use crate::operation::{Files, Import, Name};
+use crate::options::Options;
+use crate::state::expiry::{EXPIRES, Spelling};
+use crate::time::BAND_S;
+use crate::write::ItemAction;
+use crate::{Item, Path};
+
+pub(crate) const TABLE: Name = "t";
+pub(crate) const KEYS: [Attribute; 2] = [
+    Attribute::new("pk", Scalar::S),
+    Attribute::new("sk", Scalar::N),
+];
+
+pub(crate) fn create_table() -> Operation {
+    Operation::create_table(TABLE, Definition::of(&KEYS))
+}
+
+pub(crate) fn key(name: &str) -> Item {
+    let parts = [("pk", Scalar::S.value(name)), ("sk", Scalar::N.value("1"))];
+    with_attributes(&Item::new(), parts)
+}
+
+/// The item with the [`key`] of this name, and a text in its attribute `g`.
+pub(crate) fn item(name: &str, text: &str) -> Item {
+    with_attributes(&key(name), [("g", Scalar::S.value(text))])
+}
+
+/// Gives an item the first time to live that its program has defined.
+pub(crate) fn with_expiry(item: &Item) -> Item {
+    let time = Scalar::N.value(&Spelling::WHOLE.text(0));
+    with_attributes(item, [(EXPIRES, time)])
+}
+
+pub(crate) fn put(item: Item) -> Operation {
+    Operation::single_write(TABLE, ItemAction::Put(item))
+}
+
+/// Creates the table, performs some writes, and lets a path keep the result. A later check of the invariant brings that back.
+pub(crate) fn kept_by(path: Path, writes: impl IntoIterator<Item = Operation>) -> Vec<Operation> {
+    let mut operations = vec![create_table()];
+    if path != Path::Backup {
+        operations.push(Operation::enable_recovery(TABLE));
+    }
+    if path == Path::Incremental {
+        operations.extend(Operation::quiet_instant(BAND_S));
+    }
+    operations.extend(writes);
+    match path {
+        Path::Backup => operations.extend([Wait(BAND_S), CreateBackup(TABLE), Wait(BAND_S)]),
+        Path::SystemBackup => operations.push(DeleteTable(TABLE)),
+        _ => operations.extend(Operation::quiet_instant(BAND_S)),
+    }
+    operations
+}
+
+/// An object with these items, in a folder that is named after its format.
+pub(crate) fn object(encoding: &Encoding, items: Vec<Item>) -> Object {
+    Object::new(format!("{}a", folder(encoding)), encoding, items)
+}
+
+/// Uploads an [`object`], imports its folder, and compares the new table.
+pub(crate) fn import(object: Object, options: Options) -> Vec<Operation> {
+    let files = Files::under(folder(&object.encoding), object.encoding.clone());
+    let import = Import {
+        options,
+        ..Import::plain(files, Definition::of(&KEYS))
+    };
+    vec![Upload(object), Operation::Import(import), Await]
+}
+
+fn folder(encoding: &Encoding) -> String {
+    format!("{}/", encoding.format.name())
+}

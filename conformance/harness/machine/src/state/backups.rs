@@ -1,0 +1,115 @@
+//! The on-demand and SYSTEM backups of the state, and whether each still exists.
+
+use super::State;
+use super::tables::{Shape, Snapshot, Table};
+use crate::operation::Number;
+use crate::time::{CHANGE_S_MAX, DAY_S, JOB_S_MAX, RETENTION_DAYS, RETENTION_S, Time};
+use crate::{Feature, Known};
+
+#[derive(Clone)]
+pub(crate) struct Backup {
+    pub snapshot: Snapshot,
+    pub shape: Shape,
+    pub created: Time,
+    pub kind: BackupKind,
+    pub deleted_s: Option<i64>,
+}
+
+#[derive(Clone, Copy)]
+pub(crate) enum BackupKind {
+    OnDemand,
+    /// The deletion of its table has left it. It may expire after the recovery period of that table, or after 35 days
+    /// (SYSTEM-BACKUP-005).
+    System {
+        period_days: i64,
+    },
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Existence {
+    Exists,
+    /// It is being deleted, or its age is between the earliest and the latest at which it may expire.
+    Uncertain,
+    Gone,
+}
+
+impl Backup {
+    pub fn is_system(&self) -> bool {
+        matches!(self.kind, BackupKind::System { .. })
+    }
+
+    /// Whether the service has the choice between two expiries for it.
+    fn may_expire_early(&self) -> bool {
+        matches!(self.kind, BackupKind::System { period_days } if period_days < RETENTION_DAYS)
+    }
+
+    pub fn existence(&self, now: Time) -> Existence {
+        if let Some(deleted_s) = self.deleted_s {
+            return if now.s_min - deleted_s > CHANGE_S_MAX {
+                Existence::Gone
+            } else {
+                Existence::Uncertain
+            };
+        }
+        let BackupKind::System { period_days } = self.kind else {
+            return Existence::Exists;
+        };
+        // A SYSTEM backup has to outlast a job that is in the way of its restore, and then that restore.
+        if now.s_max - self.created.s_max + 2 * JOB_S_MAX < period_days * DAY_S {
+            Existence::Exists
+        } else if now.s_min - self.created.s_min > RETENTION_S + DAY_S {
+            Existence::Gone
+        } else {
+            Existence::Uncertain
+        }
+    }
+}
+
+impl State {
+    #[track_caller]
+    pub fn backup(&self, number: Number) -> &Backup {
+        self.backups.get(number).known("a backup")
+    }
+
+    /// Whether the backup of this number is certain to exist.
+    pub fn has_backup(&self, number: Number) -> bool {
+        let backup = self.backups.get(number);
+        backup.is_some_and(|it| it.existence(self.now) == Existence::Exists)
+    }
+
+    /// The backups that are certain to exist, oldest first.
+    pub fn existing_backups(&self) -> Vec<Number> {
+        let numbers = 0..self.backups.len();
+        numbers.filter(|&number| self.has_backup(number)).collect()
+    }
+
+    /// The on-demand backups that are certain to exist, oldest first.
+    pub fn on_demand_backups(&self) -> Vec<Number> {
+        let mut numbers = self.existing_backups();
+        numbers.retain(|&number| !self.backup(number).is_system());
+        numbers
+    }
+
+    /// The SYSTEM backups that exist or not, depending on the expiry that the service has chosen. The oldest comes first.
+    pub fn doubtful_backups(&self) -> Vec<Number> {
+        let is_doubtful = |&number: &Number| {
+            let backup = self.backup(number);
+            backup.may_expire_early() && backup.existence(self.now) == Existence::Uncertain
+        };
+        (0..self.backups.len()).filter(is_doubtful).collect()
+    }
+
+    /// Whether the deletion of a table leaves a SYSTEM backup.
+    pub fn leaves_backup(&self, table: &Table) -> bool {
+        table.window.is_some() && self.has(Feature::SystemBackups)
+    }
+
+    /// When a table of the same name was last deleted, if the SYSTEM backups of the two have to be told apart.
+    pub fn previous_deletion_s(&self, table: &Table) -> Option<i64> {
+        if !self.leaves_backup(table) {
+            return None;
+        }
+        let namesakes = self.tables_named(table.name);
+        namesakes.filter_map(|namesake| namesake.deleted_s).max()
+    }
+}

@@ -1,0 +1,58 @@
+//! The backups, exports, restores and imports that are still running.
+
+use lookback_cases::program::Call;
+
+use super::State;
+use super::tables::{Shape, Snapshot};
+use crate::Origin;
+use crate::contents::Contents;
+use crate::operation::{Name, Number};
+
+#[derive(Clone)]
+pub(crate) enum Job {
+    Backup(Number),
+    Export(Number),
+    Restore {
+        table: NewTable,
+        snapshot: Snapshot,
+    },
+    Import {
+        table: NewTable,
+        contents: Contents,
+        /// The steps that wait for its end, and check how it has ended.
+        polls: Vec<Call>,
+    },
+}
+
+/// The table that a restore or an import is making.
+#[derive(Clone)]
+pub(crate) struct NewTable {
+    pub full_name: String,
+    /// The name by which later operations use it. `None` if it is only compared.
+    pub name: Option<Name>,
+    pub shape: Shape,
+    /// The path and the clause under which its items are compared.
+    pub origin: Origin,
+}
+
+impl Job {
+    pub fn new_table(&self) -> Option<&NewTable> {
+        match self {
+            Self::Backup(_) | Self::Export(_) => None,
+            Self::Restore { table, .. } | Self::Import { table, .. } => Some(table),
+        }
+    }
+}
+
+impl State {
+    /// Whether a running job is making the table of this full name.
+    pub fn is_making(&self, full_name: &str) -> bool {
+        let mut tables = self.jobs.iter().filter_map(Job::new_table);
+        tables.any(|table| table.full_name == full_name)
+    }
+
+    pub fn is_exporting(&self, export: Number) -> bool {
+        let mut jobs = self.jobs.iter();
+        jobs.any(|job| matches!(job, Job::Export(number) if *number == export))
+    }
+}

@@ -1,0 +1,179 @@
+//! The tables of the state, and how they are found.
+
+use std::collections::BTreeSet;
+
+use lookback_cases::json::Json;
+use serde_json::{Value, json};
+
+use super::State;
+use super::window::Window;
+use crate::Known;
+use crate::attribute::Attribute;
+use crate::contents::Contents;
+use crate::definition::Definition;
+use crate::history::{History, Interval};
+use crate::operation::Name;
+
+#[derive(Clone)]
+pub(crate) struct Table {
+    pub name: Name,
+    pub shape: Shape,
+    /// When its indexes or its capacity last changed.
+    pub reshaped_s: Option<i64>,
+    pub history: History,
+    /// `None` while its point-in-time recovery is off.
+    pub window: Option<Window>,
+    /// The attribute of its time to live, while that is on.
+    pub expiry_attribute: Option<&'static str>,
+    pub time_to_live_changed_s: Option<i64>,
+    /// The latest value that a request has given each of its settings, under the name of the request's field.
+    pub requested: Value,
+    /// When a setting last changed, unless it has been read back since.
+    pub unread_since_s: Option<i64>,
+    /// How many changes it has had of those that DynamoDB allows only a few times, such as that of its class.
+    pub rationed_change_count: usize,
+    /// Whether it began with items, from a restore or an import.
+    pub is_copy: bool,
+    pub deleted_s: Option<i64>,
+}
+
+/// What a copy of a table inherits beside the items.
+#[derive(Clone)]
+pub(crate) struct Shape {
+    pub definition: Definition,
+    /// False if the contract allows the table to have further indexes, or another capacity.
+    pub is_complete: bool,
+    /// The attributes on which it may have an index. A write must give them no value of another type.
+    pub indexed: BTreeSet<Attribute>,
+}
+
+/// The items of a table at some time, as a backup, a restore or an export has them. They are looked up only when they are compared,
+/// because a later write may still fall into the interval.
+#[derive(Clone, Copy)]
+pub(crate) struct Snapshot {
+    /// The table's position in the state.
+    pub table: usize,
+    pub interval: Interval,
+}
+
+impl Table {
+    pub fn definition(&self) -> &Definition {
+        &self.shape.definition
+    }
+
+    pub fn is_protected(&self) -> bool {
+        self.requested.at("DeletionProtectionEnabled") == true
+    }
+
+    /// Whether it comes from CreateTable, and so has inherited no setting.
+    pub fn is_created(&self) -> bool {
+        self.requested.has("KeySchema")
+    }
+}
+
+impl Shape {
+    pub fn of(definition: &Definition) -> Self {
+        Self {
+            definition: definition.clone(),
+            is_complete: true,
+            indexed: definition.attributes(),
+        }
+    }
+
+    /// The shape of a copy of which only the keys are known.
+    pub fn keys_only(&self) -> Self {
+        Self {
+            definition: Definition::of(&self.definition.keys),
+            is_complete: false,
+            indexed: self.indexed.clone(),
+        }
+    }
+}
+
+impl State {
+    /// The names of the tables that exist, in alphabetical order.
+    pub fn table_names(&self) -> Vec<Name> {
+        self.positions.keys().copied().collect()
+    }
+
+    /// The table that has this name now.
+    pub fn table(&self, name: Name) -> Option<&Table> {
+        self.tables.get(*self.positions.get(name)?)
+    }
+
+    pub fn has_table(&self, name: Name) -> bool {
+        self.positions.contains_key(name)
+    }
+
+    /// Like [`Self::table`], for a table that is known to exist.
+    #[track_caller]
+    pub fn existing(&self, name: Name) -> &Table {
+        self.table(name).known("a table")
+    }
+
+    #[track_caller]
+    pub fn existing_mut(&mut self, name: Name) -> &mut Table {
+        let position = self.position(name);
+        self.tables.get_mut(position).known("a table")
+    }
+
+    /// The position of a table that is known to exist.
+    #[track_caller]
+    pub fn position(&self, name: Name) -> usize {
+        *self.positions.get(name).known("a table")
+    }
+
+    /// The tables that have or had this name.
+    pub fn tables_named(&self, name: Name) -> impl Iterator<Item = &Table> {
+        self.tables.iter().filter(move |table| table.name == name)
+    }
+
+    /// The table of a snapshot, which may have been deleted since.
+    pub fn table_of(&self, snapshot: Snapshot) -> &Table {
+        let table = self.tables.get(snapshot.table);
+        table.known("the table of a snapshot")
+    }
+
+    /// A snapshot of an existing table, at any time that is less than `tolerance_s` from `at_s`.
+    pub fn snapshot(&self, name: Name, at_s: i64, tolerance_s: i64) -> Snapshot {
+        Snapshot {
+            table: self.position(name),
+            interval: Interval::around(at_s, tolerance_s),
+        }
+    }
+
+    pub fn contents(&self, snapshot: Snapshot) -> Contents {
+        self.table_of(snapshot).history.during(snapshot.interval)
+    }
+
+    /// Adds a table that begins with these contents.
+    pub fn add_table(&mut self, name: Name, shape: Shape, contents: Contents) {
+        let is_copy = !contents.entries.is_empty();
+        let mut history = History::default();
+        for entry in contents.entries {
+            history.record(&entry.key, self.now.s_min, entry.candidates);
+        }
+        self.positions.insert(name, self.tables.len());
+        self.tables.push(Table {
+            name,
+            shape,
+            reshaped_s: None,
+            history,
+            window: None,
+            expiry_attribute: None,
+            time_to_live_changed_s: None,
+            requested: json!({}),
+            unread_since_s: None,
+            rationed_change_count: 0,
+            is_copy,
+            deleted_s: None,
+        });
+    }
+
+    pub fn remove_table(&mut self, name: Name, deleted_s: i64) {
+        self.existing_mut(name).deleted_s = Some(deleted_s);
+        self.positions.remove(name);
+        self.retire_transactions_on(name);
+        self.retire_exports_of(name);
+    }
+}

@@ -1,0 +1,123 @@
+//! The recovery window of a table: which instants are in it, and what a restore to one of them holds.
+
+use super::State;
+use super::tables::{Shape, Snapshot};
+use crate::Known;
+use crate::history::Interval;
+use crate::operation::{Name, Number};
+use crate::time::{BAND_S, DAY_S, INSTANT_S, JOB_S_MAX, RETENTION_DAYS, RETENTION_S, Time};
+
+#[derive(Clone)]
+pub(crate) struct Window {
+    /// When point-in-time recovery was turned on.
+    pub since_s: i64,
+    pub period_days: i64,
+    /// The instants that are certainly in it.
+    pub instants: Vec<Number>,
+}
+
+impl Window {
+    /// A new window with the default period.
+    pub fn since(since_s: i64) -> Self {
+        Self {
+            since_s,
+            period_days: RETENTION_DAYS,
+            instants: Vec::new(),
+        }
+    }
+
+    /// Drops the instants that might leave the window before a job that starts now has ended. `times` has the time of every instant.
+    pub fn drop_old_instants(&mut self, times: &[Time], now: Time) {
+        let earliest_s = now.s_max + JOB_S_MAX - self.period_days * DAY_S;
+        self.instants
+            .retain(|&number| times.get(number).known("an instant").s_max > earliest_s);
+    }
+}
+
+impl State {
+    /// `None` if the table does not exist, or has no point-in-time recovery.
+    pub fn window(&self, name: Name) -> Option<&Window> {
+        self.table(name)?.window.as_ref()
+    }
+
+    /// The window of a table that is known to have one.
+    #[track_caller]
+    pub fn window_mut(&mut self, name: Name) -> &mut Window {
+        let table = self.existing_mut(name);
+        table.window.as_mut().known("a recovery window")
+    }
+
+    /// Whether any existing table has point-in-time recovery.
+    pub fn has_any_window(&self) -> bool {
+        self.positions.keys().any(|it| self.window(it).is_some())
+    }
+
+    #[track_caller]
+    pub fn instant(&self, number: Number) -> Time {
+        *self.instants.get(number).known("an instant")
+    }
+
+    /// The number that the next saved instant will get.
+    pub fn next_instant(&self) -> Number {
+        self.instants.len()
+    }
+
+    /// Whether the latest restorable time is known to have reached this time.
+    pub fn is_restorable(&self, at_s: i64) -> bool {
+        self.restorable_s.is_some_and(|latest_s| at_s <= latest_s)
+    }
+
+    /// The time of an instant, if that is certainly in the window of a table.
+    pub fn time_in_window(&self, name: Name, instant: Number) -> Option<Time> {
+        if !self.window(name)?.instants.contains(&instant) {
+            return None;
+        }
+        self.instants.get(instant).copied()
+    }
+
+    /// Whether an instant is certainly too early for the window of a table.
+    pub fn is_before_window(&self, name: Name, instant: Number) -> bool {
+        let Some(window) = self.window(name) else {
+            return false;
+        };
+        // A shorter period may have been reset (PITR-CFG-013), so only the longest one is certain to have ended.
+        let start_s = window.since_s.max(self.now.s_min - RETENTION_S);
+        self.instant(instant).s_min + BAND_S <= start_s
+    }
+
+    /// What a restore of a table to an instant holds.
+    pub fn snapshot_at(&self, name: Name, instant: Number) -> Snapshot {
+        let at_s = self.instant(instant).s_min;
+        let mut snapshot = self.snapshot(name, at_s, INSTANT_S);
+        if !self.is_restorable(at_s) {
+            // A service that accepts a time after its latest restorable one may restore any earlier time (PITR-RESTORE-004).
+            let since_s = self.window(name).known("a recovery window").since_s;
+            let oldest_s = self.restorable_s.map_or(since_s, |it| it.max(since_s));
+            snapshot.interval.from_s = Interval::around(oldest_s, INSTANT_S).from_s;
+        }
+        snapshot
+    }
+
+    /// What a restore of a table to its latest restorable time holds. That time is between the last one that was awaited and now.
+    pub fn snapshot_at_latest_time(&self, name: Name) -> Snapshot {
+        Snapshot {
+            table: self.position(name),
+            interval: Interval {
+                from_s: self.restorable_s.known("a restorable time") + 1,
+                to_s: self.now.s_min + INSTANT_S,
+            },
+        }
+    }
+
+    /// The shape of a table that is restored to a point in time.
+    pub fn shape_at(&self, snapshot: Snapshot) -> Shape {
+        let table = self.table_of(snapshot);
+        let from_s = snapshot.interval.from_s;
+        if table.reshaped_s.is_some_and(|it| it >= from_s) {
+            // The copy may have the indexes and the capacity of that time, or those of the present.
+            table.shape.keys_only()
+        } else {
+            table.shape.clone()
+        }
+    }
+}

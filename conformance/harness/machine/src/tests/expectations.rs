@@ -1,0 +1,190 @@
+//! What the steps of a program demand, and what they leave open.
+
+use serde_json::{Value, json};
+
+use super::{machine_after, steps};
+use crate::Item;
+use crate::attribute::{Scalar, with_attributes};
+use crate::canonical::canonical;
+use crate::history::Interval;
+use crate::object::{Encoding, Format};
+use crate::operation::Operation::{
+    self, CheckExpiry, Configure, CreateBackup, DefineExpiry, DeleteTable, Repeat, SaveInstant,
+    Upload, Wait,
+};
+use crate::operation::Setting;
+use crate::options::Options;
+use crate::sample::{TABLE, import, item, key, object, put};
+use crate::state::State;
+use crate::state::expiry::Spelling;
+use crate::state::tables::Snapshot;
+use crate::time::DAY_S;
+use crate::write::{ItemAction, Route, Write};
+
+/// For each restored or imported table, the fields of its step that say which items it has to have.
+fn copies(operations: impl IntoIterator<Item = Operation>) -> Vec<Value> {
+    let mut copies = Vec::new();
+    for mut step in steps(operations) {
+        let table = step.as_object_mut().unwrap().remove("items");
+        if table.is_some_and(|name| name.to_string().contains("copy")) {
+            copies.push(step);
+        }
+    }
+    copies
+}
+
+#[test]
+fn a_write_within_a_minute_of_a_backup_is_left_open() {
+    let with_write_after = |gap_s| {
+        copies([
+            put(item("a", "old")),
+            Wait(61),
+            CreateBackup(TABLE),
+            Wait(gap_s),
+            put(item("a", "new")),
+            Operation::check(0),
+        ])
+    };
+    assert_eq!(
+        with_write_after(60),
+        [json!({ "contain": [key("a")], "lack": [] })]
+    );
+    assert_eq!(with_write_after(61), [json!({ "are": [item("a", "old")] })]);
+}
+
+#[test]
+fn a_backup_outlives_its_table_and_the_system_backup() {
+    let copies_after = |days| {
+        copies([
+            Operation::enable_recovery(TABLE),
+            CreateBackup(TABLE),
+            DeleteTable(TABLE),
+            Wait(days * DAY_S),
+            Operation::check(0),
+        ])
+    };
+    assert_eq!(copies_after(34).len(), 2);
+    assert_eq!(copies_after(35).len(), 1);
+}
+
+#[test]
+fn an_instant_that_has_left_the_window_does_not_return_with_a_longer_period() {
+    let set_period = |days| {
+        Configure(
+            TABLE,
+            Setting::Recovery {
+                period_days: Some(days),
+            },
+        )
+    };
+    let copies_after = |days| {
+        copies([
+            set_period(2),
+            Wait(5),
+            SaveInstant,
+            Wait(days * DAY_S),
+            set_period(35),
+            put(key("a")),
+            Operation::check(9),
+        ])
+    };
+    assert_eq!(copies_after(1).len(), 2);
+    assert_eq!(copies_after(2).len(), 1);
+}
+
+#[test]
+fn the_order_of_a_list_is_a_change_and_that_of_a_set_is_not() {
+    let text = |value| canonical(&json!({ "M": { "a": value } }));
+    assert_eq!(
+        text(json!({ "NS": ["1.50", "2"] })),
+        text(json!({ "NS": ["2", "1.5"] }))
+    );
+    assert_ne!(
+        text(json!({ "L": [{ "N": "1" }, { "N": "2" }] })),
+        text(json!({ "L": [{ "N": "2" }, { "N": "1" }] }))
+    );
+}
+
+#[test]
+fn either_of_two_imported_items_may_win_but_not_their_mixture() {
+    let item_with = |names: &[&str]| {
+        let attributes = names.iter().map(|&name| (name, json!({ "NULL": true })));
+        with_attributes(&key("a"), attributes)
+    };
+    let forbidden = |items: [Item; 2]| {
+        let object = object(&Encoding::uncompressed(Format::Json), items.into());
+        copies(import(object, Options::default()))[0]["lack"][0].clone()
+    };
+    let mixture = item_with(&["x", "y"]);
+    assert_eq!(
+        forbidden([item_with(&["x"]), item_with(&["y"])]),
+        json!(mixture)
+    );
+    assert_eq!(forbidden([item_with(&["x"]), mixture]), Value::Null);
+}
+
+#[test]
+fn a_repeated_transaction_counts_again_only_after_its_ten_minutes() {
+    let counter_after = |wait_s| {
+        let increment = ItemAction::increment(key("a"));
+        let transaction = Write::new(Route::TRANSACTION_WITH_TOKEN, TABLE, [increment]);
+        let mut machine = machine_after(
+            State::default(),
+            [Operation::Write(transaction), Wait(wait_s)],
+        );
+        if !machine.attempt(&Repeat(1)) {
+            return None;
+        }
+        let contents = machine.state.existing(TABLE).history.present();
+        Some(contents.certain_items().next().unwrap()["n"]["N"].clone())
+    };
+    assert_eq!(counter_after(300), Some(json!("1")));
+    assert_eq!(counter_after(600), None);
+    assert_eq!(counter_after(700), Some(json!("2")));
+}
+
+#[test]
+fn an_item_expires_only_by_the_current_attribute_and_within_five_years() {
+    let stays = |attribute: &str, age_days: i64| {
+        let spelling = Spelling::UNUSUAL[0];
+        let time = Scalar::N.value(&spelling.text(0));
+        let steps = steps([
+            DefineExpiry {
+                ahead_s: -age_days * DAY_S,
+                spelling,
+            },
+            Configure(TABLE, Setting::ToggleTimeToLive("ttl")),
+            put(with_attributes(&key("a"), [(attribute, time)])),
+            Wait(6 * DAY_S),
+            CheckExpiry(TABLE),
+        ]);
+        let expected = steps.iter().find_map(|step| step["are"].as_array());
+        expected.unwrap().len() == 1
+    };
+    assert!(!stays("ttl", 1_500));
+    assert!(stays("TTL", 1_500));
+    assert!(stays("ttl", 2_000));
+}
+
+#[test]
+fn no_object_begins_like_utf_16() {
+    let encoding = Encoding {
+        header_list: Some(vec!["pk", "sk"]),
+        ..Encoding::uncompressed(Format::Csv)
+    };
+    let can_upload = |name| {
+        let upload = Upload(object(&encoding, vec![key(name)]));
+        machine_after(State::default(), []).attempt(&upload)
+    };
+    assert!(!can_upload("a\0"));
+    assert!(can_upload("abcd\0"));
+}
+
+#[test]
+#[should_panic = "has lost the table of a snapshot"]
+fn a_snapshot_of_no_table_is_not_taken_for_an_empty_one() {
+    State::default().contents(Snapshot {
+        table: 0,
+        interval: Interval::END,
+    });
+}

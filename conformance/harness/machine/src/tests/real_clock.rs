@@ -1,0 +1,64 @@
+//! On a real clock, a program keeps within its time, and demands no more than it has waited for.
+
+use serde_json::json;
+
+use super::machine_after;
+use crate::operation::Operation::{self, Await, SaveInstant, Wait};
+use crate::operation::Source;
+use crate::sample::{TABLE, key, put};
+use crate::state::State;
+use crate::{Feature, Plan};
+
+const FIRST_INSTANT: Source = Source::Instant {
+    table: TABLE,
+    instant: 0,
+};
+
+#[test]
+fn an_operation_that_needs_more_time_than_is_left_is_not_possible() {
+    let can_restore = |wait_s_max, feature: Option<Feature>| {
+        let state = State::new(feature).on_real_clock(wait_s_max);
+        let earlier = [Operation::enable_recovery(TABLE), Wait(5), SaveInstant];
+        machine_after(state, earlier).attempt(&Operation::restore(FIRST_INSTANT))
+    };
+    assert!(!can_restore(664, None));
+    assert!(can_restore(665, None));
+    assert!(!can_restore(9, Some(Feature::NoLag)));
+    assert!(can_restore(10, Some(Feature::NoLag)));
+}
+
+#[test]
+fn a_restore_after_the_latest_restorable_time_may_be_older_but_not_newer() {
+    let state = State::new([Feature::RecentRestores]).on_real_clock(15);
+    let operations = [
+        put(key("before the window")),
+        Wait(5),
+        Operation::enable_recovery(TABLE),
+        put(key("in the window")),
+        Wait(5),
+        SaveInstant,
+        Wait(5),
+        put(key("later")),
+        Operation::restore(FIRST_INSTANT),
+        Await,
+    ];
+    let script = machine_after(state, operations).into_script();
+    let position = script.origins.iter().position(|it| it.compares_items);
+    let scan = script.program.steps[position.unwrap()].file();
+    assert_eq!(scan["contain"], json!([key("before the window")]));
+    assert_eq!(scan["lack"], json!([key("later")]));
+}
+
+#[test]
+fn no_program_waits_longer_than_a_real_clock_allows() {
+    for (number, wait_s_max) in (0..).zip([1, 20, 75, 75, 75, 200, 800, 1_200, 2_000]) {
+        let mut plan = Plan::new(7, number, true).on_real_clock(wait_s_max);
+        let without_lag_s = plan.script().named(String::new()).waits_s_without_lag();
+        plan.features.remove(&Feature::NoLag);
+        let with_lag_s = plan.script().named(String::new()).waits_s();
+        assert!(
+            without_lag_s.max(with_lag_s) <= wait_s_max as f64,
+            "program {number}"
+        );
+    }
+}

@@ -1,0 +1,69 @@
+//! A request meets an obstacle only if the state has it, and then has to get the right error.
+
+use lookback_cases::json::Json;
+
+use super::machine_after;
+use crate::operation::Operation::{self, CreateBackup, SaveInstant, Wait};
+use crate::operation::Source;
+use crate::refusal::{Obstacle, PlannedRefusal};
+use crate::sample::TABLE;
+use crate::state::State;
+use crate::time::DAY_S;
+use crate::{Api, Feature};
+
+/// The error that a restore with an obstacle has to get after some operations. `None` if the state lacks that obstacle.
+fn error_of_restore(earlier: &[Operation], source: Source, obstacle: Obstacle) -> Option<String> {
+    let mut machine = machine_after(State::new([Feature::PointInTime]), earlier.to_vec());
+    let operation = match source {
+        Source::Backup(_) => Api::RestoreTableFromBackup,
+        _ => Api::RestoreTableToPointInTime,
+    };
+    let planned = PlannedRefusal {
+        table: TABLE,
+        operation,
+        obstacle,
+    };
+    if !machine.refuse(&Operation::restore(source), planned) {
+        return None;
+    }
+    let mut steps = machine.program.steps.iter();
+    let request = steps.find(|step| step.operation() == Some(operation.name()));
+    Some(
+        request
+            .unwrap()
+            .file()
+            .text("/expect/error")
+            .unwrap()
+            .to_owned(),
+    )
+}
+
+#[test]
+fn the_state_decides_whether_a_request_is_rejected() {
+    let error = |obstacle| error_of_restore(&[CreateBackup(TABLE)], Source::Backup(0), obstacle);
+    assert_eq!(
+        error(Obstacle::TakenName).unwrap(),
+        "TableAlreadyExistsException"
+    );
+    assert_eq!(error(Obstacle::DeletedBackup), None);
+}
+
+#[test]
+fn an_instant_before_the_window_is_rejected() {
+    let error_after = |days| {
+        let earlier = [
+            Operation::enable_recovery(TABLE),
+            Wait(5),
+            SaveInstant,
+            Wait(days * DAY_S),
+            SaveInstant,
+        ];
+        let source = Source::Instant {
+            table: TABLE,
+            instant: 1,
+        };
+        error_of_restore(&earlier, source, Obstacle::BeforeWindow)
+    };
+    assert_eq!(error_after(34), None);
+    assert_eq!(error_after(36).unwrap(), "InvalidRestoreTimeException");
+}

@@ -1,0 +1,184 @@
+//! The request of a write, on each route.
+
+use std::collections::BTreeMap;
+
+use lookback_cases::program::Call;
+use lookback_traffic::statements::statement;
+use serde_json::{Map, Value, json};
+
+use super::{ABSENT, ALIASED, Change, Condition, Edit, ItemAction, Route, Write};
+use crate::operation::Name;
+use crate::state::expiry::HARD_EXPIRY_NAMES;
+use crate::step::{call, call_by_name, merged, without_nulls};
+use crate::{Api, Item};
+
+/// Gives the text by which a request names a table: its full name or its ARN.
+type TableNames<'a> = &'a dyn Fn(Name) -> String;
+
+impl Write {
+    /// Whether its route has a request for its changes.
+    pub fn has_request(&self) -> bool {
+        self.request(&str::to_owned, None).is_some()
+    }
+
+    /// `None` if its route has no request for its changes. Only a transaction uses the `token`.
+    pub fn request(&self, names: TableNames<'_>, token: Option<&str>) -> Option<Call> {
+        let first = self.changes.first()?;
+        match self.route {
+            Route::Single => self.single_request(first, names),
+            Route::Transaction { .. } => Some(self.transaction(names, token)),
+            // Programs send no condition on the remaining routes.
+            _ if self.condition.is_some() => None,
+            Route::Batch => Some(self.batch(names)),
+            Route::Legacy => legacy_update(first, names),
+            Route::Statement => execute_statement(first, names),
+        }
+    }
+
+    fn single_request(&self, change: &Change, names: TableNames<'_>) -> Option<Call> {
+        let operation = match change.action {
+            ItemAction::Put(_) => Api::PutItem,
+            ItemAction::Update { .. } => Api::UpdateItem,
+            ItemAction::Delete(_) => Api::DeleteItem,
+            ItemAction::ConditionCheck(_) => return None,
+        };
+        let input = change.input(names, self.condition);
+        let return_values = json!({ "ReturnValues": self.return_values });
+        Some(call(operation, merged(input, return_values)))
+    }
+
+    fn transaction(&self, names: TableNames<'_>, token: Option<&str>) -> Call {
+        let mut items = Vec::new();
+        for (position, change) in self.changes.iter().enumerate() {
+            // Only the last change can fail, so that a careless service has applied the others by then.
+            let is_last = position + 1 == self.changes.len();
+            let mut condition = if is_last { self.condition } else { None };
+            if let ItemAction::ConditionCheck(_) = change.action {
+                condition.get_or_insert(Condition::Holds);
+            }
+            items.push(json!({ change.action.name(): change.input(names, condition) }));
+        }
+        let input = json!({ "TransactItems": items, "ClientRequestToken": token });
+        call(Api::TransactWriteItems, input)
+    }
+
+    fn batch(&self, names: TableNames<'_>) -> Call {
+        let mut by_table: BTreeMap<String, Vec<Value>> = BTreeMap::new();
+        for Change { table, action } in &self.changes {
+            let request = json!({ format!("{}Request", action.name()): action.input() });
+            by_table.entry(names(table)).or_default().push(request);
+        }
+        let request = call(Api::BatchWriteItem, json!({ "RequestItems": by_table }));
+        if self.changes.len() > 1 {
+            request.until_processed()
+        } else {
+            request
+        }
+    }
+}
+
+fn legacy_update(change: &Change, names: TableNames<'_>) -> Option<Call> {
+    let ItemAction::Update { key, edits } = &change.action else {
+        return None;
+    };
+    let mut updates = Map::new();
+    for (&name, edit) in edits {
+        updates.insert(name.to_owned(), edit.attribute_update()?);
+    }
+    let table = names(change.table);
+    let input = json!({ "TableName": table, "Key": key, "AttributeUpdates": updates });
+    Some(call(Api::UpdateItem, input))
+}
+
+fn execute_statement(change: &Change, names: TableNames<'_>) -> Option<Call> {
+    let action = &change.action;
+    // A statement is written from the attributes that it sets, or from the key that it deletes.
+    let item = match action.result(None).ok()? {
+        Some(item) => item,
+        None => action.item().clone(),
+    };
+    let input = statement(action.name(), &names(change.table), &item.into())?;
+    Some(call_by_name("ExecuteStatement", input))
+}
+
+impl Change {
+    /// Its fields in a single write, or in a transaction.
+    fn input(&self, names: TableNames<'_>, condition: Option<Condition>) -> Value {
+        let more = json!({
+            "TableName": names(self.table),
+            "ConditionExpression": condition.map(Condition::expression),
+        });
+        merged(self.action.input(), more)
+    }
+}
+
+impl Condition {
+    fn expression(self) -> String {
+        match self {
+            Self::Holds => format!("attribute_not_exists({ABSENT})"),
+            Self::Fails => format!("attribute_exists({ABSENT})"),
+        }
+    }
+}
+
+impl ItemAction {
+    /// Its name in a transaction.
+    fn name(&self) -> &'static str {
+        match self {
+            Self::Put(_) => "Put",
+            Self::Update { .. } => "Update",
+            Self::Delete(_) => "Delete",
+            Self::ConditionCheck(_) => "ConditionCheck",
+        }
+    }
+
+    /// Its fields, without the table and the condition.
+    fn input(&self) -> Value {
+        match self {
+            Self::Put(item) => json!({ "Item": item }),
+            Self::Update { key, edits } => update_input(key, edits),
+            Self::Delete(key) | Self::ConditionCheck(key) => json!({ "Key": key }),
+        }
+    }
+}
+
+fn update_input(key: &Item, edits: &BTreeMap<&'static str, Edit>) -> Value {
+    let mut by_keyword: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    let mut names = Map::new();
+    let mut values = Map::new();
+    for (&name, edit) in edits {
+        let mut path = name.to_owned();
+        let mut operand = format!(":{name}");
+        if let Some(alias) = alias(name) {
+            path = format!("#{alias}");
+            operand = format!(":{alias}");
+            names.insert(path.clone(), json!(name));
+        }
+        let section = by_keyword.entry(edit.keyword()).or_default();
+        section.push(edit.expression(&path, &operand));
+        if let Some(value) = edit.operand() {
+            values.insert(operand, value);
+        }
+    }
+    // The reverse of the alphabet is the usual order, which begins with SET and REMOVE.
+    let sections: Vec<String> = by_keyword
+        .iter()
+        .rev()
+        .map(|(keyword, expressions)| format!("{keyword} {}", expressions.join(", ")))
+        .collect();
+    without_nulls(json!({
+        "Key": key,
+        "UpdateExpression": sections.join(" "),
+        "ExpressionAttributeNames": (!names.is_empty()).then_some(names),
+        "ExpressionAttributeValues": (!values.is_empty()).then_some(values),
+    }))
+}
+
+/// What stands for an attribute in the placeholders of an update. `None` if the expression has its name.
+fn alias(name: &str) -> Option<String> {
+    if name == ALIASED {
+        return Some("name".to_owned());
+    }
+    let position = HARD_EXPIRY_NAMES.iter().position(|it| *it == name)?;
+    Some(format!("expiry{position}"))
+}
