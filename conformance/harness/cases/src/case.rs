@@ -15,6 +15,7 @@ mod expressions;
 #[doc(hidden)]
 pub mod fault;
 pub mod files;
+mod fixed;
 #[doc(hidden)]
 pub mod found;
 pub(crate) mod generated;
@@ -28,7 +29,6 @@ pub mod paths;
 mod programs;
 pub mod schema;
 pub mod step;
-mod stories;
 pub mod table;
 pub(crate) mod typed;
 mod walk;
@@ -42,10 +42,10 @@ pub(crate) use crate::margins::{EXPIRY_WAIT_S_MIN, LAG_WAIT_S, NO_LAG_WAIT_S};
 pub use expectation::{Crc, Expectation, OneOrMany, Quantity};
 pub use files::{ExportStep, ObjectStep, ObjectsStep, PutStep};
 
-pub use step::{CallStep, EachStep, ItemsStep, LetStep, PagesStep, Raw, Step, TableStep, WaitStep};
-pub(crate) use stories::DETOURS;
+pub(crate) use fixed::DETOURS;
 #[doc(hidden)]
-pub use stories::{ITSELF, ion_line};
+pub use fixed::{ITSELF, ion_line};
+pub use step::{CallStep, EachStep, ItemsStep, LetStep, PagesStep, Raw, Step, TableStep, WaitStep};
 pub use table::TableSpec;
 
 /// A test of one behaviour: a title, the clauses that it checks, and the steps.

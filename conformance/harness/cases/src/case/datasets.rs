@@ -9,7 +9,7 @@ use super::dimension::REPLACES;
 use super::generated::{self, Indexes};
 use super::schema::add_field;
 use super::walk::{Problem, deserialize_at};
-use super::{expressions, programs, stories};
+use super::{expressions, fixed, programs};
 use crate::json::Json;
 
 const DATASETS_FIELD: &str = "datasets";
@@ -27,8 +27,8 @@ pub(super) fn expand(
     let Value::Object(fields) = &mut file else {
         return Ok(vec![(String::new(), file)]);
     };
-    if let Some(name) = fields.remove(stories::FIELD) {
-        return Ok(vec![(String::new(), stories::expand(&name, fields)?)]);
+    if let Some(name) = fields.remove(fixed::FIELD) {
+        return Ok(vec![(String::new(), fixed::expand(&name, fields)?)]);
     }
     if let Some(listed) = fields.remove(programs::FIELD) {
         return programs::expand(listed, fields, is_wanted);

@@ -121,7 +121,7 @@ fn deserialize_case(value: &Value) -> Result<Case, Problem> {
     if let Some(found) = fields.get(FOUND) {
         deserialize_at::<Found>(&format!("/{FOUND}"), found)?;
     }
-    super::stories::check_fields(fields)?;
+    super::fixed::check_fields(fields)?;
     let Some(steps) = fields.get("steps") else {
         let help = "say what is done and expected";
         return Err(Problem::new("", "this case has no `steps`", help));
@@ -133,7 +133,7 @@ fn deserialize_case(value: &Value) -> Result<Case, Problem> {
     // Steps are read one by one, so that an error can point into them. The other fields are read from the source.
     let others = [
         &["steps", datasets::QUICK, REPLACES, DIMENSION, FOUND][..],
-        &super::stories::FIELDS,
+        &super::fixed::FIELDS,
     ]
     .concat();
     let fields = fields

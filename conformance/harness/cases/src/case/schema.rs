@@ -17,7 +17,7 @@ pub fn text() -> String {
     }
     schema.insert("oneOf".to_owned(), json!([{ "required": ["steps"] }]));
     super::programs::add_to_schema(&mut schema);
-    super::stories::add_to_schema(&mut schema);
+    super::fixed::add_to_schema(&mut schema);
     super::expressions::add_to_schema(&mut schema);
     // Adds the `version` field of the file format.
     lookback_files::describe(schema.ensure_object(), load::VERSION);
