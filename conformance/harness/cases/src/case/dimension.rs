@@ -71,7 +71,7 @@ impl Dimension {
         }
     }
 
-    /// Whether its stories come after the first ones of their path.
+    /// Whether its fixed scenarios come after the first ones of their path.
     pub fn is_further(self) -> bool {
         !matches!(self, Self::Writes | Self::Age)
     }
@@ -104,7 +104,7 @@ fn logs_its_writes(program: &Program) -> bool {
 }
 
 impl Case {
-    /// What the case says that it varies. A story about one option of a path, such as a filter, says nothing.
+    /// What the case says that it varies. A fixed scenario about one option of a path, such as a filter, says nothing.
     #[doc(hidden)]
     pub fn dimension(&self) -> Option<Dimension> {
         (self.later_field(DIMENSION)).filter(|_| self.kind().is_data_case())

@@ -1,4 +1,5 @@
-//! Expands a case file with a `story` field: its steps are those of `corpus/stories/`, or generated (docs/cases.md).
+//! Expands a case file that names a fixed scenario in its field `story`. The steps are those of `corpus/stories/`, or come from the
+//! frozen generator (docs/cases.md).
 
 use std::collections::BTreeMap;
 
@@ -20,7 +21,7 @@ pub const TOGETHER: &str = "together";
 /// The field of a case whose writes only prepare recoveries, so that plain writes may replace one that the service lacks.
 pub const DETOURS: &str = "detours";
 
-/// The text of each story that is stored as data, by its name. A name means the same in every corpus, so these are the built-in ones.
+/// The text of each fixed scenario that is stored as data, by its name. A name means the same in every corpus, so these are the built-in ones.
 fn stored() -> impl Iterator<Item = (String, String)> {
     let files = Source::BuiltIn.files("stories").into_iter().flatten();
     files.filter_map(|(path, text)| {
@@ -33,7 +34,7 @@ fn names() -> Vec<String> {
     story::names().chain(stored().map(|it| it.0)).collect()
 }
 
-/// The fields of a story's case, without those that describe it.
+/// The fields of a fixed scenario's case, without those that describe it.
 fn fields_of(name: &Value) -> Result<Map<String, Value>, Problem> {
     if let Some(fields) = name
         .as_str()
@@ -65,7 +66,7 @@ pub(super) fn expand(name: &Value, file: &Map<String, Value>) -> Result<Value, P
     Ok(case.into())
 }
 
-/// The fields of a case that stories and random programs use.
+/// The fields of a case that fixed scenarios and random programs use.
 pub(super) const FIELDS: [&str; 3] = [MEANWHILE, TOGETHER, DETOURS];
 
 pub(super) fn check_fields(case: &Map<String, Value>) -> Result<(), Problem> {

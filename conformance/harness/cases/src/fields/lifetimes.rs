@@ -9,10 +9,8 @@ use super::Shadow;
 use super::compare::{Walk, Wrong};
 use super::values::{LAG_S, TEST_LATENCY_S, TOLERANCE_S, clock_before};
 use crate::json::Json;
+use crate::margins::{DAY_S, RETENTION_S};
 
-const DAY_S: f64 = 86_400.0;
-/// How long the model keeps a SYSTEM backup.
-const RETENTION_S: f64 = 35.0 * DAY_S;
 /// A request that is sent so shortly before an expiry may arrive after it.
 const MARGIN_S: f64 = 60.0;
 

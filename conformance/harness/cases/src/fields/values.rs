@@ -13,7 +13,7 @@ use crate::json::elements;
 /// A service may round a time to seconds, and its clock is known to about two.
 pub(super) const TOLERANCE_S: f64 = 3.0;
 /// A minute more than the longest lag of the latest restorable time that counts as valid.
-pub(super) const LAG_S: f64 = crate::case::LAG_WAIT_S;
+pub(super) const LAG_S: f64 = crate::margins::LAG_WAIT_S;
 /// The time that a test allows between reading the clock and getting its response.
 pub(super) const TEST_LATENCY_S: f64 = 60.0;
 

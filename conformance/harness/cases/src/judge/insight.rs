@@ -64,8 +64,8 @@ pub fn of_neighbours(export: &Value, compared: &Compared) -> Option<Insight> {
     (!has_manifest && has_foreign_file && has_surplus).then_some(Insight::NoManifest)
 }
 
-/// What the keys of a story say about the wrong items that lead the report. `note` and `list` are those of the step.
-pub fn of_story(
+/// What the keys of a fixed scenario say about the wrong items that lead the report. `note` and `list` are those of the step.
+pub fn of_fixed_scenario(
     note: Option<&str>,
     list: Option<&[Value]>,
     compared: &Compared,
@@ -120,7 +120,7 @@ pub fn of_story(
     })
 }
 
-/// What a story was asking for when its request was rejected.
+/// What a fixed scenario was asking for when its request was rejected.
 pub fn of_rejection(program: &Program, step: &Action, finding: &Finding) -> Option<Insight> {
     let Action::Call(call) = step else {
         return None;
@@ -133,7 +133,7 @@ pub fn of_rejection(program: &Program, step: &Action, finding: &Finding) -> Opti
     Some(Insight::cause(format!("the service rejects {subject}")))
 }
 
-/// A story says what it has joined, where an export is right and the records that it is compared with are not.
+/// A fixed scenario says what it has joined, where an export is right and the records that it is compared with are not.
 pub fn of_joined(program: &Program, step: &ExportStep) -> Option<Insight> {
     let subject = step.note.as_ref().filter(|_| program.kind.is_fixed())?;
     Some(Insight::cause(format!(

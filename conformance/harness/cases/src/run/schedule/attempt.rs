@@ -7,7 +7,7 @@
 //!   request out and measures whether the status lasts long enough.
 //! - Exports under one prefix have overlapped, and no manifest says which files are whose. The next attempt runs them in turn.
 //! - Bulk data was wrong, and no control says whose fault that is. The next attempt reads the controls in time.
-//! - In a first look, the wrong items of a story have nothing in common. The next attempt shows whether they are the same again.
+//! - In a first look, the wrong items of a fixed scenario have nothing in common. The next attempt shows whether they are the same again.
 //!
 //! Wrong items that were returned before such an event are reliable: a later pass must not hide them.
 
@@ -146,7 +146,7 @@ pub async fn run(
     }
 }
 
-/// Whether a path has returned wrong items of a story for no known reason.
+/// Whether a path has returned wrong items of a fixed scenario for no known reason.
 fn may_be_chance(run: &CaseResult) -> bool {
     let findings = Vec::from_iter(run.failure.iter().flat_map(Findings::counted));
     let of_paths = findings.iter().filter(|it| it.recovery_path().is_some());

@@ -85,9 +85,9 @@ pub async fn run_on_instances(
     let (risky, mut safe): (Numbered<'_>, Numbered<'_>) =
         numbered.partition(|(_, case)| may_break_target(&case.program()));
     if runs_apart {
-        // Without a question, the cheap cases give the first findings sooner than the stories.
+        // Without a question, the cheap cases give the first findings sooner than the fixed scenarios.
         safe.sort_by_cached_key(|(_, case)| match Round::of(case) {
-            Round::Story if question.is_none() => Round::GeneratedData,
+            Round::Fixed if question.is_none() => Round::GeneratedData,
             round => round,
         });
         if let Some(later) = safe.get_mut(FIRST_CASES..) {

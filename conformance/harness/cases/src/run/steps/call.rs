@@ -79,7 +79,7 @@ pub async fn run_call(session: &mut Session<'_>, step: &CallStep) -> Result<(), 
     if step.observe || session.env.program.unspecified.is_some() {
         session.observe(&answer);
     }
-    // A story is about items, and leaves the filters of a listing to other cases.
+    // A fixed scenario is about items, and leaves the filters of a listing to other cases.
     let exchange = session
         .last_exchange
         .as_ref()

@@ -111,7 +111,7 @@ async fn check_export(session: &mut Session<'_>, step: &ExportStep, arn: &str) -
             .or_else(|| {
                 insight::of_neighbours(&document, compared).filter(|_| may_have_foreign_files)
             })
-            .or_else(|| insight::of_story(step.note.as_deref(), list, compared, &blames))
+            .or_else(|| insight::of_fixed_scenario(step.note.as_deref(), list, compared, &blames))
             .or_else(|| match items {
                 Some(Items::Generated(dataset)) => {
                     insight::of_generated(dataset, compared, &blames)

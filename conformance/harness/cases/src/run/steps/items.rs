@@ -70,7 +70,7 @@ pub async fn run_items(session: &mut Session<'_>, step: &ItemsStep) -> Result<()
         repeated.blames(session.transcript()).concat()
     };
     let (note, list) = (step.note.as_deref(), step.are.as_deref());
-    let insight = insight::of_story(note, list, &compared, &blames);
+    let insight = insight::of_fixed_scenario(note, list, &compared, &blames);
     let findings = blame::findings(session.at.id(), &compared, &blames, insight);
     Err(session.fail(findings))
 }

@@ -2,7 +2,7 @@
 //!
 //! A case waits for all cases of its path in earlier rounds, so the same verdicts always lead to the same set of cases.
 //!
-//! The rounds are stories, listed items, generated data, and many or large items. On a real clock, the first two run
+//! The rounds are fixed scenarios, listed items, generated data, and many or large items. On a real clock, the first two run
 //! together, and so do the last two. With expectations or `--record`, every case runs.
 
 use std::collections::BTreeMap;
@@ -26,8 +26,8 @@ pub trait PathQuestion: Sync {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Round {
     /// One case that shows many defects.
-    Story,
-    /// Also the stories about one further dimension.
+    Fixed,
+    /// Also the fixed scenarios about one further dimension.
     ListedItems,
     GeneratedData,
     BulkData,
@@ -38,7 +38,7 @@ impl Round {
         let is_further = case.dimension().is_some_and(Dimension::is_further);
         let program = case.program();
         match (program.has_generated_data(), program.has_bulk_data()) {
-            _ if case.kind().is_fixed() && !is_further => Self::Story,
+            _ if case.kind().is_fixed() && !is_further => Self::Fixed,
             (_, true) => Self::BulkData,
             (true, false) => Self::GeneratedData,
             (false, false) => Self::ListedItems,
@@ -90,7 +90,7 @@ impl<'a> Rounds<'a> {
             return true;
         };
         let decision = |tallies: &BTreeMap<Place, Tally>| {
-            let mut earlier = tallies.range((path, Round::Story)..place);
+            let mut earlier = tallies.range((path, Round::Fixed)..place);
             match earlier.clone().any(|(_, it)| it.has_wrong_data) {
                 true => Some(false),
                 false => earlier
