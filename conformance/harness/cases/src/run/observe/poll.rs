@@ -8,9 +8,9 @@
 //! On either clock, a service that is still at work then gets [overtime](super::overtime).
 
 use std::sync::atomic::Ordering;
-use std::time::Instant;
 
 use lookback_client::wait::Wait;
+use tokio::time::Instant;
 
 use super::overtime::{ALLOWANCE_S_MIN, work_in_progress};
 use super::real_time::RealTime;
