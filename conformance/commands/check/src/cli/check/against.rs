@@ -69,6 +69,23 @@ impl Builds<'_> {
         self.change.is_interrupted.get() || self.baseline.is_interrupted.get()
     }
 
+    /// The runs of a repetition, or `None` if a build has not started for it. The results so far still count then.
+    fn unless_start_failed(
+        &self,
+        runs: Result<[BuildRun; 2], CommandError>,
+    ) -> Result<Option<[BuildRun; 2]>, CommandError> {
+        match runs {
+            Ok(runs) => Ok(Some(runs)),
+            Err(error)
+                if self.baseline.has_failed_start.get() || self.change.has_failed_start.get() =>
+            {
+                print_diagnostic(&format!("warning: a repetition is not judged: {error}"));
+                Ok(None)
+            }
+            Err(error) => Err(error),
+        }
+    }
+
     async fn first_runs(&mut self) -> Result<[BuildRun; 2], CommandError> {
         let (has_ended, end) = oneshot::channel::<()>();
         let baseline = self
@@ -127,10 +144,10 @@ impl Builds<'_> {
         if differing.iter().all(Vec::is_empty) {
             return Ok(None);
         }
-        let results = self
-            .turn(&[&now.id])
-            .await?
-            .map(|mut run| run.results.pop());
+        let Some(runs) = self.unless_start_failed(self.turn(&[&now.id]).await)? else {
+            return Ok(None);
+        };
+        let results = runs.map(|mut run| run.results.pop());
         let [Some(of_baseline), Some(of_change)] = results else {
             return Ok(None);
         };
@@ -205,14 +222,16 @@ impl Builds<'_> {
                     counted(ids.len(), "case")
                 ));
                 for runs in self.turns(&[ids]).await {
-                    suspects.note_answers(runs?);
+                    if let Some(runs) = self.unless_start_failed(runs)? {
+                        suspects.note_answers(runs);
+                    }
                 }
             }
         }
         if suspects.trial.next_turns(1, true).is_empty() || self.is_interrupted() {
             return Ok(());
         }
-        let [one, other] = both(self.baseline.turns_max(), self.change.turns_max()).await?;
+        let (one, other) = tokio::join!(self.baseline.turns_max(), self.change.turns_max());
         while let turns @ [first, ..] = &suspects.trial.next_turns(one.min(other), true)[..]
             && !self.is_interrupted()
         {
@@ -241,7 +260,13 @@ impl Builds<'_> {
                 }
             };
             for (turn, runs) in turns.iter().zip(runs) {
-                suspects.note_turn(turn, runs?);
+                let Some(runs) = self.unless_start_failed(runs)? else {
+                    for suspect in &turn.suspects {
+                        suspects.trial.note(suspect, turn.scope, None);
+                    }
+                    continue;
+                };
+                suspects.note_turn(turn, runs);
             }
         }
         Ok(())

@@ -28,6 +28,8 @@ pub struct Build<'a> {
     spares: RefCell<Vec<Arc<Instance>>>,
     /// A start takes seconds of CPU, and has a time limit.
     starts: Semaphore,
+    /// Whether a process for a repetition has not started.
+    pub has_failed_start: Cell<bool>,
     pub is_interrupted: Cell<bool>,
     /// See [`Options::spares_blame`].
     pub spares_blame: Cell<bool>,
@@ -45,6 +47,7 @@ impl<'a> Build<'a> {
             args,
             corpus: check.corpus,
             setup,
+            has_failed_start: Cell::new(false),
             spares: RefCell::default(),
             starts: Semaphore::new(core_count.div_ceil(2)),
             is_interrupted: Cell::new(false),
@@ -57,19 +60,24 @@ impl<'a> Build<'a> {
     }
 
     /// How many turns can run side by side.
-    pub async fn turns_max(&self) -> Result<usize, CommandError> {
+    pub async fn turns_max(&self) -> usize {
         let has_clock = self.setup.description.movable_clock;
         let jobs = self.args.job_count(has_clock);
         let Some(launcher) = self.launcher().filter(|_| jobs > 1) else {
-            return Ok(if has_clock { 1 } else { jobs });
+            return if has_clock { 1 } else { jobs };
         };
-        let first = Box::pin(launcher.start()).await?;
-        let second = Box::pin(launcher.start_second(&first)).await?;
+        // A turn reports a build that does not start.
+        let Ok(first) = Box::pin(launcher.start()).await else {
+            return 1;
+        };
+        let Ok(second) = Box::pin(launcher.start_second(&first)).await else {
+            return 1;
+        };
         let count = if second.is_some() { jobs } else { 1 };
         self.spares
             .borrow_mut()
             .extend(second.into_iter().chain([first]));
-        Ok(count)
+        count
     }
 
     pub async fn first_run(
@@ -120,7 +128,8 @@ impl<'a> Build<'a> {
             Some(instance) => instance,
             None => {
                 let _permit = self.starts.acquire().await;
-                Box::pin(launcher.start()).await?
+                let started = Box::pin(launcher.start()).await;
+                started.inspect_err(|_| self.has_failed_start.set(true))?
             }
         };
         Ok(Some(TargetSetup::on_started((launcher.clone(), instance))))
