@@ -1,6 +1,7 @@
 //! Draws recovery programs. Item programs come straight from [`lookback_traffic::program`].
 
 mod goals;
+pub(crate) mod queue;
 pub(crate) mod schedule;
 
 use std::ops::RangeInclusive;
@@ -8,46 +9,33 @@ use std::sync::Arc;
 
 use lookback_cases::case::error::CaseError;
 use lookback_cases::case::load;
-use lookback_cases::finding::RecoveryPath as Path;
+use lookback_cases::finding::RecoveryPath;
 use lookback_cases::program::Program;
 use lookback_machine::{Feature, Goal, Origin, Script};
 use lookback_traffic::recovery::{self as frozen, situation};
 
-/// A recovery program.
+/// A recovery program, as its generator has drawn it.
 #[derive(Clone, Debug)]
 pub(crate) enum Drawn {
+    /// From the state machine.
     Machine(Arc<Script>),
-    /// Only `--expectations` takes these.
+    /// From the frozen generator, whose programs are the same in every release. Only `--expectations` runs these.
     Frozen(Arc<Frozen>),
 }
 
+/// A program of the frozen generator.
 #[derive(Debug)]
 pub(crate) struct Frozen {
     pub program: frozen::Program,
     pub script: frozen::Script,
+    /// The origins of `script`, converted to those of the state machine.
     origins: Vec<Origin>,
 }
 
 impl From<frozen::Program> for Drawn {
     fn from(program: frozen::Program) -> Self {
         let script = program.script();
-        let origins = script.origins().iter().map(|it| {
-            let mut origin = Origin::default();
-            (origin.operation, origin.subject) = (it.step, it.subject.clone());
-            (origin.clause, origin.first_read) = (it.clause, it.first_read);
-            origin.path = it.path.map(|it| match it {
-                situation::Path::Backup => Path::Backup,
-                situation::Path::SystemBackup => Path::SystemBackup,
-                situation::Path::PointInTime => Path::PointInTime,
-                situation::Path::Export => Path::Export,
-                situation::Path::Incremental => Path::Incremental,
-                situation::Path::Import => Path::Import,
-            });
-            origin.is_needed_for_recovery = it.is_needed_for_recovery;
-            (origin.compares_items, origin.may_be_empty) = (it.compares_items, it.may_be_empty);
-            origin
-        });
-        let origins = origins.collect();
+        let origins = script.origins().iter().map(machine_origin).collect();
         Self::Frozen(Arc::new(Frozen {
             program,
             script,
@@ -56,11 +44,35 @@ impl From<frozen::Program> for Drawn {
     }
 }
 
+fn machine_origin(origin: &frozen::Origin) -> Origin {
+    Origin {
+        operation: origin.step,
+        subject: origin.subject.clone(),
+        clause: origin.clause,
+        path: origin.path.map(recovery_path),
+        is_needed_for_recovery: origin.is_needed_for_recovery,
+        compares_items: origin.compares_items,
+        may_be_empty: origin.may_be_empty,
+        first_read: origin.first_read,
+    }
+}
+
+fn recovery_path(path: situation::Path) -> RecoveryPath {
+    match path {
+        situation::Path::Backup => RecoveryPath::Backup,
+        situation::Path::SystemBackup => RecoveryPath::SystemBackup,
+        situation::Path::PointInTime => RecoveryPath::PointInTime,
+        situation::Path::Export => RecoveryPath::Export,
+        situation::Path::Incremental => RecoveryPath::Incremental,
+        situation::Path::Import => RecoveryPath::Import,
+    }
+}
+
 impl Drawn {
     pub fn frozen(&self) -> Option<&Frozen> {
         match self {
             Self::Machine(_) => None,
-            Self::Frozen(it) => Some(it),
+            Self::Frozen(frozen) => Some(frozen),
         }
     }
 
@@ -69,42 +81,42 @@ impl Drawn {
         self.origins().nth(step)
     }
 
+    /// One origin for each step of the case.
     pub fn origins(&self) -> std::slice::Iter<'_, Origin> {
         match self {
-            Self::Machine(it) => it.origins.iter(),
-            Self::Frozen(it) => it.origins.iter(),
+            Self::Machine(script) => script.origins.iter(),
+            Self::Frozen(frozen) => frozen.origins.iter(),
         }
     }
 
-    /// Each goal, with the steps from its request to its result.
-    pub fn goals(&self) -> impl Iterator<Item = (Goal, RangeInclusive<usize>)> {
-        let script = match self {
-            Self::Machine(it) => Some(it),
-            Self::Frozen(_) => None,
-        };
-        script.into_iter().flat_map(|it| it.goals())
-    }
-
-    pub fn operation_count(&self) -> u64 {
-        let of_machine = || self.origins().last().map_or(0, |it| it.operation + 1);
-        self.frozen()
-            .map_or_else(of_machine, |it| it.program.steps().len()) as u64
-    }
-
-    /// The program without what follows this step of its case.
-    pub fn ending_at(&self, step: Option<usize>) -> Self {
-        match (self, step.and_then(|it| Some((it, self.origin(it)?)))) {
-            (_, None) => self.clone(),
-            (Self::Machine(it), Some((step, _))) => Self::Machine(it.ending_at(step).into()),
-            (Self::Frozen(it), Some((_, origin))) => it.program.ending_at(origin.operation).into(),
-        }
-    }
-
-    /// The text of its case file. A failure is reported under `clause`, unless that is empty.
-    pub fn case_file(&self, title: &str, clause: &str, why: &str) -> String {
+    /// Each goal that the program aims at, with the steps from its request to its result.
+    pub fn goals(&self) -> Vec<(Goal, RangeInclusive<usize>)> {
         match self {
-            Self::Machine(it) => it.case_file(title, clause, why).to_string(),
-            Self::Frozen(it) => it.script.case_file(title, clause, why),
+            Self::Machine(script) => script.goals().collect(),
+            Self::Frozen(_) => Vec::new(),
+        }
+    }
+
+    /// The number of operations, which reports call steps. One operation makes several steps of the case.
+    pub fn operation_count(&self) -> u64 {
+        let count = match self {
+            Self::Machine(script) => script.origins.last().map_or(0, |it| it.operation + 1),
+            Self::Frozen(frozen) => frozen.program.steps().len(),
+        };
+        count as u64
+    }
+
+    /// The program without what follows this step of its case. It stays whole if it has no such step.
+    pub fn ending_at(&self, step: Option<usize>) -> Self {
+        let Some(step) = step else {
+            return self.clone();
+        };
+        let Some(origin) = self.origin(step) else {
+            return self.clone();
+        };
+        match self {
+            Self::Machine(script) => Self::Machine(Arc::new(script.ending_at(step))),
+            Self::Frozen(frozen) => frozen.program.ending_at(origin.operation).into(),
         }
     }
 
@@ -137,7 +149,7 @@ impl Drawn {
     }
 }
 
-/// Draws a program again, which takes less memory than to keep it.
+/// Draws a program again, which takes less memory than keeping it.
 pub(crate) type Redraw = Arc<dyn Fn() -> Drawn + Send + Sync>;
 
 /// A program before it runs.
@@ -145,12 +157,18 @@ pub(crate) type Redraw = Arc<dyn Fn() -> Drawn + Send + Sync>;
 pub(crate) struct Planned {
     pub program: Drawn,
     pub redraw: Redraw,
-    /// The feature of which it is the probe.
+    /// The feature that the program tests, if it is a probe.
     pub probed: Option<Feature>,
-    /// How much it takes of `--steps`.
+    /// How much of `--steps` the program uses up.
     pub steps: u64,
-    /// Whether it runs whatever the time limit: the probe of a path, or the first program of a fault.
-    pub is_owed: bool,
+    /// Set for the probe of a path and for the first program of a fault, which run however short the time is.
+    pub ignores_time_limit: bool,
+}
+
+/// A program with its number in the run.
+pub(crate) struct Numbered {
+    pub number: u64,
+    pub planned: Planned,
 }
 
 impl From<frozen::Program> for Planned {
@@ -160,24 +178,30 @@ impl From<frozen::Program> for Planned {
             program: program.clone().into(),
             redraw: Arc::new(move || program.clone().into()),
             probed: None,
-            is_owed: false,
+            ignores_time_limit: false,
         }
     }
 }
 
 impl Planned {
-    pub fn of_machine(
-        draw: impl Fn() -> Script + Send + Sync + 'static,
-        probed: Option<Feature>,
-        steps: u64,
-    ) -> Self {
-        let redraw: Redraw = Arc::new(move || Drawn::Machine(draw().into()));
+    /// A program of the state machine that uses up `steps`. Each call of `draw` must return the same script.
+    pub fn of_machine(draw: impl Fn() -> Script + Send + Sync + 'static, steps: u64) -> Self {
+        let redraw: Redraw = Arc::new(move || Drawn::Machine(Arc::new(draw())));
         Self {
             program: redraw(),
             redraw,
-            probed,
+            probed: None,
             steps,
-            is_owed: probed.is_some_and(Feature::is_path),
+            ignores_time_limit: false,
+        }
+    }
+
+    /// The program that shows whether the service offers a feature.
+    pub fn probe(feature: Feature, draw: impl Fn() -> Script + Send + Sync + 'static) -> Self {
+        Self {
+            probed: Some(feature),
+            ignores_time_limit: feature.is_path(),
+            ..Self::of_machine(draw, 0)
         }
     }
 }

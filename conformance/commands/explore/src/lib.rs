@@ -6,28 +6,43 @@
 //!
 //! The source reads from top to bottom: a module imports only from those that are declared above it.
 
+#![warn(
+    clippy::too_many_lines,
+    clippy::many_single_char_names,
+    clippy::fn_params_excessive_bools,
+    clippy::option_option,
+    clippy::manual_let_else,
+    clippy::semicolon_if_nothing_returned,
+    clippy::needless_for_each,
+    clippy::map_unwrap_or,
+    clippy::redundant_closure_for_method_calls,
+    clippy::items_after_statements,
+    clippy::if_not_else,
+    clippy::match_bool
+)]
+
 // What a run is asked for.
 mod settings;
 
 // Draws programs from a seed.
 mod draw;
 
-// Runs one on a service.
+// Runs a program on a service.
 mod run;
 
-// Finds what is wrong in its results.
+// Finds what is wrong in the results.
 mod judge;
 
 // Leaves out what a failure does not need.
 pub mod shrink;
 
-// Writes it as a case and as a pytest file.
+// Writes a failure as a case and as a pytest file.
 pub mod save;
 
-// Words the results.
+// Turns the results into text, JSON and JUnit.
 pub mod report;
 
-// With a second build of the service, decides what is worse than on that.
+// Compares two builds of the service, and decides what has got worse.
 #[doc(hidden)]
 pub mod baseline;
 
@@ -54,10 +69,12 @@ mod tests {
 
     use regex::Regex;
 
+    /// The file at `path`, or all files below that folder.
     fn files(path: PathBuf) -> Vec<PathBuf> {
         match std::fs::read_dir(&path) {
             Ok(entries) => entries.flat_map(|it| files(it.unwrap().path())).collect(),
-            Err(_) => Vec::from_iter(path.is_file().then_some(path)),
+            Err(_) if path.is_file() => vec![path],
+            Err(_) => Vec::new(),
         }
     }
 
@@ -65,28 +82,35 @@ mod tests {
     fn a_module_imports_only_from_those_above_it() {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
         let declaration = Regex::new(r"(?m)^(?:pub )?mod (\w+);").unwrap();
-        let stages = declaration.captures_iter(include_str!("lib.rs"));
-        let stages = Vec::from_iter(stages.map(|it| it.extract::<1>().1[0]));
+        let import = Regex::new(r"\bcrate::(\w*)").unwrap();
+        let stages: Vec<&str> = declaration
+            .captures_iter(include_str!("lib.rs"))
+            .map(|it| it.get(1).unwrap().as_str())
+            .collect();
         assert!(stages.len() > 6 && stages.ends_with(&["compat"]));
-        let (import, mut upward) = (Regex::new(r"\bcrate::(\w*)").unwrap(), Vec::new());
+
+        let mut wrong_imports = Vec::new();
         for (position, stage) in stages.iter().enumerate().take(stages.len() - 1) {
-            let own = [root.join(format!("{stage}.rs")), root.join(stage)];
-            for file in own.into_iter().flat_map(files) {
-                let text = std::fs::read_to_string(&file).unwrap();
-                // A former name has to be exported where it was released.
-                let is_code =
-                    |it: &&str| !it.contains("//") && !it.contains("pub use crate::compat");
-                for line in text.lines().filter(is_code) {
-                    let mut names = import.captures_iter(line);
-                    if names.any(|it| !stages[..=position].contains(&&it[1])) {
-                        upward.push(format!("{}: {line}", file.display()));
+            let allowed = &stages[..=position];
+            let paths = [root.join(format!("{stage}.rs")), root.join(stage)];
+            for file in paths.into_iter().flat_map(files) {
+                for line in std::fs::read_to_string(&file).unwrap().lines() {
+                    // A former name has to be exported where it was released.
+                    if line.contains("//") || line.contains("pub use crate::compat") {
+                        continue;
+                    }
+                    if import
+                        .captures_iter(line)
+                        .any(|it| !allowed.contains(&&it[1]))
+                    {
+                        wrong_imports.push(format!("{}: {line}", file.display()));
                     }
                 }
             }
         }
         assert!(
-            upward.is_empty(),
-            "import from the stage that defines it, which has to be an earlier one of {stages:?}: {upward:#?}"
+            wrong_imports.is_empty(),
+            "import from the stage that defines it, which has to be an earlier one of {stages:?}: {wrong_imports:#?}"
         );
     }
 }

@@ -1,7 +1,7 @@
 //! The report of a differential test that sends programs to a target and a reference service.
 //!
-//! Differences between the two services are grouped into classes, called causes ([`Cause`](crate::judge::items::difference::Cause)). A cause is classified if
-//! it matches an entry in the target's file of known differences ([`KnownCauses`]).
+//! Differences between the two services are grouped into classes, called [causes](crate::judge::items::difference::Cause). A cause is
+//! classified if it matches an entry in the target's file of known differences ([`KnownCauses`]).
 
 pub mod agreement;
 pub mod corpus;
@@ -25,35 +25,41 @@ pub use crate::compat::{About, Line};
 const SHOWN_CHARS_MAX: usize = 600;
 
 impl Report {
-    /// What has run, and what was not judged.
+    /// The lines about item programs: what has run, and what was not judged.
     pub(crate) fn outline(&self) -> String {
         let mut text = String::new();
-        let open_count = self.without_evidence().count();
-        let known_count = self.causes.len() - self.unjudged().count() - open_count;
+        let without_evidence_count = self.without_evidence().count();
+        let known_count = self.causes.len() - self.unjudged().count() - without_evidence_count;
         self.write_heading(&mut text, known_count);
-        if open_count > 0 {
+        if without_evidence_count > 0 {
             let _ = writeln!(
                 text,
-                "  differences from the model: {open_count} without a clause or a record; only --strict counts them",
+                "  differences from the model: {without_evidence_count} without a clause or a record; only --strict counts them",
             );
         }
         if let Some(first) = self.gaps.first() {
-            let more = (self.gaps.len() > 1).then(|| format!(", and {} more", self.gaps.len() - 1));
-            let _ = writeln!(text, "  not reached: {first}{}", more.unwrap_or_default());
+            let more = match self.gaps.len() - 1 {
+                0 => String::new(),
+                count => format!(", and {count} more"),
+            };
+            let _ = writeln!(text, "  not reached: {first}{more}");
         }
         text
     }
 
-    /// The causes and the coverage.
+    /// The outline, followed by every cause and the coverage.
     pub(crate) fn details(&self, known: &KnownCauses) -> String {
-        let (mut text, counts) = (self.outline(), self.seen());
-        for it in self.unjudged() {
-            let (tier, heading) = (it.cause.tier().word().to_uppercase(), it.cause.heading());
-            let _ = writeln!(text, "\n{tier}: {heading} (seen {})", it.count());
-            let _ = writeln!(text, "  request   {}", truncate(it.first().1));
-            let _ = writeln!(text, "  expected  {}", truncate(&it.expected));
-            let _ = writeln!(text, "  found     {}", truncate(&it.found));
+        let mut text = self.outline();
+        for report in self.unjudged() {
+            let tier = report.cause.tier().word().to_uppercase();
+            let heading = report.cause.heading();
+            let (_, request) = report.first();
+            let _ = writeln!(text, "\n{tier}: {heading} (seen {})", report.count());
+            let _ = writeln!(text, "  request   {}", truncate(request));
+            let _ = writeln!(text, "  expected  {}", truncate(&report.expected));
+            let _ = writeln!(text, "  found     {}", truncate(&report.found));
         }
+        let counts = self.seen();
         if !counts.is_empty() {
             let _ = writeln!(text, "\nclassified: how often the causes were seen");
         }
@@ -108,19 +114,16 @@ impl Report {
     fn coverage_text(&self) -> String {
         let mut text = "reached (sent, accepted):\n".to_owned();
         for (name, counts) in &self.coverage.operations {
-            let parameter_count = |prefix: &str| {
-                let names = self.coverage.parameters.keys();
-                names
-                    .filter(|parameter| parameter.split('.').next() == Some(prefix))
-                    .count()
-            };
+            let parameters = self.coverage.parameters.keys();
+            let count = parameters
+                .filter(|it| it.split('.').next() == Some(name))
+                .count();
             let errors: Vec<&str> = self
                 .coverage
                 .errors
                 .keys()
                 .filter_map(|error| error.strip_prefix(name.as_str())?.strip_prefix(' '))
                 .collect();
-            let count = parameter_count(name);
             // A single digit is padded, so that the nouns line up.
             let padding = if count < 10 { " " } else { "" };
             let _ = writeln!(
@@ -137,6 +140,7 @@ impl Report {
     }
 }
 
+/// Cuts a request or a response to the length that a report shows.
 pub(crate) fn truncate(text: &str) -> String {
     match text.char_indices().nth(SHOWN_CHARS_MAX) {
         Some((at, _)) => format!("{}...", text.get(..at).unwrap_or_default()),

@@ -2,11 +2,12 @@
 
 mod batch;
 pub(crate) mod instances;
+mod pages;
 pub(crate) mod recovery;
 pub mod side;
 
 use std::collections::BTreeSet;
-use std::sync::atomic::{AtomicU64, AtomicUsize};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
@@ -14,6 +15,7 @@ use lookback_cases::finding::RecoveryPath;
 use lookback_cases::target::Target;
 use lookback_client::time_limit::TimeLimit;
 use lookback_command::CommandError;
+use lookback_gate::baseline::Scope;
 use lookback_launch::started::{Instance, Launcher};
 
 use crate::settings::Settings;
@@ -27,6 +29,10 @@ pub(crate) fn joined<T>(result: Result<T, tokio::task::JoinError>) -> T {
     result.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))
 }
 
+pub(crate) fn core_count() -> usize {
+    std::thread::available_parallelism().map_or(1, usize::from)
+}
+
 /// Runs, shrinks and replays recovery programs on one service.
 pub struct Explorer {
     pub(crate) instances: Arc<Instances>,
@@ -37,11 +43,11 @@ pub struct Explorer {
     batch_count: AtomicU64,
     /// The program steps that have finished, for a progress display.
     pub progress: AtomicU64,
-    /// The paths on which a recovery has been judged, for the same.
+    /// The paths on which a recovery has been judged, for a progress display.
     pub(crate) judged_paths: Mutex<BTreeSet<RecoveryPath>>,
-    /// How many features still wait for their probes, for the same.
+    /// How many features still wait for their probes, for a progress display.
     pub(crate) untested_count: AtomicUsize,
-    /// The causes whose cases have failed again.
+    /// The causes whose cases have failed a second time, and so need no further confirmation.
     pub(crate) confirmed: Mutex<BTreeSet<String>>,
 }
 
@@ -57,8 +63,16 @@ impl Explorer {
             settings.programs.wait_s_max = settings.wait_s_max;
             settings.programs.length /= 3;
         }
+        Self::on(
+            Arc::new(Instances::of_target(target)),
+            settings,
+            has_movable_clock,
+        )
+    }
+
+    fn on(instances: Arc<Instances>, settings: Settings, has_movable_clock: bool) -> Self {
         Self {
-            instances: Arc::new(Instances::of_target(target)),
+            instances,
             settings,
             has_movable_clock,
             batch_count: AtomicU64::new(0),
@@ -85,17 +99,13 @@ impl Explorer {
     }
 
     /// An explorer of a new process of the service, if Lookback starts it.
-    pub(crate) async fn renewed(&self, is_single: bool) -> Result<Self, CommandError> {
-        Ok(Self {
-            instances: self.instances.renewed(is_single).await?,
-            settings: self.settings.clone(),
-            has_movable_clock: self.has_movable_clock,
-            batch_count: AtomicU64::new(0),
-            progress: AtomicU64::new(0),
-            judged_paths: Mutex::default(),
-            untested_count: AtomicUsize::new(0),
-            confirmed: Mutex::default(),
-        })
+    pub(crate) async fn renewed(&self, scope: Scope) -> Result<Self, CommandError> {
+        let instances = self.instances.renewed(scope).await?;
+        Ok(Self::on(
+            instances,
+            self.settings.clone(),
+            self.has_movable_clock,
+        ))
     }
 
     pub(crate) fn settings(&self) -> &Settings {
@@ -112,6 +122,10 @@ impl Explorer {
     /// How far the run may exceed its time.
     pub(crate) fn time_limit(&self) -> &TimeLimit {
         &self.settings.shared.time_limit
+    }
+
+    pub(crate) fn is_interrupted(&self) -> bool {
+        self.settings.shared.interrupted.load(Ordering::Relaxed)
     }
 
     /// Whether the time of the whole run is up.

@@ -3,8 +3,11 @@
 //! A regression fails on the service and passes on the model. Whatever else is saved goes into a subfolder that no run replays.
 //! Of the files that it has not written itself, a run replaces only a case that is neither shrunk nor edited, with its test.
 
+mod case_file;
 mod drafts;
 mod entry;
+mod event;
+mod failure_id;
 pub(crate) mod findings;
 mod saver;
 
@@ -14,15 +17,16 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use lookback_cases::corpus::{Corpus, Source};
-use lookback_command::{CommandError, counted};
+use lookback_command::{CommandError, counted, print_diagnostic};
 use lookback_reproduce::files::Folder;
 
+pub(crate) use case_file::is_as_saved;
 #[doc(hidden)]
 pub use drafts::Drafts;
-pub(crate) use drafts::Stored;
-pub(crate) use entry::{Entry, has_failure_id, is_as_saved};
-pub(crate) use saver::internal_error;
-pub use saver::{Event, Saver};
+pub(crate) use entry::Entry;
+pub use event::Event;
+pub(crate) use failure_id::has_failure_id;
+pub use saver::Saver;
 
 const DEFAULT_TARGET: &str = "explored";
 
@@ -46,9 +50,10 @@ pub struct Options {
     /// The limit on the time for shrinking all findings.
     #[doc(hidden)]
     pub duration_max: Option<Duration>,
+    /// The cases that the search has saved as it found them (`--regressions`).
     #[doc(hidden)]
     pub drafts: Option<Arc<Drafts>>,
-    /// Whether the corpus was only found, as in a checkout, so that nobody expects it to be written.
+    /// Whether the corpus was found without `--corpus`, as in a checkout. Nobody expects files in it then.
     pub(crate) spares_corpus: bool,
 }
 
@@ -57,12 +62,12 @@ impl Options {
         self.target.as_deref().unwrap_or(DEFAULT_TARGET)
     }
 
-    /// Starts the time for shrinking, with some `extra`. The result says whether it is up.
+    /// Starts the time for shrinking, plus some `extra`. Returns a function that says whether the time is up.
     pub(crate) fn time_limit(&self, extra: Duration) -> impl Fn() -> bool + Sync + use<> {
-        let end = self
+        let ends_at = self
             .duration_max
             .and_then(|it| Instant::now().checked_add(it + extra));
-        move || end.is_some_and(|it| Instant::now() >= it)
+        move || ends_at.is_some_and(|it| Instant::now() >= it)
     }
 
     /// The folder for the cases, if `source` is the corpus.
@@ -78,7 +83,7 @@ impl Options {
     }
 }
 
-/// What a saved file says has found it. The whole command line would have paths of this machine.
+/// The command that saved files name as their origin. The whole command line would have paths of this machine.
 pub(crate) fn origin(seed: u64) -> String {
     format!("lookback explore --seed {seed}")
 }
@@ -86,21 +91,31 @@ pub(crate) fn origin(seed: u64) -> String {
 /// How far the latest shrinking has come.
 #[derive(Default)]
 #[doc(hidden)]
-pub struct Progress([AtomicU64; 2]);
+pub struct Progress {
+    tries: AtomicU64,
+    steps_left: AtomicU64,
+}
 
 impl Progress {
-    pub(crate) fn note(&self, tries: u32, steps: usize) {
-        self.0[0].store(tries.into(), Ordering::Relaxed);
-        self.0[1].store(steps as u64, Ordering::Relaxed);
+    pub(crate) fn note(&self, tries: u32, steps_left: usize) {
+        self.tries.store(tries.into(), Ordering::Relaxed);
+        self.steps_left.store(steps_left as u64, Ordering::Relaxed);
     }
 
     pub(crate) fn text(&self) -> String {
-        let [tries, steps] = self.0.each_ref().map(|it| it.load(Ordering::Relaxed));
-        format!("{} left at try {tries}", counted(steps, "step"))
+        let tries = self.tries.load(Ordering::Relaxed);
+        let steps_left = self.steps_left.load(Ordering::Relaxed);
+        format!("{} left at try {tries}", counted(steps_left, "step"))
     }
 }
 
-/// A corpus without its cases.
+/// The clauses and records of a corpus, without its cases.
 pub(crate) fn clauses(source: &Source) -> Result<Corpus, CommandError> {
     Ok(Corpus::load_selected(source, &|_| false)?)
+}
+
+/// The error for a broken invariant of the shrinker, in a run with this seed.
+pub(crate) fn internal_error(why: &str, seed: u64) -> CommandError {
+    print_diagnostic(&format!("while shrinking: {why}"));
+    CommandError::internal(Some(seed))
 }

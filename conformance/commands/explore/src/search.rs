@@ -1,8 +1,11 @@
 //! The loops that take one program after another through the stages, until the run has had its steps or its time.
 
+mod batch;
 mod confirm;
+mod frozen_probes;
 pub(crate) mod items;
-mod machine;
+mod quick_probes;
+mod record;
 mod recovery;
 pub(crate) mod regressions;
 

@@ -11,6 +11,7 @@ use lookback_client::time_limit::TimeLimit;
 use lookback_command::Shard;
 use lookback_gate::causes::not_offered;
 use lookback_traffic::program;
+use lookback_traffic::program::tree::ValueTree as _;
 use lookback_traffic::recovery::Programs;
 
 /// The settings of the recovery programs of a run.
@@ -41,15 +42,15 @@ pub struct Settings {
     /// Whether the service is AWS, where programs provision no capacity: that would be most of their cost.
     #[doc(hidden)]
     pub is_billed: bool,
-    /// Set while the run is only planned. It learns where each batch of programs ends.
+    /// Set if the run only estimates its cost on AWS. The estimate is told where each batch of programs ends.
     pub(crate) estimate: Option<lookback_cases::aws::cost::Estimate>,
-    /// Whether the case of a new finding runs again before that counts.
+    /// Whether a new finding counts only after its case has run a second time.
     #[doc(hidden)]
     pub confirms: bool,
-    /// The faults that random programs take turns with.
+    /// The faults to inject. Each random program gets one of them, in turn.
     #[doc(hidden)]
     pub faults: Vec<lookback_cases::case::fault::Fault>,
-    /// No program goes on after this time (`--minutes`), unless it is one of the first.
+    /// Programs stop at this time (`--minutes`), except the probe of each path and the first program of each fault.
     #[doc(hidden)]
     pub searches_until: Option<Instant>,
     /// No attempt to shrink starts after this time.
@@ -95,6 +96,13 @@ pub struct Plan {
     pub programs: program::Programs,
 }
 
+impl Plan {
+    /// The program with this number, before any shrinking.
+    pub(crate) fn program(&self, number: u64) -> program::Program {
+        program::program(self.programs, self.seed, number).current()
+    }
+}
+
 /// The progress and the stop flag of a run.
 #[derive(Debug, Default)]
 pub struct CampaignControl {
@@ -111,7 +119,7 @@ pub struct CampaignControl {
     /// Shortens the waits of the last programs.
     #[doc(hidden)]
     pub time_limit: TimeLimit,
-    /// Whether the program of a new difference runs again before that counts.
+    /// Whether a new difference counts only after its program has run a second time.
     #[doc(hidden)]
     pub confirms: bool,
     /// Whether the service's monotonic clock stays behind when its wall clock is advanced.
@@ -142,9 +150,9 @@ pub struct Gate {
     /// Whether a program is judged after its first wrong data. Otherwise an expected loss would hide every later one.
     #[doc(hidden)]
     pub judges_whole_programs: bool,
-    /// Whether a wrong read of a live table counts as such data too, as it did when older files were written.
+    /// Whether a wrong read of a live table ends the judging of a program, as it did when older expectations were written.
     pub(crate) ends_at_live_read: bool,
-    /// Whether the file lists defects without those that probes find, which would otherwise look new.
+    /// Whether the findings of probes are ignored. Older expectations do not list them, so they would look new.
     pub(crate) omits_probes: bool,
     /// Whether a difference from the model fails a run only if a clause or a record supports the model.
     pub(crate) needs_evidence: bool,
@@ -153,8 +161,9 @@ pub struct Gate {
 impl Gate {
     /// The cause to report for a missing feature, if the service had it when the expectations were recorded.
     pub(crate) fn withdrawn_feature_cause(&self, feature: &str) -> Option<String> {
-        Some(not_offered(feature))
-            .filter(|cause| self.has_recorded_features && !self.expected.contains(cause))
+        let cause = not_offered(feature);
+        let was_offered = self.has_recorded_features && !self.expected.contains(&cause);
+        was_offered.then_some(cause)
     }
 
     pub(crate) fn expects(&self, cause: &str) -> bool {

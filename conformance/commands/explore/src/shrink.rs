@@ -4,17 +4,18 @@
 
 pub mod assertion;
 pub mod case_file;
+mod pattern;
 mod recovery;
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use lookback_traffic::program::tree::ValueTree as _;
 use lookback_traffic::program::{Program, program};
 
 use crate::judge::items::Pair;
 use crate::judge::items::difference::Cause;
 use crate::judge::items::execute::Difference;
 use crate::settings::Plan;
-use lookback_traffic::program::tree::ValueTree as _;
 
 /// The smallest program found, and what differs in it.
 #[derive(Clone, Debug)]
@@ -27,7 +28,7 @@ pub struct Shrunk {
 }
 
 impl Shrunk {
-    /// The steps after the difference are irrelevant.
+    /// The program without the steps after its difference.
     pub(crate) fn up_to(difference: Difference, mut program: Program, tries: u32) -> Self {
         // `difference.step` also counts one CreateTable request per table.
         let count = (difference.step + 1).saturating_sub(program.tables.len());
@@ -74,13 +75,14 @@ pub(crate) async fn shrink_until(
     let mut tries = 0;
     let mut has_candidate = tree.simplify();
     while has_candidate && tries < tries_max && !stops() {
-        // A service in this process never waits, so nothing else would get to stop it.
+        // A service in this process never waits, so the signal handler gets its turn only here.
         tokio::task::yield_now().await;
         let candidate = tree.current();
         tries += 1;
         has_candidate = match reproduce(candidate.clone()).await {
             Some(found) => {
-                (best, difference) = (candidate, found);
+                best = candidate;
+                difference = found;
                 tree.simplify()
             }
             None => tree.complicate(),

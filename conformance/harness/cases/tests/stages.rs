@@ -112,7 +112,7 @@ fn only_loading_saving_and_checksums_read_the_json_of_a_case() {
         "cases/src/resume/state.rs",
         "explore/src/save/drafts.rs",
         "explore/src/save/entry.rs",
-        "explore/src/save/findings.rs",
+        "explore/src/save/case_file.rs",
         "explore/src/shrink/assertion.rs",
         "reproduce/src/literal.rs",
     ];

@@ -7,9 +7,10 @@ use lookback_cases::tier::Tier;
 use lookback_command::CommandError;
 use lookback_gate::baseline::Standing;
 
+use super::Builds;
 use super::build::{Run, Sample};
 use super::findings::Loss;
-use super::{Builds, State};
+use super::state::State;
 use crate::judge::items::difference::Kind;
 use crate::judge::items::execute::WrongPart;
 
@@ -19,8 +20,12 @@ pub(super) fn cause_of(part: &WrongPart) -> Option<Cause> {
     match difference.kind {
         Kind::Accepted => Cause::of_lost_check(&difference.expected),
         Kind::Refused | Kind::Error | Kind::Message => {
-            let (error, message) = part.rejection.as_ref()?;
-            Some(Cause::of_rejection(&difference.operation, error, message))
+            let rejection = part.rejection.as_ref()?;
+            Some(Cause::of_rejection(
+                &difference.operation,
+                &rejection.error,
+                &rejection.message,
+            ))
         }
         Kind::Body if difference.tier() != Tier::Data => {
             Some(Cause::Member(mask_volatile(&difference.at)))
@@ -30,7 +35,7 @@ pub(super) fn cause_of(part: &WrongPart) -> Option<Cause> {
 }
 
 impl State {
-    /// What `run` gets wrong and `baseline` does not.
+    /// What `run` gets wrong and `baseline` does not. A regression with an accepted name gets that standing.
     pub(super) fn losses(&self, run: &Run, baseline: &Run, tier: Tier) -> Vec<Loss> {
         let mut losses = run.losses(baseline, tier);
         for loss in &mut losses {
@@ -50,15 +55,21 @@ impl Builds<'_> {
     #[doc(hidden)]
     pub async fn accept(&self, names: &[String], cases: Vec<Case>) -> Result<(), CommandError> {
         self.state().accepted.extend(names.iter().cloned());
-        if cases.is_empty() {
-            return Ok(());
+        let samples: Vec<Sample> = cases
+            .iter()
+            .map(|case| Sample::saved(case.program()))
+            .collect();
+        let (on_change, on_baseline) = futures::try_join!(
+            self.change.run_each(&samples),
+            self.baseline.run_each(&samples)
+        )?;
+        for (change, baseline) in on_change.iter().zip(&on_baseline) {
+            for loss in change.losses(baseline, self.tier) {
+                if loss.standing == Standing::Worse && loss.check.is_some() {
+                    self.state().accepted.insert(loss.name);
+                }
+            }
         }
-        let samples = Vec::from_iter(cases.iter().map(|it| Sample::saved(it.program())));
-        let runs = futures::try_join!(self.change.run(&samples), self.baseline.run(&samples))?;
-        let pairs = runs.0.iter().zip(&runs.1);
-        let losses = pairs.flat_map(|(change, baseline)| change.losses(baseline, self.tier));
-        let worse = losses.filter(|it| it.standing == Standing::Worse && it.check.is_some());
-        self.state().accepted.extend(worse.map(|it| it.name));
         Ok(())
     }
 }

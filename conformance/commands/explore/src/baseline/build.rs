@@ -29,9 +29,10 @@ pub struct Build {
 /// What both builds are sent.
 #[derive(Clone)]
 pub(super) enum Sample {
-    /// A recovery program, or without one a saved case.
+    /// A recovery program, or a saved case.
     Case {
         case: Box<Program>,
+        /// `None` for a saved case.
         program: Option<Drawn>,
     },
     Items {
@@ -68,21 +69,51 @@ impl Sample {
         }
     }
 
-    /// The sample without what follows a step.
+    /// The sample without what follows a step. A saved case stays whole, and so does a program that the cut would make invalid.
     pub fn up_to(&self, step: Option<usize>) -> Self {
-        let cut = self.recovery_program().and_then(|whole| {
-            let program = whole.ending_at(step);
-            Some(Self::Case {
-                case: Box::new(program.runnable_if_valid()?),
-                program: Some(program),
-            })
-        });
-        let mut sample = cut.unwrap_or_else(|| self.clone());
-        if let (Self::Items { program, .. }, Some(step)) = (&mut sample, step) {
-            let count = (step + 1).saturating_sub(program.tables.len());
-            program.steps.truncate(count);
+        match self {
+            Self::Case { program: None, .. } => self.clone(),
+            Self::Case {
+                program: Some(whole),
+                ..
+            } => {
+                let program = whole.ending_at(step);
+                match program.runnable_if_valid() {
+                    Some(case) => Self::Case {
+                        case: Box::new(case),
+                        program: Some(program),
+                    },
+                    None => self.clone(),
+                }
+            }
+            Self::Items { program } => {
+                let mut program = program.clone();
+                if let Some(step) = step {
+                    // `step` also counts one CreateTable request per table.
+                    program
+                        .steps
+                        .truncate((step + 1).saturating_sub(program.tables.len()));
+                }
+                Self::Items { program }
+            }
         }
-        sample
+    }
+}
+
+/// A sample that is to run.
+#[derive(Clone, Copy)]
+pub(super) struct Job<'a> {
+    pub sample: &'a Sample,
+    /// Replaces `--max-wait` for a case.
+    pub wait_s_max: Option<u64>,
+}
+
+impl<'a> Job<'a> {
+    pub fn of(sample: &'a Sample) -> Self {
+        Self {
+            sample,
+            wait_s_max: None,
+        }
     }
 }
 
@@ -105,13 +136,14 @@ impl Build {
 
     /// The build in a new process, if Lookback starts it. What varies from one process to the next is then chance too.
     pub(super) async fn renewed(&self, scope: Scope) -> Result<Self, CommandError> {
+        let explorer = self
+            .explorer
+            .renewed(scope)
+            .await
+            .map_err(|why| self.error(why))?;
         Ok(Self {
             name: self.name,
-            explorer: self
-                .explorer
-                .renewed(scope == Scope::Alone)
-                .await
-                .map_err(|it| self.error(it))?,
+            explorer,
             pair: self.pair.clone(),
         })
     }
@@ -122,6 +154,7 @@ impl Build {
         processes.unwrap_or(self.explorer.settings().jobs).max(1)
     }
 
+    /// How many item programs run at once.
     pub(super) fn item_jobs(&self, plan: &Plan) -> usize {
         self.explorer
             .instances
@@ -130,37 +163,44 @@ impl Build {
             .max(1)
     }
 
-    pub(super) async fn run(&self, samples: &[Sample]) -> Result<Vec<Run>, CommandError> {
-        self.run_all(&Vec::from_iter(samples.iter().map(|it| (it, None))))
-            .await
+    pub(super) async fn run(&self, sample: &Sample) -> Result<Run, CommandError> {
+        self.run_job(Job::of(sample)).await
     }
 
-    /// The results, in the order of the samples. The limit beside a sample replaces `--max-wait` for a case.
-    pub(super) async fn run_all(
-        &self,
-        samples: &[(&Sample, Option<u64>)],
-    ) -> Result<Vec<Run>, CommandError> {
-        let runs = samples.iter().map(|(sample, wait_s_max)| async move {
-            let wait_s_max = wait_s_max.unwrap_or(self.explorer.settings().wait_s_max);
-            match sample {
-                Sample::Case { case, .. } => {
-                    let cases = std::slice::from_ref(&**case);
-                    let runs = self.explorer.run_cases(cases, wait_s_max, |_| {}).await;
-                    let run = runs.map_err(|it| self.error(it))?.pop();
-                    run.map(Run::of_case)
-                        .ok_or_else(|| self.error("a case has no result"))
-                }
-                Sample::Items { program, .. } => {
-                    Ok(Run::Items(Box::new(self.run_items(program).await?)))
-                }
-            }
-        });
+    /// The results, in the order of the samples.
+    pub(super) async fn run_each(&self, samples: &[Sample]) -> Result<Vec<Run>, CommandError> {
+        let jobs: Vec<Job<'_>> = samples.iter().map(Job::of).collect();
+        self.run_jobs(&jobs).await
+    }
+
+    /// The results, in the order of the jobs.
+    pub(super) async fn run_jobs(&self, jobs: &[Job<'_>]) -> Result<Vec<Run>, CommandError> {
+        let runs = jobs.iter().map(|job| self.run_job(*job));
         futures::stream::iter(runs)
             .buffered(self.jobs())
             .try_collect()
             .await
     }
 
+    pub(super) async fn run_job(&self, job: Job<'_>) -> Result<Run, CommandError> {
+        match job.sample {
+            Sample::Case { case, .. } => {
+                let wait_s_max = job
+                    .wait_s_max
+                    .unwrap_or(self.explorer.settings().wait_s_max);
+                let runs = self
+                    .explorer
+                    .run_cases(std::slice::from_ref(case), wait_s_max);
+                match Box::pin(runs).await.map_err(|why| self.error(why))?.pop() {
+                    Some(run) => Ok(Run::of_case(run)),
+                    None => Err(self.error("a case has no result")),
+                }
+            }
+            Sample::Items { program } => Ok(Run::Items(Box::new(self.run_items(program).await?))),
+        }
+    }
+
+    /// Runs an item program. A build that is gone and comes back leaves it without a verdict.
     pub(super) async fn run_items(
         &self,
         program: &program::Program,

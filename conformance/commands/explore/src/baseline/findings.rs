@@ -2,15 +2,16 @@
 
 use lookback_cases::baseline::cause::Cause;
 use lookback_cases::baseline::{CheckId, Defect, Results};
-use lookback_cases::finding::mask_volatile;
+use lookback_cases::finding::{RecoveryPath, mask_volatile};
 use lookback_cases::tier::Tier;
 use lookback_cases::words;
 use lookback_gate::baseline::{Badness, Sides, Standing};
-
 use lookback_gate::story::Event;
 
 use super::accept;
 use super::build::{Run, Sample};
+use super::suspect::Sent;
+use crate::draw::Drawn;
 use crate::judge::items::difference::Kind;
 use crate::judge::items::execute::{Difference, ProgramResult, WrongPart};
 use crate::report::truncate;
@@ -31,6 +32,7 @@ pub(super) struct Loss {
     pub place: String,
     pub clause: Option<String>,
     pub sides: Sides,
+    /// The calls that lead to the defect.
     pub events: Vec<Event>,
     /// Whether the other run has a result of the check.
     pub is_compared: bool,
@@ -39,7 +41,7 @@ pub(super) struct Loss {
 }
 
 impl Loss {
-    fn new(title: String, place: &str, [expected, found]: [&str; 2]) -> Self {
+    fn new(title: String, place: &str, expected: &str, found: &str) -> Self {
         Self {
             standing: Standing::Worse,
             check: None,
@@ -62,29 +64,39 @@ impl Loss {
 
     fn of_case(defect: &Defect) -> Self {
         let finding = defect.example();
-        let path = finding.recovery_path();
-        let sides = [&words::wanted_at_place(&finding), &words::got(&finding)];
-        let clause = (finding.clause.as_deref()).or(path.map(|it| it.guarantee_clause()));
+        let clause_of_path = finding.recovery_path().map(RecoveryPath::guarantee_clause);
+        let clause = finding.clause.as_deref().or(clause_of_path);
         let title = words::cause(&finding);
-        let masked = mask_volatile(&title);
-        let cause = Cause::of(&finding, None, masked, clause.unwrap_or_default());
+        let cause = Cause::of(
+            &finding,
+            None,
+            mask_volatile(&title),
+            clause.unwrap_or_default(),
+        );
+        let expected = words::wanted_at_place(&finding);
         Self {
             step: finding.step.index,
             events: lookback_cases::story::events(&finding),
             clause: clause.map(str::to_owned),
             name: cause.name(),
-            ..Self::new(title, &words::step(&finding), sides.map(String::as_str))
+            ..Self::new(
+                title,
+                &words::step(&finding),
+                &expected,
+                &words::got(&finding),
+            )
         }
     }
 
     fn of_items(part: &WrongPart) -> Self {
-        let (difference, cause) = (&part.difference, &part.difference.cause);
+        let difference = &part.difference;
+        let cause = &difference.cause;
         let title = match cause.kind {
             Kind::Body => format!("{} differs at {}", cause.operation, cause.at),
             _ => cause.to_string(),
         };
         let place = format!("{} {}", cause.operation, difference.request);
-        let loss = Self::new(title, &place, [&difference.expected, &difference.found]);
+        let loss = Self::new(title, &place, &difference.expected, &difference.found);
         Self {
             step: Some(difference.step),
             difference: Some(difference.clone()),
@@ -94,33 +106,44 @@ impl Loss {
     }
 }
 
-fn losses_of<D>([run, other]: [&Results<D>; 2], tier: Tier, loss_of: fn(&D) -> Loss) -> Vec<Loss> {
-    let losses = run.differences(other, tier).into_iter().filter_map(|it| {
-        let mut loss = loss_of(it.defects.first()?);
-        let of_other = it
-            .other
-            .and_then(|it| it.defects().first().map(|it| loss_of(it).title));
-        loss.sides.baseline = match (it.other, of_other) {
-            (None, _) => "not reached".to_owned(),
-            (_, None) => "as expected".to_owned(),
-            (_, Some(title)) => format!("wrong in other places: {title}"),
+/// One loss for each check in which `run` differs from the `other` run. `loss_of` describes a defect of their kind of sample.
+fn losses_of<D>(
+    run: &Results<D>,
+    other: &Results<D>,
+    tier: Tier,
+    loss_of: fn(&D) -> Loss,
+) -> Vec<Loss> {
+    let mut losses = Vec::new();
+    for difference in run.differences(other, tier) {
+        let Some(defect) = difference.defects.first() else {
+            continue;
         };
-        Some(Loss {
-            standing: it.standing,
-            check: Some(it.id.clone()),
-            tier: it.tier,
-            is_compared: it.other.is_some(),
-            ..loss
-        })
-    });
-    losses.collect()
+        let mut loss = Loss {
+            standing: difference.standing,
+            check: Some(difference.id.clone()),
+            tier: difference.tier,
+            is_compared: difference.other.is_some(),
+            ..loss_of(defect)
+        };
+        loss.sides.baseline = match difference.other {
+            None => "not reached".to_owned(),
+            Some(checked) => match checked.defects().first() {
+                None => "as expected".to_owned(),
+                Some(defect) => format!("wrong in other places: {}", loss_of(defect).title),
+            },
+        };
+        losses.push(loss);
+    }
+    losses
 }
 
 impl ProgramResult {
     fn why_unjudged(&self) -> Option<&str> {
-        let throttled =
-            (self.indeterminate > 0).then_some("a call was throttled, or the service was gone");
-        self.timed_out.as_deref().or(throttled)
+        match &self.timed_out {
+            Some(why) => Some(why),
+            None if self.indeterminate > 0 => Some("a call was throttled, or the service was gone"),
+            None => None,
+        }
     }
 }
 
@@ -128,16 +151,22 @@ impl Run {
     /// Whether it has a defect of this tier or a more severe one.
     pub fn has_defect(&self, tier: Tier) -> bool {
         match self {
-            Self::Case(it) => !it.results.differences(&Results::default(), tier).is_empty(),
-            Self::Items(it) => !it.results.differences(&Results::default(), tier).is_empty(),
+            Self::Case(run) => !run
+                .results
+                .differences(&Results::default(), tier)
+                .is_empty(),
+            Self::Items(run) => !run
+                .results
+                .differences(&Results::default(), tier)
+                .is_empty(),
         }
     }
 
     /// Whether a time-out, a throttle or the like has ended it.
     pub fn is_indeterminate(&self) -> bool {
         match self {
-            Self::Case(it) => it.is_indeterminate(),
-            Self::Items(it) => it.why_unjudged().is_some(),
+            Self::Case(run) => run.is_indeterminate(),
+            Self::Items(run) => run.why_unjudged().is_some(),
         }
     }
 
@@ -157,33 +186,41 @@ impl Run {
     pub fn losses(&self, other: &Self, tier: Tier) -> Vec<Loss> {
         let mut losses = match (self, other) {
             (Self::Case(run), Self::Case(other)) => {
-                losses_of([&run.results, &other.results], tier, Loss::of_case)
+                losses_of(&run.results, &other.results, tier, Loss::of_case)
             }
             (Self::Items(run), Self::Items(other)) => {
-                losses_of([&run.results, &other.results], tier, Loss::of_items)
+                losses_of(&run.results, &other.results, tier, Loss::of_items)
             }
             _ => Vec::new(),
         };
         losses.sort_by_key(|it| (it.tier, it.step));
         // A defect that ends the run says more than that it has ended.
         let is_worse = losses.iter().any(|it| it.standing == Standing::Worse);
-        losses.extend(self.why_behind(other).filter(|_| !is_worse).map(|why| {
+        if !is_worse && let Some(why) = self.why_behind(other) {
             let title = "a program ends without a verdict, and only on the change";
-            Loss::new(title.to_owned(), "", ["a verdict on every step", &why])
-        }));
+            losses.push(Loss::new(
+                title.to_owned(),
+                "",
+                "a verdict on every step",
+                &why,
+            ));
+        }
         losses
     }
 
-    /// How bad this repetition is in what `loss` is about. `first` has the runs that have shown it, the baseline's first.
-    pub fn badness(&self, loss: &Loss, first: &[Self; 2], tier: Tier) -> Option<Badness> {
-        match (&loss.check, self, first) {
-            (None, ..) => Some(Badness::of(self.why_behind(&first[0]).is_some())),
-            (Some(id), Self::Case(run), [Self::Case(baseline), Self::Case(change)]) => {
-                (run.results).badness_beyond(id, [&baseline.results, &change.results], tier)
-            }
-            (Some(id), Self::Items(run), [Self::Items(baseline), Self::Items(change)]) => {
-                (run.results).badness_beyond(id, [&baseline.results, &change.results], tier)
-            }
+    /// How bad this repetition is in the check of `loss`, which the runs in `first` have shown. `None` if it was not judged there.
+    pub fn badness(&self, loss: &Loss, first: &Sent, tier: Tier) -> Option<Badness> {
+        let Some(check) = &loss.check else {
+            let lacks_verdict = self.why_behind(&first.on_baseline).is_some();
+            return Some(Badness::of(lacks_verdict));
+        };
+        match (self, &first.on_baseline, &first.on_change) {
+            (Self::Case(run), Self::Case(baseline), Self::Case(change)) => run
+                .results
+                .badness_beyond(check, [&baseline.results, &change.results], tier),
+            (Self::Items(run), Self::Items(baseline), Self::Items(change)) => run
+                .results
+                .badness_beyond(check, [&baseline.results, &change.results], tier),
             _ => None,
         }
     }
@@ -192,8 +229,9 @@ impl Run {
     pub fn compared_with(&self, other: &Self, sample: &Sample) -> u64 {
         let count = match (self, other, sample) {
             (Self::Case(run), Self::Case(other), Sample::Case { program, .. }) => {
-                let origins = program.iter().flat_map(|it| it.origins()).enumerate();
-                let recoveries = origins.filter(|(_, it)| it.compares_items && !it.may_be_empty);
+                let origins = program.iter().flat_map(Drawn::origins).enumerate();
+                let recoveries =
+                    origins.filter(|(_, origin)| origin.compares_items && !origin.may_be_empty);
                 let checks =
                     recoveries.map(|(index, _)| CheckId::of_step(format!("steps/{index}")));
                 checks

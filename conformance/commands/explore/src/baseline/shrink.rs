@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::sync::atomic::Ordering;
 
 use lookback_cases::corpus::Source;
-use lookback_cases::finding::Findings;
+use lookback_cases::finding::{Findings, Got, Tier};
 use lookback_cases::program::Program;
 use lookback_cases::run::CaseResult;
 use lookback_cases::words;
@@ -14,12 +14,13 @@ use lookback_reproduce::{Failure, NotReproduced, Reproduction, reproduce};
 
 use super::Builds;
 use super::build::{Run, Sample};
+use super::findings::Loss;
 use super::suspect::Suspect;
 use crate::judge::items::Pair;
 use crate::judge::recovery::Finding;
 use crate::save::{Entry, Options, Progress, clauses, internal_error};
-use crate::shrink::assertion::failing_case;
-use crate::shrink::{Shrunk, case_file};
+use crate::shrink::Shrunk;
+use crate::shrink::assertion::Gaps;
 
 /// A case that shows a cause.
 pub struct Saved {
@@ -42,17 +43,19 @@ impl Builds<'_> {
         progress: &Progress,
     ) -> Result<Vec<Saved>, CommandError> {
         let mut worse = std::mem::take(&mut self.state().worse);
-        worse.sort_by_key(|(it, _)| it.loss.tier);
+        worse.sort_by_key(|it| it.suspect.loss.tier);
         // No single program shows what needs the whole run.
-        let shrinks = (worse.iter())
-            .filter_map(|(suspect, needs_whole_run)| (!*needs_whole_run).then_some(suspect))
+        let shrinks = worse
+            .iter()
+            .filter(|it| !it.needs_whole_run)
             .take(options.findings_max)
-            .map(|suspect| self.save_one(suspect, source, options, command, progress));
+            .map(|it| self.save_one(&it.suspect, source, options, command, progress));
         let saved = futures::future::join_all(shrinks).await;
         self.state().worse = worse;
         saved.into_iter().filter_map(Result::transpose).collect()
     }
 
+    /// `None` if no case can show the suspect.
     async fn save_one(
         &self,
         suspect: &Suspect,
@@ -64,123 +67,144 @@ impl Builds<'_> {
         let Some(mut entry) = self.entry_of(suspect, options, command).await else {
             return Ok(None);
         };
-        let (title, folder) = (suspect.loss.title.clone(), options.folder_in(source));
-        let is_late = options.time_limit(self.change.explorer.confirmation_time());
-        let (stops, note) = (
-            || is_late() || self.control.ended.load(Ordering::Relaxed),
-            |tries, steps| progress.note(tries, steps),
-        );
-        let limits = self
-            .change
-            .explorer
-            .limits(options.tries_max, &stops, &note);
-        let is_of_items = matches!(suspect.sample(), Sample::Items { .. });
-        let service = |case| async move { self.run_on_both(case, is_of_items).await };
-        let shrunk = Box::pin(reproduce(&entry.case, &entry.failure, limits, service)).await;
-        if let Err(NotReproduced::Internal(why)) = &shrunk {
-            return Err(internal_error(why, self.plan.seed));
-        }
-        let Ok(shrunk) = shrunk else {
-            return Ok(Some(Saved {
+        let Some(case) = entry.to_case() else {
+            return Ok(None);
+        };
+        let explorer = &self.change.explorer;
+        let is_late = options.time_limit(explorer.confirmation_time());
+        let stops = || is_late() || self.control.ended.load(Ordering::Relaxed);
+        let note_progress = |tries, steps| progress.note(tries, steps);
+        let limits = explorer.limits(options.tries_max, &stops, &note_progress);
+        let service = |candidate| self.run_on_both(candidate, suspect);
+        let shrunk = Box::pin(reproduce(&case, &entry.failure, limits, service)).await;
+
+        let title = suspect.loss.title.clone();
+        let folder = options.folder_in(source);
+        let saved = match shrunk {
+            Ok(shrunk) => {
+                let paths = entry.write(&shrunk, &folder, &clauses(source)?, command)?;
+                Saved {
+                    title,
+                    path: paths.case,
+                    test: paths.test.map(|test| (shrunk, test)),
+                }
+            }
+            Err(NotReproduced::Internal(why)) => return Err(internal_error(&why, self.plan.seed)),
+            Err(_) => Saved {
                 title,
                 path: entry.write_case(&folder)?,
                 test: None,
-            }));
+            },
         };
-        let (path, test) = entry.write(&shrunk, &folder, &clauses(source)?, command)?;
-        Ok(Some(Saved {
-            title,
-            path,
-            test: test.map(|it| (shrunk, it)),
-        }))
+        Ok(Some(saved))
     }
 
-    /// The result of a case on the change, whose last step fails only if it is worse than on the baseline.
-    /// An item program tells more places of a response apart than its case, so there it is enough to be wrong in another way.
-    async fn run_on_both(&self, case: Program, is_of_items: bool) -> Option<CaseResult> {
-        let (last, samples) = (case.steps.len().checked_sub(1), [Sample::saved(case)]);
-        let change = self.change.run(&samples).await.ok()?.pop()?;
+    /// The result of one of the shrinker's cases on the change. Its last step fails only if it is worse than on the baseline.
+    async fn run_on_both(&self, case: Program, suspect: &Suspect) -> Option<CaseResult> {
         // An item program and its case may put one difference into different tiers.
-        let any_tier = lookback_cases::tier::Tier::Wording;
-        let wrong_values = |run: &Run| match run {
-            Run::Case(it) => {
-                let findings = it.run.failure.iter().flat_map(|it| &it.0);
-                let of_last = findings.filter(|it| it.step.index == last);
-                Vec::from_iter(of_last.map(|it| it.got.clone()))
-            }
-            Run::Items(_) => Vec::new(),
-        };
+        const ANY_TIER: Tier = Tier::Wording;
+        let last_step = case.steps.len().checked_sub(1);
+        let sample = Sample::saved(case);
+        let change = self.change.run(&sample).await.ok()?;
         let mut is_worse = false;
-        if change.has_defect(any_tier) {
-            let baseline = self.baseline.run(&samples).await.ok()?.pop()?;
-            let losses = change.losses(&baseline, any_tier);
-            let loss = losses
-                .into_iter()
-                .find(|it| it.standing == Standing::Worse && it.step == last);
-            is_worse =
-                loss.is_some() || (is_of_items && wrong_values(&change) != wrong_values(&baseline));
+        if change.has_defect(ANY_TIER) {
+            let baseline = self.baseline.run(&sample).await.ok()?;
+            let losses = change.losses(&baseline, ANY_TIER);
+            is_worse = losses
+                .iter()
+                .any(|it| it.standing == Standing::Worse && it.step == last_step);
+            // An item program tells more places of a response apart than its case, so it is enough to be wrong in another way.
+            if matches!(suspect.sample(), Sample::Items { .. }) {
+                is_worse |= wrong_values(&change, last_step) != wrong_values(&baseline, last_step);
+            }
         }
         let Run::Case(mut change) = change else {
             return None;
         };
-        if let Some(failure) = &mut change.run.failure {
-            failure.0.retain(|it| is_worse || it.step.index != last);
+        if !is_worse && let Some(failure) = &mut change.run.failure {
+            failure.0.retain(|it| it.step.index != last_step);
         }
         Some(change.run)
     }
 
+    /// The whole program of a suspect, as the entry that is to be shrunk.
     async fn entry_of(&self, suspect: &Suspect, options: &Options, command: &str) -> Option<Entry> {
-        let loss = &suspect.loss;
-        if let Sample::Items { program, .. } = suspect.sample() {
-            let whole = Shrunk::up_to(loss.difference.clone()?, program.clone(), 0);
-            let lease = self.change.explorer.instances.lease().await.ok()?;
-            let pair = Pair {
-                target: lease.factory(),
-                ..self.change.pair.clone()
-            };
-            return Entry::new(
-                case_file::name(options.target(), &whole),
-                Box::pin(failing_case(&pair, &whole, command, true)).await?,
-            );
-        }
-        let [known, failures] = suspect.first.runs.each_ref().map(|run| match run {
-            Run::Case(it) => {
-                let mut fields = Findings(it.run.trail.further_findings.clone());
-                fields.0.retain(|it| it.assertion.is_some());
-                let all = it.run.failure.iter().chain([&fields]);
-                all.flat_map(Failure::all_of).collect()
-            }
-            Run::Items(_) => Vec::new(),
-        });
-        let is_known = |new: &Failure| {
-            known.iter().any(|it| {
-                (&it.0.step, &it.0.wanted, &it.0.got) == (&new.0.step, &new.0.wanted, &new.0.got)
-            })
+        let Sample::Items { program } = suspect.sample() else {
+            return Entry::of_finding(&finding_of(suspect)?, command);
         };
-        let failure = failures.into_iter().min_by_key(|it| {
-            (
-                it.0.step.index != loss.step,
-                it.0.assertion
-                    .as_ref()
-                    .is_some_and(|it| it.title != loss.title),
-                is_known(it),
-                words::cause(&it.0) != loss.title,
-            )
-        })?;
-        let sides = &loss.sides;
-        let detail = format!("expected {}, got {}", sides.expected, sides.change);
-        let mut finding = Finding::new(loss.tier, loss.title.clone(), detail);
-        let program = suspect.sample().recovery_program()?;
-        let own_clause = loss
-            .step
-            .and_then(|it| program.origin(it))
-            .map(|it| it.clause)
-            .filter(|it| !it.is_empty());
-        finding.clause = own_clause
-            .or(loss.clause.as_deref())
-            .unwrap_or_default()
-            .to_owned();
-        (finding.whole, finding.failure) = (Some(program.clone()), Some(failure.into()));
-        Entry::of_finding(&finding, command)
+        let whole = Shrunk::up_to(suspect.loss.difference.clone()?, program.clone(), 0);
+        let lease = self.change.explorer.instances.lease().await.ok()?;
+        let pair = Pair {
+            target: lease.factory(),
+            ..self.change.pair.clone()
+        };
+        Entry::of_difference(&pair, &whole, options.target(), command, Gaps::Kept).await
     }
+}
+
+/// What a run of a case has returned in this step, wherever that was wrong.
+fn wrong_values(run: &Run, step: Option<usize>) -> Vec<&Got> {
+    let Run::Case(examined) = run else {
+        return Vec::new();
+    };
+    let findings = examined.run.failure.iter().flat_map(|it| &it.0);
+    findings
+        .filter(|it| it.step.index == step)
+        .map(|it| &it.got)
+        .collect()
+}
+
+/// The suspect of a recovery program, as the finding that a run without a baseline would make of it.
+fn finding_of(suspect: &Suspect) -> Option<Finding> {
+    let loss = &suspect.loss;
+    let program = suspect.sample().recovery_program()?;
+    let failure = failure_of(loss, &suspect.first.on_baseline, &suspect.first.on_change)?;
+    let clause = match loss.step.and_then(|step| program.origin(step)) {
+        Some(origin) if !origin.clause.is_empty() => origin.clause,
+        _ => loss.clause.as_deref().unwrap_or_default(),
+    };
+    let detail = format!(
+        "expected {}, got {}",
+        loss.sides.expected, loss.sides.change
+    );
+    Some(Finding {
+        clause: clause.to_owned(),
+        whole: Some(program.clone()),
+        failure: Some(failure.into()),
+        ..Finding::new(loss.tier, loss.title.clone(), detail)
+    })
+}
+
+/// The failure on the change that matches a loss best.
+fn failure_of(loss: &Loss, on_baseline: &Run, on_change: &Run) -> Option<Failure> {
+    let known = failures(on_baseline);
+    failures(on_change).into_iter().min_by_key(|failure| {
+        let own = &failure.0;
+        let is_of_other_step = own.step.index != loss.step;
+        let is_of_other_field = own
+            .assertion
+            .as_ref()
+            .is_some_and(|it| it.title != loss.title);
+        let is_known = known
+            .iter()
+            .any(|it| it.0.step == own.step && it.0.wanted == own.wanted && it.0.got == own.got);
+        let has_other_cause = words::cause(own) != loss.title;
+        (
+            is_of_other_step,
+            is_of_other_field,
+            is_known,
+            has_other_cause,
+        )
+    })
+}
+
+/// The failures in the steps of a case, and then its wrong fields.
+fn failures(run: &Run) -> Vec<Failure> {
+    let Run::Case(examined) = run else {
+        return Vec::new();
+    };
+    let mut wrong_fields = Findings(examined.run.trail.further_findings.clone());
+    wrong_fields.0.retain(|it| it.assertion.is_some());
+    let all = examined.run.failure.iter().chain([&wrong_fields]);
+    all.flat_map(Failure::all_of).collect()
 }

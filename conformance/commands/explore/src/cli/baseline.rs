@@ -1,6 +1,5 @@
 //! `lookback explore` as the gate of a change against its baseline.
 
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
@@ -12,29 +11,57 @@ use lookback_command::{
 };
 use lookback_gate::baseline::{Comparison, Entry, Files, Standing};
 use lookback_gate::story::Story;
+use lookback_launch::started::Instance;
 use lookback_service::baseline::{creates_no_table, of_baseline};
 use lookback_service::owned::supervise;
 
-use super::Session;
 use super::args::Focus;
 use super::monitor::{Monitor, recovery_progress};
 use super::services::Service;
+use super::{Inputs, Session};
 use crate::baseline::{Build, Builds, Saved};
 use crate::judge::exploration::Exploration;
 use crate::judge::items::Pair;
-use crate::judge::items::known::Matchers;
 use crate::judge::items::results::CampaignResult;
 use crate::judge::recovery::Summary;
 use crate::report::{Report, RunInfo};
+use crate::save::{Progress, origin};
+
+struct Services {
+    change: Service,
+    baseline: Service,
+    /// What the item programs of both builds are compared with.
+    reference: Service,
+}
+
+/// What has run on the change.
+struct Searched {
+    recovery: Summary,
+    items: CampaignResult,
+    items_took_s: f64,
+}
 
 impl Session<'_> {
     /// Compares the two builds, and then deletes what is left in those that outlive the run.
     pub(super) async fn explore_against_baseline(
         &self,
-        matchers: Matchers,
-        seed: u64,
-        regression_cases: &[Case],
+        inputs: Inputs,
     ) -> Result<u8, CommandError> {
+        let services = self.open_services(inputs.seed).await?;
+        let all = [&services.change, &services.baseline, &services.reference];
+        let owned: Vec<_> = all.iter().filter_map(|it| it.owned.as_ref()).collect();
+        for run in &owned {
+            run.check_clock().await?;
+        }
+        print_diagnostic(&format!("seed {}", inputs.seed));
+        let signals = listen()?;
+        let supervisor_signals = listen()?;
+        let work = self.compare(&services, inputs, signals);
+        let (status, completion) = supervise(&owned, supervisor_signals, work).await;
+        Ok(completion.status(status.unwrap_or(Ok(INTERRUPTED))?))
+    }
+
+    async fn open_services(&self, seed: u64) -> Result<Services, CommandError> {
         let args = self.args;
         let (command, at) = args.baseline.in_place_of(&args.start_cmd, &args.at)?;
         let baseline = async {
@@ -50,79 +77,63 @@ impl Session<'_> {
             ));
         }
         let reference = self.connect_reference(&change).await?;
-        let services = [&change, &baseline, &reference];
-        let owned = Vec::from_iter(services.iter().filter_map(|it| it.owned.as_ref()));
-        for run in &owned {
-            run.check_clock().await?;
-        }
-        print_diagnostic(&format!("seed {seed}"));
-        let (signals, supervisor_signals) = (listen()?, listen()?);
-        let work = self.compare(services, matchers, seed, regression_cases, signals);
-        let (status, completion) = supervise(&owned, supervisor_signals, work).await;
-        Ok(completion.status(status.unwrap_or(Ok(INTERRUPTED))?))
+        Ok(Services {
+            change,
+            baseline,
+            reference,
+        })
     }
 
+    /// A service as one of the two builds. Its item programs are compared with the reference of `pair`.
+    fn build(
+        &self,
+        name: &'static str,
+        service: &Service,
+        pair: &Pair,
+        seed: u64,
+    ) -> Result<Build, CommandError> {
+        let mut settings = self.recovery_settings(seed, service)?;
+        // A loss that both builds have must not hide a later one that only the change has.
+        settings.gate.judges_whole_programs = true;
+        let pair = Pair {
+            target: service.item_factory(),
+            prefix: format!("{}-0", service.prefix),
+            ..pair.clone()
+        };
+        Ok(Build {
+            name,
+            explorer: service.explorer(self.args, settings),
+            pair,
+        })
+    }
+
+    /// Searches, prints the comparison, shrinks what is worse, and writes the reports.
     async fn compare(
         &self,
-        [change, baseline, reference]: [&Service; 3],
-        matchers: Matchers,
-        seed: u64,
-        regression_cases: &[Case],
+        services: &Services,
+        inputs: Inputs,
         signals: Signals,
     ) -> Result<u8, CommandError> {
-        let (args, focus) = (self.args, self.args.focus()?);
-        let (pair, mut plan) = self.plan_item_programs(change, reference, matchers, seed)?;
+        let args = self.args;
+        let seed = inputs.seed;
+        let (pair, mut plan) =
+            self.plan_item_programs(&services.change, &services.reference, inputs.matchers, seed)?;
         // Once the job is red, the rest of `--minutes` is better spent on shrinking.
         plan.keeps_going = args.keep_going;
-        let build = |name, service: &Service| {
-            let mut settings = self.recovery_settings(seed, service)?;
-            settings.gate.judges_whole_programs = true;
-            let shared = Arc::clone(&settings.shared);
-            let pair = Pair {
-                target: service.item_factory(),
-                prefix: format!("{}-0", service.prefix),
-                ..pair.clone()
-            };
-            let explorer = service.explorer(args, settings);
-            Ok::<_, CommandError>((
-                Build {
-                    name,
-                    explorer,
-                    pair,
-                },
-                shared,
-            ))
-        };
-        let (changed, of_change) = build("the change", change)?;
-        let (unchanged, of_baseline) = build("the baseline", baseline)?;
-        let settings = self.recovery_settings(seed, change)?;
-        let control = self.control(&settings, change);
-        let mut monitor = Monitor::new(
-            signals,
-            &control,
-            vec![of_change, of_baseline],
-            settings.ends_at,
-        );
-        let builds = Builds::new(&changed, &unchanged, args.tier, &plan, &control);
+        let change = self.build("the change", &services.change, &pair, seed)?;
+        let baseline = self.build("the baseline", &services.baseline, &pair, seed)?;
+        let settings = self.recovery_settings(seed, &services.change)?;
+        let control = self.control(&settings, &services.change);
+        let shared = [&change, &baseline].map(|build| build.explorer.settings().shared.clone());
+        let mut monitor = Monitor::new(signals, &control, shared.into(), settings.ends_at);
+        let builds = Builds::new(&change, &baseline, args.tier, &plan, &control);
 
-        let (mut summary, mut items) = (Summary::default(), CampaignResult::default());
-        summary.leave_out_paths("--focus");
-        let recovery = builds.decide(async {
-            builds.accept(&args.accept, self.accepted_cases()?).await?;
-            builds.replay(regression_cases, &mut summary).await?;
-            match focus {
-                Focus::Items => Ok(()),
-                _ => builds.explore_recovery(&mut summary).await,
-            }
-        });
-        let total = args.shard.share(settings.steps);
-        let progress = || {
-            let search = recovery_progress(&changed.explorer, total);
-            Vec::from_iter([search].into_iter().chain(builds.progress())).join(", ")
-        };
-        monitor.watch(progress, recovery).await?;
+        let recovery = self
+            .compare_recovery(&builds, &inputs.saved_cases, &mut monitor)
+            .await?;
         let started = Instant::now();
-        if focus != Focus::Recovery {
+        let mut items = CampaignResult::default();
+        if args.focus()? != Focus::Recovery {
             let total = args.shard.share(plan.steps);
             let search = builds.decide(builds.explore_items(args.shard));
             items = monitor
@@ -132,83 +143,62 @@ impl Session<'_> {
         if let Some(probe) = builds.failed_table_probe().await? {
             return Err(creates_no_table(probe));
         }
-        let (command, took_s) = (args.repeat_command(seed), started.elapsed().as_secs_f64());
-        // As without a baseline, item programs alone judge a service that has no recovery.
-        let mut entries = builds
-            .entries(summary.programs > 0, focus != Focus::Recovery)
-            .await;
-        // No step is blamed for a crash in a clean-up.
-        let crashes = |service: &Service| {
-            service
-                .setup
-                .started
-                .as_ref()
-                .map_or(0, |it| it.1.crash_count())
+        let searched = Searched {
+            recovery,
+            items,
+            items_took_s: started.elapsed().as_secs_f64(),
         };
-        if crashes(change) > 0 && crashes(baseline) == 0 {
-            let title = format!(
-                "the change has crashed {}, and the baseline never",
-                counted(crashes(change), "time")
-            );
-            entries.push(
-                Entry::new(Standing::Undecided, title)
-                    .with("hint", "`lookback check` names the request"),
-            );
-        }
-        let total_s = self.started.elapsed().as_secs_f64();
-        let mut comparison = Comparison {
-            baseline: args.baseline.name().unwrap_or_default().to_owned(),
-            change: (args
-                .start_cmd
-                .as_ref()
-                .or(args.at.endpoint.as_ref())
-                .cloned())
-            .unwrap_or_default(),
-            extent: format!(
-                "{} of seed {seed} in {total_s:.0} s",
-                extent(&summary, &items)
-            ),
-            entries,
-            ..Comparison::default()
-        }
-        .resting_on(Builds::evidence(&summary, items.programs));
-        let failing = comparison.entries.iter_mut();
-        for entry in failing.filter(|it| it.standing <= Standing::Undecided) {
-            entry.repeat = Some(command.clone());
-        }
+        let mut comparison = self.comparison(&builds, services, &searched, seed).await?;
         print_verbatim(&comparison.text(columns()));
 
-        let (options, progress) = (args.save_options(), crate::save::Progress::default());
-        let origin = crate::save::origin(seed);
-        self.begin_time_of_shrinking(&changed.explorer);
-        self.begin_time_of_shrinking(&unchanged.explorer);
+        self.begin_time_of_shrinking(&change.explorer);
+        self.begin_time_of_shrinking(&baseline.explorer);
+        let options = args.save_options();
+        let origin = origin(seed);
+        let progress = Progress::default();
         let saving = builds.save(&self.corpus_source, &options, &origin, &progress);
         let saved = monitor
             .watch(|| format!("shrinking, {}", progress.text()), saving)
             .await;
+        // The reports are written even if a case could not be saved.
         self.add_saved(&mut comparison, saved.as_deref().unwrap_or_default());
-        let files = Files {
-            junit: args.junit.as_ref(),
-            html: args.html.as_ref(),
-        };
-        let status = comparison.write("explore", files, self.started.elapsed().as_secs_f64())?;
-        if let Some(path) = &args.json {
-            let info = RunInfo {
-                target: &change.name,
-                against: &reference.name,
-                seed,
-                took_s,
-                command: &command,
-            };
-            let mut run = Exploration::new(Report::new(info, items), summary);
-            run.against_baseline = Some(comparison);
-            lookback_command::write(path, &run.json())?;
-        }
+        let status = self.write_reports(comparison, services, searched, seed)?;
         saved?;
-        Ok(match control.ended.load(Ordering::Relaxed) {
-            true => INTERRUPTED,
-            false => status,
-        })
+        if control.ended.load(Ordering::Relaxed) {
+            return Ok(INTERRUPTED);
+        }
+        Ok(status)
+    }
+
+    /// Compares the builds in the saved cases and in recovery programs, and returns what has run on the change.
+    async fn compare_recovery(
+        &self,
+        builds: &Builds<'_>,
+        saved_cases: &[Case],
+        monitor: &mut Monitor,
+    ) -> Result<Summary, CommandError> {
+        let args = self.args;
+        let mut summary = Summary::default();
+        summary.leave_out_paths("--focus");
+        let search = builds.decide(async {
+            builds.accept(&args.accept, self.accepted_cases()?).await?;
+            builds.replay(saved_cases, &mut summary).await?;
+            if args.focus()? != Focus::Items {
+                builds.explore_recovery(&mut summary).await?;
+            }
+            Ok(())
+        });
+        let explorer = &builds.change.explorer;
+        let total = args.shard.share(explorer.settings().steps);
+        let progress = || {
+            let of_search = recovery_progress(explorer, total);
+            match builds.progress() {
+                Some(of_trial) => format!("{of_search}, {of_trial}"),
+                None => of_search,
+            }
+        };
+        monitor.watch(progress, search).await?;
+        Ok(summary)
     }
 
     /// The built-in cases that `--accept` names.
@@ -218,35 +208,67 @@ impl Session<'_> {
             return Ok(Vec::new());
         }
         let corpus = Corpus::load_selected(&self.corpus_source, &is_named)?;
-        Ok(Vec::from_iter(
-            corpus.cases.into_iter().filter(|it| is_named(&it.id)),
-        ))
+        Ok(corpus
+            .cases
+            .into_iter()
+            .filter(|it| is_named(&it.id))
+            .collect())
+    }
+
+    async fn comparison(
+        &self,
+        builds: &Builds<'_>,
+        services: &Services,
+        searched: &Searched,
+        seed: u64,
+    ) -> Result<Comparison, CommandError> {
+        let args = self.args;
+        // As without a baseline, item programs alone judge a service that has no recovery.
+        let has_recovery = searched.recovery.programs > 0;
+        let mut entries = builds
+            .entries(has_recovery, args.focus()? != Focus::Recovery)
+            .await;
+        entries.extend(services.crashes_of_change());
+        let total_s = self.started.elapsed().as_secs_f64();
+        let change = args.start_cmd.as_ref().or(args.at.endpoint.as_ref());
+        let comparison = Comparison {
+            baseline: args.baseline.name().unwrap_or_default().to_owned(),
+            change: change.cloned().unwrap_or_default(),
+            extent: format!("{} of seed {seed} in {total_s:.0} s", searched.extent()),
+            entries,
+            ..Comparison::default()
+        };
+        let mut comparison = comparison.resting_on(Builds::evidence(
+            &searched.recovery,
+            searched.items.programs,
+        ));
+        for entry in &mut comparison.entries {
+            if entry.standing <= Standing::Undecided {
+                entry.repeat = Some(args.repeat_command(seed));
+            }
+        }
+        Ok(comparison)
     }
 
     /// Prints each saved case with the commands that run it, and adds those to its entry for the other reports.
     fn add_saved(&self, comparison: &mut Comparison, saved: &[Saved]) {
         for Saved { title, path, test } in saved {
+            let mut story = Story::new(Default::default(), title);
             let mut facts = Vec::new();
-            if let Some((shrunk, test)) = test {
+            if let Some((shrunk, test_path)) = test {
+                let test_command = self.args.pytest_command(test_path);
+                story = shrunk.story(None);
+                story.command("test", &test_command);
+                let calls = counted(shrunk.call_count(), "call");
                 let outline = shrunk.outline().replace("\n    ", "\n");
-                let text = format!(
-                    "{}, saved as {}\n{}",
-                    counted(shrunk.call_count(), "call"),
-                    path.display(),
-                    outline.trim()
-                );
-                facts.push(("shrunk to".to_owned(), text));
-                facts.push(("test".to_owned(), self.args.pytest_command(test)));
+                let shrunk_to = format!("{calls}, saved as {}\n{}", path.display(), outline.trim());
+                facts.push(("shrunk to".to_owned(), shrunk_to));
+                facts.push(("test".to_owned(), test_command));
             }
-            let mut story = test.as_ref().map_or_else(
-                || Story::new(Default::default(), title),
-                |it| it.0.story(None),
-            );
             let repeat = self.args.check_command(path);
-            test.iter()
-                .for_each(|it| story.command("test", &self.args.pytest_command(&it.1)));
             story.command("repeat", &repeat);
             print(&format!("\nsaved: {}", story.text(columns())));
+
             let mut entries = comparison.entries.iter_mut();
             if let Some(entry) =
                 entries.find(|it| it.standing == Standing::Worse && it.title == *title)
@@ -260,18 +282,72 @@ impl Session<'_> {
             print(&format!("\nresult         {}\n", comparison.conclusion()));
         }
     }
+
+    /// Writes JUnit, HTML and JSON as the options ask, and returns the exit status.
+    fn write_reports(
+        &self,
+        comparison: Comparison,
+        services: &Services,
+        searched: Searched,
+        seed: u64,
+    ) -> Result<u8, CommandError> {
+        let args = self.args;
+        let files = Files {
+            junit: args.junit.as_ref(),
+            html: args.html.as_ref(),
+        };
+        let status = comparison.write("explore", files, self.started.elapsed().as_secs_f64())?;
+        if let Some(path) = &args.json {
+            let info = RunInfo {
+                target: &services.change.name,
+                against: &services.reference.name,
+                seed,
+                took_s: searched.items_took_s,
+                command: &args.repeat_command(seed),
+            };
+            let mut run = Exploration::new(Report::new(info, searched.items), searched.recovery);
+            run.against_baseline = Some(comparison);
+            lookback_command::write(path, &run.json())?;
+        }
+        Ok(status)
+    }
 }
 
-/// What has run on the change.
-fn extent(summary: &Summary, items: &CampaignResult) -> String {
-    let counts = [
-        (summary.replayed, "saved case"),
-        (summary.programs, "recovery program"),
-        (items.programs, "item program"),
-    ];
-    let counts = counts.into_iter().filter(|(count, _)| *count > 0);
-    match Vec::from_iter(counts.map(|(count, noun)| counted(count, noun))) {
-        parts if parts.is_empty() => "no program".to_owned(),
-        parts => parts.join(" and "),
+impl Services {
+    /// An entry if only the change has crashed. That may have been in a clean-up, for which no step is blamed.
+    fn crashes_of_change(&self) -> Option<Entry> {
+        let crash_count = |service: &Service| service.instance().map_or(0, Instance::crash_count);
+        let count = crash_count(&self.change);
+        if count == 0 || crash_count(&self.baseline) > 0 {
+            return None;
+        }
+        let title = format!(
+            "the change has crashed {}, and the baseline never",
+            counted(count, "time")
+        );
+        Some(
+            Entry::new(Standing::Undecided, title)
+                .with("hint", "`lookback check` names the request"),
+        )
+    }
+}
+
+impl Searched {
+    /// Such as "2 saved cases and 40 recovery programs".
+    fn extent(&self) -> String {
+        let mut parts = Vec::new();
+        for (count, noun) in [
+            (self.recovery.replayed, "saved case"),
+            (self.recovery.programs, "recovery program"),
+            (self.items.programs, "item program"),
+        ] {
+            if count > 0 {
+                parts.push(counted(count, noun));
+            }
+        }
+        if parts.is_empty() {
+            return "no program".to_owned();
+        }
+        parts.join(" and ")
     }
 }

@@ -52,6 +52,7 @@ impl Monitor {
         self.watch(|| counts(unit, done, total), phase).await
     }
 
+    /// Runs a phase, and shows the line of `progress` meanwhile. A signal asks the phase to stop.
     pub async fn watch<T>(
         &mut self,
         progress: impl Fn() -> String,
@@ -72,18 +73,9 @@ impl Monitor {
         let result = loop {
             tokio::select! {
                 result = &mut phase => break result,
-                () = self.signals.next() => {
-                    for shared in &self.recovery {
-                        shared.interrupted.store(true, Ordering::Relaxed);
-                    }
-                    self.items.ended.store(true, Ordering::Relaxed);
-                }
+                () = self.signals.next() => self.interrupt(),
                 _ = ticks.tick() => {
-                    let time = match self.ends_at.filter(|it| *it > Instant::now()) {
-                        Some(at) => format!("{} s left", at.saturating_duration_since(Instant::now()).as_secs()),
-                        None => format!("{} s", bar.elapsed().as_secs()),
-                    };
-                    let line = format!("{}, {time}", progress());
+                    let line = format!("{}, {}", progress(), self.time(bar.elapsed()));
                     if bar.is_hidden() {
                         lookback_command::print_diagnostic(&format!("progress: {line}"));
                     }
@@ -94,27 +86,49 @@ impl Monitor {
         bar.finish_and_clear();
         result
     }
+
+    fn interrupt(&self) {
+        for shared in &self.recovery {
+            shared.interrupted.store(true, Ordering::Relaxed);
+        }
+        self.items.ended.store(true, Ordering::Relaxed);
+    }
+
+    /// What is left of `--minutes`, or else the time that has `elapsed` in this phase.
+    fn time(&self, elapsed: Duration) -> String {
+        let now = Instant::now();
+        match self.ends_at {
+            Some(end) if end > now => format!("{} s left", (end - now).as_secs()),
+            _ => format!("{} s", elapsed.as_secs()),
+        }
+    }
 }
 
 /// Steps count when their program ends, which may take a minute. Until then, the requests show that the run is not stuck.
 pub fn recovery_progress(explorer: &Explorer, total: u64) -> String {
-    let (judged, all) = explorer.judged_paths();
-    let steps = match explorer.untested_count.load(Ordering::Relaxed) {
-        count @ 1.. if explorer.progress.load(Ordering::Relaxed) == 0 => {
-            format!("testing features, {count} to go")
-        }
-        _ => counts("recovery steps", &explorer.progress, total),
+    let untested_count = explorer.untested_count.load(Ordering::Relaxed);
+    let mut line = if untested_count > 0 && explorer.progress.load(Ordering::Relaxed) == 0 {
+        format!("testing features, {untested_count} to go")
+    } else {
+        counts("recovery steps", &explorer.progress, total)
     };
-    let requests = counted(explorer.instances.request_count(), "request");
-    // A service may offer none.
-    let paths = (judged > 0).then(|| format!(", {judged} of {all} paths judged"));
-    format!("{steps}, {requests}{}", paths.unwrap_or_default())
+    line += &format!(
+        ", {}",
+        counted(explorer.instances.request_count(), "request")
+    );
+    // A service may offer no path at all.
+    let (judged, all) = explorer.judged_paths();
+    if judged > 0 {
+        line += &format!(", {judged} of {all} paths judged");
+    }
+    line
 }
 
-/// A total that no run can reach stands for no limit.
+/// Such as "40/100 item steps". A total that no run can reach stands for no limit, and is not shown.
 fn counts(unit: &str, done: &AtomicU64, total: u64) -> String {
-    match done.load(Ordering::Relaxed) {
-        done if total > u64::from(u32::MAX) => format!("{done} {unit}"),
-        done => format!("{}/{total} {unit}", done.min(total)),
+    let done = done.load(Ordering::Relaxed);
+    if total > u64::from(u32::MAX) {
+        return format!("{done} {unit}");
     }
+    format!("{}/{total} {unit}", done.min(total))
 }

@@ -14,41 +14,48 @@ use crate::save::{Event, Saver};
 /// A cause that fails the run.
 #[derive(Default)]
 struct Failure {
+    cause: String,
     has_fault: bool,
+    /// How it is told if it has no test.
     story: Story,
     clause: String,
     case: Option<PathBuf>,
-    test: Option<(Reproduction, PathBuf)>,
+    test: Option<Test>,
+}
+
+/// What a failure has shrunk to, and its pytest file.
+struct Test {
+    shrunk: Reproduction,
+    path: PathBuf,
 }
 
 #[derive(Default)]
 pub struct Failures {
-    /// Each with its cause.
-    all: Vec<(String, Failure)>,
-    /// The cases of differences that no clause decides.
-    apart: Vec<PathBuf>,
+    all: Vec<Failure>,
+    /// The cases of differences that no clause decides, and that so do not fail the run.
+    unconfirmed_cases: Vec<PathBuf>,
 }
 
 impl Failures {
     pub fn of(run: &Exploration) -> Self {
         let mut failures = Self::default();
-        for finding in run.recovery.findings.iter().filter(|it| it.is_new) {
-            let failure = failures.add(&finding.cause, finding.story());
-            (failure.has_fault, failure.clause) = (finding.fault.is_some(), finding.clause.clone());
-            failure.case = finding.replayed.as_ref().map(|it| PathBuf::from(&it.0));
+        for finding in run.recovery.new_findings() {
+            failures.all.push(Failure {
+                has_fault: finding.fault.is_some(),
+                clause: finding.clause.clone(),
+                case: finding.replayed.as_ref().map(|it| PathBuf::from(&it.file)),
+                ..Failure::new(finding.cause.clone(), finding.story())
+            });
         }
         for report in run.items.unjudged() {
-            failures.add(&report.cause.to_string(), report.story());
+            failures
+                .all
+                .push(Failure::new(report.cause.to_string(), report.story()));
         }
         failures
     }
 
-    fn add(&mut self, cause: &str, story: Story) -> &mut Failure {
-        let failure = &mut self.all.push_mut((cause.to_owned(), Failure::default())).1;
-        failure.story = story;
-        failure
-    }
-
+    /// Takes note of what saving has made of a cause.
     pub fn note(&mut self, event: Event<'_>) {
         let (cause, path) = match event {
             Event::NotReproduced { cause, .. } => (cause.to_string(), None),
@@ -59,15 +66,22 @@ impl Failures {
             | Event::NotShrunk { cause, path, .. } => (cause.to_owned(), Some(path.to_owned())),
         };
         if let Event::Other { .. } = event {
-            self.add(&cause, Story::new(Default::default(), &cause));
+            let story = Story::new(Default::default(), &cause);
+            self.all.push(Failure::new(cause.clone(), story));
         }
-        let Some((_, failure)) = self.all.iter_mut().find(|it| it.0 == cause) else {
-            return self.apart.extend(path);
+        let Some(failure) = self.all.iter_mut().find(|it| it.cause == cause) else {
+            self.unconfirmed_cases.extend(path);
+            return;
         };
         failure.case = path;
         let story = &mut failure.story;
         match event {
-            Event::Saved { test, .. } => failure.test = test.map(|it| (it.0.clone(), it.1.into())),
+            Event::Saved { test, .. } => {
+                failure.test = test.map(|(shrunk, path)| Test {
+                    shrunk: shrunk.clone(),
+                    path: path.to_owned(),
+                });
+            }
             Event::Merged { path: twin, .. } | Event::Twin { twin, .. } => {
                 story.note = format!(" (probably the defect of {})", twin.display());
                 story.is_repetition = true;
@@ -86,71 +100,96 @@ impl Failures {
         saver: Option<&Saver<'_>>,
         command: &str,
     ) -> String {
-        let rank = |it: &Failure| (!it.has_fault, it.story.severity, it.test.is_none());
-        (self.all).sort_by_key(|(_, it)| (it.story.is_repetition, rank(it)));
-        let mut stories = Vec::<Story>::new();
-        for (cause, mut failure) in self.all {
-            if let Some((case, clause)) = saver.and_then(|it| it.case_of(&cause)) {
-                failure.case.get_or_insert(case);
+        self.all.sort_by_key(|it| {
+            (
+                it.story.is_repetition,
+                !it.has_fault,
+                it.story.severity,
+                it.test.is_none(),
+            )
+        });
+        let mut stories: Vec<Story> = Vec::new();
+        for mut failure in self.all {
+            if let Some(saved) = saver.and_then(|it| it.case_of(&failure.cause)) {
+                failure.case.get_or_insert(saved.path);
                 // Only shrinking finds the clause that the failing assertion is about.
-                failure.clause = failure.test.as_ref().map_or(failure.clause, |_| clause);
+                if failure.test.is_some() {
+                    failure.clause = saved.clause;
+                }
             }
-            let story = failure.told(args, corpus, command);
+            let story = failure.into_story(args, corpus, command);
             if args.verbose || stories.iter().all(|it| it.title != story.title) {
                 stories.push(story);
             }
         }
-        let mut text = match args.verbose {
-            true => stories.iter().map(|it| it.text(columns()) + "\n").collect(),
-            false => story::listing(&stories, "--verbose shows all", |it| it.text(columns())),
+        let mut text = if args.verbose {
+            stories.iter().map(|it| it.text(columns()) + "\n").collect()
+        } else {
+            story::listing(&stories, "--verbose shows all", |it| it.text(columns()))
         };
-        if let Some(folder) = self.apart.first().and_then(|it| it.parent()) {
-            let (cases, folder) = (counted(self.apart.len(), "case"), folder.display());
-            text += &format!("saved apart, since no clause decides: {cases} in {folder}\n");
+        if let Some(folder) = self.unconfirmed_cases.first().and_then(|it| it.parent()) {
+            let cases = counted(self.unconfirmed_cases.len(), "case");
+            text += &format!(
+                "saved apart, since no clause decides: {cases} in {}\n",
+                folder.display()
+            );
         }
-        text + &saver.map(|it| rest(args, it)).unwrap_or_default()
+        if let Some(saver) = saver {
+            text += &left_for_later(args, saver);
+        }
+        text
     }
 }
 
 impl Failure {
-    fn told(self, args: &ExploreArgs, corpus: &Corpus, command: &str) -> Story {
-        let (mut story, clause) = (self.story, corpus.clauses.get(&self.clause));
+    fn new(cause: String, story: Story) -> Self {
+        Self {
+            cause,
+            story,
+            ..Self::default()
+        }
+    }
+
+    /// The story with its clause and its commands. Without a case, only `run_command` repeats the failure.
+    fn into_story(self, args: &ExploreArgs, corpus: &Corpus, run_command: &str) -> Story {
+        let clause = corpus.clauses.get(&self.clause);
+        let mut story = self.story;
         match &self.test {
-            Some((shrunk, test)) => {
-                story = shrunk.story(clause);
-                story.command("test", &args.pytest_command(test));
+            Some(test) => {
+                story = test.shrunk.story(clause);
+                story.command("test", &args.pytest_command(&test.path));
             }
-            // The clause of a path is about its items.
+            // The clause of a path is about its items, and says nothing about a rejection.
             None if story.severity == Severity::Rejection => {}
             None => story.fact("promise", &clause.map(Clause::citation).unwrap_or_default()),
         }
-        let repeat = self.case.as_deref().map(|it| args.check_command(it));
-        story.command("repeat", repeat.as_deref().unwrap_or(command));
+        let case_command = self.case.as_deref().map(|case| args.check_command(case));
+        story.command("repeat", case_command.as_deref().unwrap_or(run_command));
         story.title = format!("FAIL  {}", story.title);
-        if let (Some(file), false) = (self.test.map(|it| it.1).or(self.case), story.is_repetition) {
+        // The note of a repetition already names its twin.
+        let file = self.test.map(|test| test.path).or(self.case);
+        if let Some(file) = file
+            && !story.is_repetition
+        {
             story.note = format!(" ({})", file.display());
         }
         story
     }
 }
 
-/// Says in one line what is left for a later run.
-fn rest(args: &ExploreArgs, saver: &Saver<'_>) -> String {
-    match (saver.unshrunk(), saver.unsaved_count()) {
-        ((folder, count @ 1..), _) => {
-            format!(
-                "saved, but not shrunk: {}; to get their tests: {}\n",
-                counted(count, "case"),
-                args.shrink_command(folder, count)
-            )
-        }
-        (_, count @ 1..) => {
-            let all = saver.total() + saver.unselected_count() as u64;
-            format!(
-                "not saved: {}; --shrink {all} shrinks and saves each\n",
-                counted(count, "further cause")
-            )
-        }
-        _ => String::new(),
+/// Says in one line which failures a later run can shrink or save; empty if there are none.
+fn left_for_later(args: &ExploreArgs, saver: &Saver<'_>) -> String {
+    let unshrunk_count = saver.unshrunk_count();
+    if unshrunk_count > 0 {
+        let cases = counted(unshrunk_count, "case");
+        let command = args.shrink_command(saver.folder(), unshrunk_count);
+        return format!("saved, but not shrunk: {cases}; to get their tests: {command}\n");
     }
+    let unsaved_count = saver.unsaved_count();
+    if unsaved_count > 0 {
+        let causes = counted(unsaved_count, "further cause");
+        let all_count = saver.total() + saver.unselected_count() as u64;
+        return format!("not saved: {causes}; --shrink {all_count} shrinks and saves each\n");
+    }
+    String::new()
 }

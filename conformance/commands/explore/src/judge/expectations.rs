@@ -9,6 +9,7 @@ use lookback_gate::causes::not_offered;
 use serde::{Deserialize, Serialize};
 
 use super::exploration::Exploration;
+use super::recovery::Summary;
 pub use crate::settings::Gate;
 
 const VERSION: u32 = 1;
@@ -53,10 +54,10 @@ impl Expectations {
         let expectations: Self =
             lookback_files::read(&text, VERSION).map_err(|error| invalid(error.to_string()))?;
         // Without a seed, every run would compare different programs with the expectations.
-        expectations
-            .seed
-            .map(|_| expectations)
-            .ok_or_else(|| invalid("`seed` has no value".to_owned()))
+        if expectations.seed.is_none() {
+            return Err(invalid("`seed` has no value".to_owned()));
+        }
+        Ok(expectations)
     }
 
     /// Whether the file was written from recovery programs without situations, with which its seed may show further causes.
@@ -79,16 +80,17 @@ impl Expectations {
 
     /// A filter that fails the run on any unexpected difference of severity `tier` or higher.
     pub fn gate(&self, tier: Tier) -> Gate {
+        let mut expected: BTreeSet<String> = self
+            .recovery
+            .keys()
+            .chain(self.items.keys())
+            .cloned()
+            .collect();
+        expected.extend(self.left_out.iter().flatten().map(|name| not_offered(name)));
         Gate {
             needs_evidence: false,
             tier,
-            expected: self
-                .recovery
-                .keys()
-                .chain(self.items.keys())
-                .cloned()
-                .chain(self.left_out.iter().flatten().map(|name| not_offered(name)))
-                .collect(),
+            expected,
             has_recorded_features: self.left_out.is_some(),
             judges_whole_programs: self.whole_programs,
             ends_at_live_read: self.predates_whole_programs(),
@@ -105,39 +107,43 @@ impl Expectations {
             seed: Some(run.items.seed),
             ..self.clone()
         };
-        if run.recovery.programs > 0 {
-            updated.recovery.clear();
-            updated.whole_programs = run.recovery.whole_programs;
-        }
-        updated.recovery.extend(
-            run.recovery
-                .findings
-                .iter()
-                .map(|it| (it.cause.clone(), it.tier)),
-        );
-        if run.recovery.programs > 0 || !run.recovery.left_out.is_empty() {
-            updated.left_out = Some(run.recovery.left_out.keys().cloned().collect());
-            updated.situations = run.recovery.programs == 0 || !run.recovery.situations.is_empty();
-            updated.every_state = updated.situations;
-            updated.probes = run.recovery.has_probes;
-        }
-        for name in run.recovery.left_out.keys() {
-            updated.recovery.remove(&not_offered(name));
-        }
+        updated.update_recovery(&run.recovery);
         if run.items.programs > 0 {
-            updated.items = run
-                .items
-                .causes
-                .iter()
-                .map(|cause_report| (cause_report.cause.to_string(), cause_report.cause.tier()))
+            let causes = run.items.causes.iter().map(|report| &report.cause);
+            updated.items = causes
+                .map(|cause| (cause.to_string(), cause.tier()))
                 .collect();
         }
         updated
     }
 
+    fn update_recovery(&mut self, run: &Summary) {
+        let has_run_programs = run.programs > 0;
+        if has_run_programs {
+            self.recovery.clear();
+            self.whole_programs = run.whole_programs;
+        }
+        for finding in &run.findings {
+            self.recovery.insert(finding.cause.clone(), finding.tier);
+        }
+        // On a service without recovery, only the probes have run.
+        if has_run_programs || !run.left_out.is_empty() {
+            self.left_out = Some(run.left_out.keys().cloned().collect());
+            self.situations = !has_run_programs || !run.situations.is_empty();
+            self.every_state = self.situations;
+            self.probes = run.has_probes;
+        }
+        // A withdrawn feature is a finding of the run, and from now on `left_out` lists it.
+        for name in run.left_out.keys() {
+            self.recovery.remove(&not_offered(name));
+        }
+    }
+
     /// The expected causes that did not occur in `run`.
     pub fn unseen(&self, run: &Exploration) -> BTreeSet<String> {
-        &self.gate(Tier::Wording).expected - &self.updated(run).gate(Tier::Wording).expected
+        let before = self.gate(Tier::Wording).expected;
+        let after = self.updated(run).gate(Tier::Wording).expected;
+        &before - &after
     }
 
     /// The number of expected causes.

@@ -43,11 +43,7 @@ pub struct Exploration {
 impl Exploration {
     /// Combines the results of the item programs and of the recovery programs.
     pub fn new(mut items: Report, mut recovery: Summary) -> Self {
-        recovery.note_new_causes(
-            items
-                .unjudged()
-                .map(|it| (it.cause.to_string(), it.cause.heading())),
-        );
+        recovery.note_new_causes(&items);
         items.interrupted |= recovery.interrupted;
         Self {
             items,
@@ -74,40 +70,41 @@ impl Exploration {
     /// Decides again which differences are known and which are new.
     pub fn classify(&mut self, matchers: &Matchers) {
         self.items.judge(matchers);
-        self.recovery.accept_known_gaps(&matchers.0.gate);
+        self.recovery.accept_known_gaps(matchers.gate());
         for finding in &mut self.recovery.findings {
             // The gate decides by severity (`tier`) and by `--expectations` whether a finding fails the run.
-            finding.is_new = matchers.0.gate.fails(finding.tier, &finding.cause);
+            finding.is_new = matchers.gate().fails(finding.tier, &finding.cause);
         }
     }
 
     /// The exit status: 0 pass, 1 a new difference, 2 the target became unreachable, 3 not everything was compared.
     pub fn exit_status(&self) -> u8 {
-        self.outcome().0
+        let has_ended_early = self.items.lost.is_some() || self.recovery.lost.is_some();
+        match &self.against_baseline {
+            Some(comparison) => comparison.exit_status(),
+            None if has_ended_early => EXIT_ERROR,
+            None => self.evidence().decide().status(),
+        }
     }
 
-    /// The exit status and the name of the verdict.
-    pub(crate) fn outcome(&self) -> (u8, &'static str) {
-        let has_ended_early = self.items.lost.is_some() || self.recovery.lost.is_some();
-        let status = match &self.against_baseline {
-            Some(comparison) => comparison.exit_status(),
-            None if has_ended_early => return (EXIT_ERROR, "error"),
-            None => self.evidence().decide().status(),
-        };
-        match status {
-            0 => (status, "pass"),
-            FAILED => (status, "difference"),
-            _ => (status, "unknown"),
+    /// The exit status as a word.
+    pub(crate) fn verdict(&self) -> &'static str {
+        match self.exit_status() {
+            0 => "pass",
+            FAILED => "difference",
+            EXIT_ERROR if self.against_baseline.is_none() => "error",
+            _ => "unknown",
         }
     }
 
     /// What the run was asked for, has judged and has found.
     pub(crate) fn evidence(&self) -> Evidence {
-        let (items, recovery) = (&self.items, &self.recovery);
+        let Self {
+            items, recovery, ..
+        } = self;
         let mut evidence = coverage(recovery, items.programs);
         evidence.add_judged("recoveries", !recovery.verified.is_empty());
-        let new = recovery.findings.iter().filter(|it| it.is_new);
-        evidence.add_found(new.map(|it| it.cause.clone()));
+        evidence.add_found(recovery.new_findings().map(|it| it.cause.clone()));
         evidence.add_found(items.unjudged().map(|it| it.cause.to_string()));
         evidence.add_inconclusive(items.interrupted.then(|| "interrupted".to_owned()));
         evidence.add_inconclusive(items.gaps.iter().chain(&recovery.not_compared).cloned());
@@ -124,22 +121,22 @@ impl Exploration {
         } else {
             Vec::new()
         };
+        let recovery = &self.recovery;
         // Faults test a service even if it has no recovery.
-        let is_only_about_faults = !self.recovery.faults.is_empty()
-            && (self.recovery.coverage.values())
-                .all(|it| matches!(it, Coverage::NotOffered | Coverage::LeftOut(_)));
-        if self.recovery.verified.is_empty()
-            && !is_only_about_faults
-            && (self.recovery.programs > 0 || !ran_item_programs)
-            && !self.recovery.has_new_findings()
-        {
+        let has_no_path = recovery
+            .coverage
+            .values()
+            .all(|it| matches!(it, Coverage::NotOffered | Coverage::LeftOut(_)));
+        let is_only_about_faults = has_no_path && !recovery.faults.is_empty();
+        let needs_recovery = !is_only_about_faults && (recovery.programs > 0 || !ran_item_programs);
+        if needs_recovery && recovery.verified.is_empty() && !recovery.has_new_findings() {
             reasons.push("no restore, export or import returned the right items".to_owned());
         }
         reasons
     }
 }
 
-/// What a run has made of each path, and of the item programs.
+/// Whether a run has judged each path, each fault and the item programs, and if not, why.
 pub(crate) fn coverage(recovery: &Summary, item_program_count: u64) -> Evidence {
     let mut evidence = Evidence::default();
     for (path, coverage) in &recovery.coverage {

@@ -10,12 +10,15 @@ pub mod message;
 pub mod normalise;
 mod parts;
 pub(crate) mod results;
+pub(crate) mod steps;
+mod symptom;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use lookback_cases::target::Request;
 use lookback_client::retry::Backoff;
+use lookback_protocol::wire::Operation;
 use lookback_traffic::program::Program;
 use serde_json::json;
 
@@ -68,7 +71,7 @@ impl Pair {
     /// Polls an unreachable target, and returns whether it responded before the attempts ran out.
     pub(crate) async fn reconnects(&self) -> bool {
         let target = (self.target)();
-        let probe = Request::of("ListTables", &json!({ "Limit": 1 }));
+        let probe = Request::of(Operation::ListTables.name(), &json!({ "Limit": 1 }));
         Backoff::default()
             .send(target.as_ref(), &probe)
             .await

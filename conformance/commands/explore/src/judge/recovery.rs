@@ -7,13 +7,16 @@
 
 mod coverage;
 mod differences;
+mod failed_step;
 mod faults;
 mod fields;
 mod findings;
 pub(crate) mod goals;
 mod paths;
+mod probes;
 mod summary;
 
 pub(crate) use coverage::Endings;
 pub use paths::PathCounts;
+pub(crate) use summary::SavedFailure;
 pub use summary::{Finding, Summary};

@@ -63,7 +63,6 @@ pub fn agreements(
     for mut report in reports {
         let target_causes = known.iter().find(|known| known.target == report.target);
         let target_causes = target_causes.unwrap_or(&no_causes);
-        // Reclassifies the report's differences.
         report.judge(&Matchers::new(target_causes)?);
         for cause_report in report.causes {
             let classification = cause_report

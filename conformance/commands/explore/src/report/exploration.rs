@@ -13,10 +13,15 @@ impl Exploration {
     /// Adds the causes, and what was not compared, to `gate`.
     #[doc(hidden)]
     pub fn add_to(&self, gate: &mut Gate<'_>) {
-        let (items, recovery) = (&self.items, &self.recovery);
-        let status = |is_new| match is_new {
-            true => Status::Unexpected,
-            false => Status::Expected,
+        let Self {
+            items, recovery, ..
+        } = self;
+        let status = |is_new| {
+            if is_new {
+                Status::Unexpected
+            } else {
+                Status::Expected
+            }
         };
         for finding in &recovery.findings {
             let example = format!("{}\n{}", truncate(&finding.detail), items.command);
@@ -63,41 +68,45 @@ impl Exploration {
         self.opening(Some(known)) + &self.closing()
     }
 
-    /// What has run. With the `known` causes, also every cause and what was reached.
+    /// The start of the report: what has run. With the `known` causes, it also has every cause and what was reached.
     pub(crate) fn opening(&self, known: Option<&KnownCauses>) -> String {
-        let items = &self.items;
-        let (of_recovery, of_items) = match known {
-            Some(known) => (self.recovery.to_string(), items.details(known)),
-            None => (format!("{:#}", self.recovery), items.outline()),
+        let Report {
+            target,
+            against,
+            seed,
+            ..
+        } = &self.items;
+        let mut text = format!("{target} against {against}, seed {seed}\n");
+        // The alternate form of the summary is its outline.
+        text += &match known {
+            Some(_) => self.recovery.to_string(),
+            None => format!("{:#}", self.recovery),
         };
-        let of_items = if items.programs > 0 { &of_items } else { "" };
-        let (target, against, seed) = (&items.target, &items.against, items.seed);
-        format!("{target} against {against}, seed {seed}\n{of_recovery}{of_items}\n")
+        if self.items.programs > 0 {
+            text += &match known {
+                Some(known) => self.items.details(known),
+                None => self.items.outline(),
+            };
+        }
+        text + "\n"
     }
 
+    /// The end of the report: what is missing, the verdict, and the command that repeats the run.
     pub(crate) fn closing(&self) -> String {
-        let items = &self.items;
-        let mut closing_lines: Vec<String> = self
-            .not_compared()
-            .iter()
-            .map(|reason| format!("not compared: {reason}\n"))
-            .collect();
-        closing_lines.extend(
-            items
-                .lost
-                .iter()
-                .map(|reason| format!("ended early: {reason}\n")),
-        );
-        closing_lines.extend(
-            items
-                .interrupted
-                .then(|| "ended early: it was interrupted\n".to_owned()),
-        );
-        format!(
-            "{}verdict: {}\nagain: {}\n",
-            closing_lines.concat(),
-            self.outcome().1,
-            items.command
+        let mut text = String::new();
+        for reason in self.not_compared() {
+            text += &format!("not compared: {reason}\n");
+        }
+        if let Some(reason) = &self.items.lost {
+            text += &format!("ended early: {reason}\n");
+        }
+        if self.items.interrupted {
+            text += "ended early: it was interrupted\n";
+        }
+        text + &format!(
+            "verdict: {}\nagain: {}\n",
+            self.verdict(),
+            self.items.command
         )
     }
 
@@ -110,16 +119,14 @@ impl Exploration {
             outcome: &'a str,
             not_compared: Vec<String>,
         }
+        let mut not_compared = self.not_compared();
+        for [subject, why, _remedy] in self.evidence().missing() {
+            not_compared.push(format!("{subject}: {why}"));
+        }
         let report = WithOutcome {
             run: self,
-            outcome: self.outcome().1,
-            not_compared: (self.not_compared().into_iter())
-                .chain(
-                    self.evidence()
-                        .missing()
-                        .map(|[subject, why, _]| format!("{subject}: {why}")),
-                )
-                .collect(),
+            outcome: self.verdict(),
+            not_compared,
         };
         serde_json::to_string_pretty(&report).unwrap_or_default() + "\n"
     }

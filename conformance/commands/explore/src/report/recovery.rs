@@ -1,5 +1,6 @@
 //! The text about recovery programs and saved cases.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use lookback_command::counted;
@@ -10,126 +11,130 @@ use crate::judge::recovery::Summary;
 
 /// The most pairs that were not reached, entries of `not_compared`, and `leftovers` that the text report lists.
 const LISTED_MAX: usize = 5;
-/// The most open goals that it names.
+/// The most goals that it names among those that were not reached.
 const GOALS_NAMED_MAX: usize = 2;
 
-/// The alternate form leaves out the causes, and what was reached.
+/// The alternate form (`{:#}`) is an outline, without the causes and without what was reached.
 impl fmt::Display for Summary {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.replayed > 0 {
-            let (heading, cases) = (
-                &format!("saved cases: {} replayed", self.replayed),
-                &self.saved_cases,
-            );
-            write!(out, "{}", Listing { heading, cases })?;
-        }
-        if self.only_observed > 0 {
-            writeln!(
-                out,
-                "  {} of them only {}, and cannot fail",
-                self.only_observed,
-                if self.only_observed == 1 {
-                    "observes"
-                } else {
-                    "observe"
-                }
-            )?;
-        }
-        if self.programs > 0 {
-            let rate = self.steps as f64 / self.took_s;
-            writeln!(
-                out,
-                "recovery: {} in {}, {:.1} s, {rate:.0} steps/s",
-                counted(self.steps, "step"),
-                counted(self.programs, "program"),
-                self.took_s
-            )?;
-        }
-        if !self.faults.is_empty() {
-            let counts = self
-                .faults
-                .iter()
-                .map(|(it, count)| counted(*count, it.noun()));
-            writeln!(out, "  faults: {}", Vec::from_iter(counts).join(", "))?;
-        }
-        // Without a finding, the last lines name each kind.
-        if self.has_new_findings() && self.faults.values().any(|it| *it == 0) {
-            writeln!(out, "  not judged: the faults that were never injected")?;
-        }
+        self.write_saved_cases(out)?;
+        self.write_programs(out)?;
         self.write_goals(out)?;
-        let mut unreached = Vec::new();
         if out.alternate() {
-            let features = Vec::from_iter(self.left_out.keys().cloned()).join(", ");
-            let expected = self.findings.iter().filter(|it| !it.is_new).count();
-            if !features.is_empty() {
-                writeln!(out, "  left out: {features} (--verbose says why)")?;
-            }
-            if expected > 0 {
-                let causes = counted(expected, "cause");
-                writeln!(out, "  expected, or below --tier: {causes}")?;
-            }
+            self.write_omissions(out)?;
         } else {
-            unreached = self.write_details(out)?;
-        }
-        for (heading, lines) in [
-            ("not reached", &unreached),
-            ("not compared", &self.not_compared),
-            ("not deleted", &self.leftovers),
-        ] {
-            let mut seen = std::collections::BTreeSet::new();
-            let lines = Vec::from_iter(lines.iter().filter(|it| seen.insert(*it)));
-            for line in lines.iter().take(LISTED_MAX) {
-                writeln!(out, "  {heading}: {}", truncate(line))?;
+            for (feature, reason) in &self.left_out {
+                writeln!(out, "  left out: {feature} ({})", truncate(reason))?;
             }
-            if lines.len() > LISTED_MAX {
-                writeln!(
-                    out,
-                    "  and {} more (--json has them all)",
-                    lines.len() - LISTED_MAX
-                )?;
-            }
+            self.write_findings(out)?;
+            self.write_successes(out)?;
         }
-        self.lost
-            .iter()
-            .try_for_each(|reason| writeln!(out, "\nended early: {reason}"))
+        write_list(out, "not compared", &self.not_compared)?;
+        write_list(out, "not deleted", &self.leftovers)?;
+        if let Some(reason) = &self.lost {
+            writeln!(out, "\nended early: {reason}")?;
+        }
+        Ok(())
     }
 }
 
 impl Summary {
-    fn write_goals(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let all = Vec::from_iter(self.goals.values().flatten());
-        let open = Vec::from_iter(all.iter().filter(|it| !it.1).map(|it| it.0.as_str()));
-        let (named, others) = open.split_at(open.len().min(GOALS_NAMED_MAX));
-        let not_tried = match (named.join(", "), others.len()) {
-            _ if all.is_empty() => return Ok(()),
-            (named, _) if named.is_empty() => named,
-            (named, 0) => format!("; not tried: {named}"),
-            (named, count) => format!("; not tried: {named} and {count} more (--json has all)"),
-        };
-        writeln!(
-            out,
-            "  goals: {} of {} reached{not_tried}",
-            all.len() - open.len(),
-            all.len()
-        )
+    fn write_saved_cases(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.replayed > 0 {
+            let heading = &format!("saved cases: {} replayed", self.replayed);
+            write!(
+                out,
+                "{}",
+                Listing {
+                    heading,
+                    cases: &self.saved_cases
+                }
+            )?;
+        }
+        match self.only_observed {
+            0 => Ok(()),
+            1 => writeln!(out, "  1 of them only observes, and cannot fail"),
+            count => writeln!(out, "  {count} of them only observe, and cannot fail"),
+        }
     }
 
-    /// Writes every cause and what came back. Returns what was not reached.
-    fn write_details(&self, out: &mut fmt::Formatter<'_>) -> Result<Vec<String>, fmt::Error> {
-        for (feature, reason) in &self.left_out {
-            writeln!(out, "  left out: {feature} ({})", truncate(reason))?;
-        }
-        for finding in self.findings.iter().filter(|it| it.is_new) {
-            let joint = if finding.clause.is_empty() { "" } else { ", " };
+    fn write_programs(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.programs > 0 {
+            let steps = counted(self.steps, "step");
+            let programs = counted(self.programs, "program");
+            let rate = self.steps as f64 / self.took_s;
             writeln!(
                 out,
-                "\n{}: {} (seen {}{joint}{})\n  {}",
-                finding.tier.word().to_uppercase(),
-                finding.heading.as_ref().unwrap_or(&finding.cause),
-                finding.count,
-                finding.clause,
-                truncate(&finding.detail)
+                "recovery: {steps} in {programs}, {:.1} s, {rate:.0} steps/s",
+                self.took_s
             )?;
+        }
+        if !self.faults.is_empty() {
+            let counts: Vec<String> = self
+                .faults
+                .iter()
+                .map(|(fault, count)| counted(*count, fault.noun()))
+                .collect();
+            writeln!(out, "  faults: {}", counts.join(", "))?;
+        }
+        // Without a finding, the last lines of the run name each fault that is missing.
+        if self.has_new_findings() && self.faults.values().any(|count| *count == 0) {
+            writeln!(out, "  not judged: the faults that were never injected")?;
+        }
+        Ok(())
+    }
+
+    fn write_goals(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let goals = || self.goals.values().flatten();
+        let total = goals().count();
+        if total == 0 {
+            return Ok(());
+        }
+        let open: Vec<&str> = goals()
+            .filter(|(_, is_reached)| !**is_reached)
+            .map(|(name, _)| name.as_str())
+            .collect();
+        write!(out, "  goals: {} of {total} reached", total - open.len())?;
+        let (named, others) = open.split_at(open.len().min(GOALS_NAMED_MAX));
+        if !named.is_empty() {
+            write!(out, "; not tried: {}", named.join(", "))?;
+        }
+        if !others.is_empty() {
+            write!(out, " and {} more (--json has all)", others.len())?;
+        }
+        writeln!(out)
+    }
+
+    /// Says in a line each which features were left out, and how many causes do not fail the run.
+    fn write_omissions(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let features: Vec<&str> = self.left_out.keys().map(String::as_str).collect();
+        if !features.is_empty() {
+            writeln!(
+                out,
+                "  left out: {} (--verbose says why)",
+                features.join(", ")
+            )?;
+        }
+        let expected_count = self.findings.iter().filter(|it| !it.is_new).count();
+        if expected_count > 0 {
+            writeln!(
+                out,
+                "  expected, or below --tier: {}",
+                counted(expected_count, "cause")
+            )?;
+        }
+        Ok(())
+    }
+
+    fn write_findings(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for finding in self.new_findings() {
+            let tier = finding.tier.word().to_uppercase();
+            let heading = finding.heading.as_ref().unwrap_or(&finding.cause);
+            write!(out, "\n{tier}: {heading} (seen {}", finding.count)?;
+            if !finding.clause.is_empty() {
+                write!(out, ", {}", finding.clause)?;
+            }
+            writeln!(out, ")\n  {}", truncate(&finding.detail))?;
         }
         if self.findings.iter().any(|it| !it.is_new) {
             writeln!(out, "\nexpected, or below --tier:")?;
@@ -143,23 +148,50 @@ impl Summary {
                 finding.cause
             )?;
         }
+        Ok(())
+    }
+
+    /// Lists the recoveries that have returned the right items, and the pairs of situation and path that no program has begun.
+    fn write_successes(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         if !self.verified.is_empty() {
             writeln!(out, "\nthe right items came back:")?;
         }
         for (description, count) in &self.verified {
             writeln!(out, "  {count:6}  {description}")?;
         }
-        let pairs = self.situations.iter();
-        let unreached = pairs.filter(|(name, count)| **count == 0 && !self.tried.contains(*name));
-        let unreached = Vec::from_iter(unreached.map(|(name, _)| name.clone()));
-        if let all @ 1.. = self.situations.len() {
-            let right = self.situations.values().filter(|it| **it > 0).count();
-            let tried = all - unreached.len();
-            writeln!(
-                out,
-                "  in {right} of {all} pairs of situation and path ({tried} tried)"
-            )?;
+        let total = self.situations.len();
+        if total == 0 {
+            return Ok(());
         }
-        Ok(unreached)
+        let unreached: Vec<String> = self
+            .situations
+            .iter()
+            .filter(|(name, count)| **count == 0 && !self.tried.contains(*name))
+            .map(|(name, _)| name.clone())
+            .collect();
+        let right = self.situations.values().filter(|count| **count > 0).count();
+        let tried = total - unreached.len();
+        writeln!(
+            out,
+            "  in {right} of {total} pairs of situation and path ({tried} tried)"
+        )?;
+        write_list(out, "not reached", &unreached)
     }
+}
+
+/// Writes the first few distinct lines, each after `label`.
+fn write_list(out: &mut fmt::Formatter<'_>, label: &str, lines: &[String]) -> fmt::Result {
+    let mut seen = BTreeSet::new();
+    let distinct: Vec<&String> = lines.iter().filter(|line| seen.insert(*line)).collect();
+    for line in distinct.iter().take(LISTED_MAX) {
+        writeln!(out, "  {label}: {}", truncate(line))?;
+    }
+    if distinct.len() > LISTED_MAX {
+        writeln!(
+            out,
+            "  and {} more (--json has them all)",
+            distinct.len() - LISTED_MAX
+        )?;
+    }
+    Ok(())
 }

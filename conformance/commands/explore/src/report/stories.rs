@@ -1,4 +1,4 @@
-//! The story of a cause that has not been shrunk.
+//! Tells a cause that has not been shrunk as a [`Story`], the form in which reports show a failure.
 
 use lookback_cases::json::Json as _;
 use lookback_cases::story;
@@ -8,102 +8,156 @@ use lookback_reproduce::Trigger;
 use serde_json::Value;
 
 use super::CauseReport;
-use crate::judge::items::difference::{Kind, generic_path, visit_differences};
-use crate::judge::items::execute::READ_BACK_PREFIX;
+use crate::judge::items::difference::{Kind, READ_BACK_PREFIX, generic_path, visit_differences};
 use crate::judge::recovery::Finding;
 
-/// What fewer random requests have in common may be chance.
+/// A title says what the requests of a cause have in common only if there are this many. With fewer, that may be chance.
 const EXAMPLES_MIN: usize = 3;
+/// How much of an error's message a title has.
+const MESSAGE_CHARS_MAX: usize = 110;
 
 impl Finding {
     pub(crate) fn story(&self) -> Story {
-        let told = self.example().map(story::of);
-        let mut story = told.unwrap_or_else(|| Story::new(self.severity(), &self.cause));
-        let mut goals = self.whole.iter().flat_map(|it| it.goals());
-        if let Some((goal @ Goal::Refusal(operation, _), _)) =
-            goals.find(|it| Some(*it.1.start()) == self.step)
-        {
+        let mut story = match self.example() {
+            Some(example) => story::of(example),
+            None => {
+                let mut story = Story::new(self.severity(), &self.cause);
+                story.fact("seen", &plain::text(&self.detail));
+                story
+            }
+        };
+        story.severity = self.severity();
+        // The goal of a request that has to be rejected says why, which is more than the name of its operation.
+        if let Some(goal @ Goal::Refusal(operation, _)) = &self.goal_of_step() {
             story.title = story.title.replacen(operation.name(), &goal.to_string(), 1);
         }
-        match (&self.heading, &self.fault) {
-            (Some(heading), _) => story.title.clone_from(heading),
-            (None, Some((fault, _))) => story.title += &format!(" after a {}", fault.noun()),
-            (None, None) => {}
-        }
-        if self.example().is_none() {
-            story.fact("seen", &plain::text(&self.detail));
+        if let Some(heading) = &self.heading {
+            story.title.clone_from(heading);
+        } else if let Some(needed) = &self.fault {
+            story.title += &format!(" after a {}", needed.fault.noun());
         }
         if self.is_flaky {
             story.fact("flaky", "it did not happen again");
         }
-        story.severity = self.severity();
         story
     }
+
+    /// The goal whose request is the failing step.
+    fn goal_of_step(&self) -> Option<Goal> {
+        let step = self.step?;
+        let mut goals = self.whole.as_ref()?.goals().into_iter();
+        goals
+            .find(|(_, steps)| *steps.start() == step)
+            .map(|(goal, _)| goal)
+    }
 }
 
-/// The body of a response as the report keeps it, unless that is truncated.
+/// The body of a response that a report keeps as text, unless that is truncated.
 fn body(response: &str) -> Option<Value> {
-    response.get(response.find('{')?..)?.parse().ok()
+    let start = response.find('{')?;
+    response.get(start..)?.parse().ok()
 }
 
-/// An error with its message, or that there was none.
+/// The error of a response with its message, or "success".
 fn outcome(response: &str) -> String {
     let body = body(response).unwrap_or_default();
-    let message = body.text("message").or(body.text("Message"));
-    match body.text("__type").and_then(|it| it.rsplit('#').next()) {
-        Some(error) => format!("{error}: {}", message.unwrap_or_default()),
-        None if ["HTTP 200", "all pages"]
-            .iter()
-            .any(|it| response.starts_with(it)) =>
-        {
-            "success".to_owned()
-        }
-        None => response.to_owned(),
+    if let Some(error) = body.text("__type").and_then(|it| it.rsplit('#').next()) {
+        let message = body.text("message").or(body.text("Message"));
+        return format!("{error}: {}", message.unwrap_or_default());
     }
+    if response.starts_with("HTTP 200") || response.starts_with("all pages") {
+        return "success".to_owned();
+    }
+    response.to_owned()
+}
+
+/// What the reference and the target have answered, in short.
+struct Sides {
+    expected: String,
+    got: String,
 }
 
 impl CauseReport {
-    /// The two sides of the first place in the responses that has this cause.
-    fn place(&self) -> Option<[String; 2]> {
-        let (expected, found) = (body(&self.expected)?, body(&self.found)?);
-        let (at, mut sides) = (self.cause.at.trim_start_matches(READ_BACK_PREFIX), None);
-        visit_differences(&expected, &found, &mut Vec::new(), &mut |path, _, _| {
-            // Lists of items were compared in no order, and a value needs its type.
-            let place = path.get(..path.len().saturating_sub(at.contains("/../").into()));
-            let pointer = format!("/{}", place.unwrap_or_default().join("/"));
-            let shown = |it: &Value| {
-                it.pointer(&pointer)
-                    .map_or("nothing".into(), Value::to_string)
-            };
-            if !pointer.contains('*') && at == generic_path(path) && sides.is_none() {
-                sides = Some([format!("{pointer}: {}", shown(&expected)), shown(&found)]);
-            }
-        });
-        sides
-    }
-
     pub(crate) fn story(&self) -> Story {
-        let (cause, whole) = (&self.cause, [&self.expected, &self.found]);
-        let inputs = self.examples.iter().map(|it| it.request.parse());
-        let triggers = inputs.map(|it| Trigger::all_of(&it.unwrap_or_default()));
-        let common = triggers.reduce(|all, it| &all & &it);
-        let common = common.filter(|_| self.examples.len() >= EXAMPLES_MIN);
-        let needs = Trigger::phrase(&common.unwrap_or_default());
-        let [expected, got] = match cause.kind {
-            Kind::Body => (self.place()).unwrap_or(whole.map(|it| it.replace("HTTP 200 ", ""))),
-            _ => whole.map(|it| outcome(it)),
-        };
-        // Its message tells one rejection from another.
+        let cause = &self.cause;
+        let Sides { expected, got } = self.sides();
+        let shorten = |error: &str| plain::cut(&plain::names(error), MESSAGE_CHARS_MAX).to_string();
+        // Only its message tells one wrong rejection, or one wrong acceptance, from another.
         let message = match cause.severity() {
-            Severity::Rejection => format!(": {}", plain::cut(&plain::names(&got), 110)),
-            Severity::Acceptance => format!(" ({})", plain::cut(&plain::names(&expected), 110)),
+            Severity::Rejection => format!(": {}", shorten(&got)),
+            Severity::Acceptance => format!(" ({})", shorten(&expected)),
             _ => String::new(),
         };
-        let title = format!("{}{needs} {}{message}", cause.operation, cause.symptom());
+        let title = format!(
+            "{}{} {}{message}",
+            cause.operation,
+            self.common_triggers(),
+            cause.symptom()
+        );
         let mut story = Story::new(cause.severity(), title);
-        let details = plain::request_text(self.first().1);
-        story.events = vec![Event::new(0.0, &cause.operation, &details)];
+        let (_, request) = self.first();
+        story.events = vec![Event::new(
+            0.0,
+            &cause.operation,
+            &plain::request_text(request),
+        )];
         story.sides(&expected, &[("got", &got)]);
         story
+    }
+
+    /// What all requests with this cause have in common, in words that follow the name of the operation.
+    fn common_triggers(&self) -> String {
+        let requests = self
+            .examples
+            .iter()
+            .map(|it| it.request.parse().unwrap_or_default());
+        let common = requests
+            .map(|request| Trigger::all_of(&request))
+            .reduce(|common, next| &common & &next);
+        match common {
+            Some(common) if self.examples.len() >= EXAMPLES_MIN => Trigger::phrase(&common),
+            _ => Trigger::phrase(&Default::default()),
+        }
+    }
+
+    fn sides(&self) -> Sides {
+        if self.cause.kind != Kind::Body {
+            return Sides {
+                expected: outcome(&self.expected),
+                got: outcome(&self.found),
+            };
+        }
+        self.sides_at_place().unwrap_or_else(|| Sides {
+            expected: self.expected.replace("HTTP 200 ", ""),
+            got: self.found.replace("HTTP 200 ", ""),
+        })
+    }
+
+    /// The two values at the first place in the bodies that has this cause.
+    fn sides_at_place(&self) -> Option<Sides> {
+        let expected = body(&self.expected)?;
+        let found = body(&self.found)?;
+        let at = self.cause.at.trim_start_matches(READ_BACK_PREFIX);
+        // Such a path ends at a type, as in `/Item/../S`. The value is shown with its type, so from one level above.
+        let levels_up = usize::from(at.contains("/../"));
+        let mut pointers = Vec::new();
+        visit_differences(&expected, &found, &mut Vec::new(), &mut |path, _, _| {
+            if generic_path(path) == at {
+                let place = path
+                    .get(..path.len().saturating_sub(levels_up))
+                    .unwrap_or_default();
+                pointers.push(format!("/{}", place.join("/")));
+            }
+        });
+        // Lists were compared in no order, so no pointer leads to their elements.
+        let pointer = pointers.into_iter().find(|it| !it.contains('*'))?;
+        let shown = |body: &Value| {
+            body.pointer(&pointer)
+                .map_or("nothing".into(), Value::to_string)
+        };
+        Some(Sides {
+            expected: format!("{pointer}: {}", shown(&expected)),
+            got: shown(&found),
+        })
     }
 }

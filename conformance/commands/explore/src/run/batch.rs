@@ -5,28 +5,33 @@ use serde_json::{Map, Value};
 /// The RequestItems that a response leaves for another call, if it has processed some of `requested` but not all. A response
 /// that makes no progress is not legal, and is compared as it is.
 pub(crate) fn remainder<'r>(requested: &Value, response: &'r Value) -> Option<&'r Value> {
-    let count = |tables: &Value| -> usize {
-        let entries = tables.as_object().into_iter().flat_map(Map::values);
-        entries
-            .filter_map(|it| Some(it.get("Keys").unwrap_or(it).as_array()?.len()))
-            .sum()
-    };
-    let left = response
+    let unprocessed = response
         .get("UnprocessedItems")
         .or(response.get("UnprocessedKeys"))?;
-    (1..count(requested)).contains(&count(left)).then_some(left)
+    let count = request_count(unprocessed);
+    let has_made_progress = 0 < count && count < request_count(requested);
+    has_made_progress.then_some(unprocessed)
+}
+
+/// The number of requests for all tables of a batch. A table has a list of writes, or an object with a list of `Keys`.
+fn request_count(tables: &Value) -> usize {
+    let entries = tables.as_object().into_iter().flat_map(Map::values);
+    let lists = entries.filter_map(|entry| entry.get("Keys").unwrap_or(entry).as_array());
+    lists.map(Vec::len).sum()
 }
 
 /// Adds the results of an `earlier` response to the `later` one, which keeps its unprocessed requests.
 pub(crate) fn join(later: &mut Value, earlier: &Value) {
-    for name in ["Responses", "ConsumedCapacity", "ItemCollectionMetrics"] {
-        if let (Some(later), Some(earlier)) = (later.as_object_mut(), earlier.get(name)) {
-            let identity = match name {
-                "ConsumedCapacity" => Some("TableName"),
-                "ItemCollectionMetrics" => Some("ItemCollectionKey"),
-                _ => None,
-            };
-            add(later.entry(name).or_insert(Value::Null), earlier, identity);
+    let Some(later) = later.as_object_mut() else {
+        return;
+    };
+    for (name, identity) in [
+        ("Responses", None),
+        ("ConsumedCapacity", Some("TableName")),
+        ("ItemCollectionMetrics", Some("ItemCollectionKey")),
+    ] {
+        if let Some(part) = earlier.get(name) {
+            add(later.entry(name).or_insert(Value::Null), part, identity);
         }
     }
 }
@@ -45,8 +50,8 @@ fn add(sum: &mut Value, part: &Value, identity: Option<&str>) {
         }
         (Value::Array(sum), Value::Array(part)) => {
             for element in part {
-                let is_same = |it: &&mut Value| {
-                    identity.is_some_and(|name| it.get(name) == element.get(name))
+                let is_same = |other: &&mut Value| {
+                    identity.is_some_and(|name| other.get(name) == element.get(name))
                 };
                 match sum.iter_mut().find(is_same) {
                     // Of two estimates of a collection's size, the later one holds.

@@ -1,37 +1,46 @@
 //! The processes of one service, which are lent to programs.
 //!
-//! A program that moves a clock, or restarts the service, needs a process to itself. If Lookback starts the service, it starts further processes, so that
-//! the programs that wait in real time overlap with those that work.
+//! A program that moves a clock, or restarts the service, needs a process to itself. If Lookback starts the service, it starts
+//! further processes, so that the programs that wait in real time overlap with those that work.
+
+mod lease;
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use futures::future::BoxFuture;
 use lookback_client::fault::Shutdown;
-use lookback_client::wrapper::Wrapper;
-use lookback_client::{Identities, RawAnswer, Request, Target, Unreachable};
+use lookback_client::{Identities, Target};
 use lookback_command::CommandError;
+use lookback_gate::baseline::Scope;
 use lookback_launch::started::{Instance, Launcher};
 use tokio::sync::Notify;
 
-use super::TargetFactory;
+use super::{TargetFactory, core_count};
+use lease::{Activity, Lease, Process};
 
-/// A program that has sent nothing for this long waits for a real timer, and leaves its core to another.
-const SILENCE_MIN: Duration = Duration::from_millis(400);
+/// How often a waiting program checks whether a running one has fallen silent.
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
+/// The default number of processes for each core, and in all.
+const PROCESSES_PER_CORE: usize = 4;
+const PROCESSES_MAX: usize = 16;
 
 pub(crate) struct Instances {
+    /// The service that the run has begun with.
     first: TargetFactory,
-    launcher: Option<Launcher>,
+    /// The process of `first`, if Lookback has started it.
     first_instance: Option<Arc<Instance>>,
+    /// Starts further processes, if Lookback has started the first.
+    launcher: Option<Launcher>,
+    /// Whether each process has a store of its own, once that has been tested.
     are_independent: tokio::sync::OnceCell<bool>,
     failed_start: OnceLock<CommandError>,
     /// How many programs may have a process to themselves; `None` if all share the first.
     pub count_max: Option<usize>,
     state: Mutex<State>,
-    /// Makes programs queue in their order.
+    /// Makes programs wait for a process in their order.
     queue: tokio::sync::Mutex<()>,
+    /// Tells the first waiting program that a process has become idle.
     returned: Notify,
     clock_error: OnceLock<String>,
     request_count: Arc<AtomicU64>,
@@ -39,103 +48,21 @@ pub(crate) struct Instances {
 
 #[derive(Default)]
 struct State {
-    /// `None` is the first target, if Lookback has not started it.
-    idle: Vec<Option<Arc<Instance>>>,
+    idle: Vec<Process>,
     /// One for each process that is lent, or is starting.
-    lent: Vec<Arc<Silence>>,
-    /// Whether a further process would share the store of the first, or has failed to start.
+    lent: Vec<Arc<Activity>>,
+    /// Set once a further process would share the store of the first, or has failed to start. None is started then.
     is_single: bool,
+    /// The processes on which a case with a restart has failed.
     damaged: Vec<Weak<Instance>>,
 }
-
-/// Since when a program has sent nothing; `None` while it awaits a response, or its process.
-type Silence = Mutex<Option<Instant>>;
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-struct Watched {
-    target: Arc<dyn Target>,
-    silence: Arc<Silence>,
-    request_count: Arc<AtomicU64>,
-}
-
-impl Wrapper for Watched {
-    fn inner(&self) -> &dyn Target {
-        &*self.target
-    }
-
-    fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
-        Box::pin(async move {
-            self.request_count.fetch_add(1, Ordering::Relaxed);
-            *lock(&self.silence) = None;
-            let answer = self.inner().call(request).await;
-            *lock(&self.silence) = Some(Instant::now());
-            answer
-        })
-    }
-}
-
-lookback_client::target_from_wrapper!(Watched);
-
-/// The use of a process.
-pub(crate) struct Lease<'a> {
-    owner: &'a Instances,
-    silence: Arc<Silence>,
-    /// What becomes idle afterwards.
-    process: Option<Option<Arc<Instance>>>,
-}
-
-impl Lease<'_> {
-    /// The process, if Lookback has started it.
-    pub fn instance(&self) -> Option<Arc<Instance>> {
-        let own = self.process.clone().flatten();
-        own.or_else(|| self.owner.first_instance.clone())
-    }
-
-    /// Has its process replaced, so that no later case inherits what a restart has done to its store.
-    pub fn note_damage(&self) {
-        let instance = self.process.iter().flatten().map(Arc::downgrade);
-        self.owner.state().damaged.extend(instance);
-    }
-
-    pub fn factory(&self) -> TargetFactory {
-        let factory: TargetFactory = match self.process.clone().flatten() {
-            Some(instance) => Arc::new(move || instance.clone()),
-            None => self.owner.first.clone(),
-        };
-        let (silence, request_count) = (self.silence.clone(), self.owner.request_count.clone());
-        Arc::new(move || {
-            Arc::new(Watched {
-                target: factory(),
-                silence: silence.clone(),
-                request_count: request_count.clone(),
-            })
-        })
-    }
-}
-
-impl Drop for Lease<'_> {
-    fn drop(&mut self) {
-        let mut state = self.owner.state();
-        if let Some(position) = state
-            .lent
-            .iter()
-            .position(|it| Arc::ptr_eq(it, &self.silence))
-        {
-            state.lent.remove(position);
-            state.idle.extend(self.process.take());
-            self.owner.returned.notify_one();
-        }
-    }
-}
-
-fn cores() -> usize {
-    std::thread::available_parallelism().map_or(1, usize::from)
-}
-
 impl Instances {
+    /// Whether Lookback moves the clock of the service from outside, which the service may not expect.
     pub fn has_forced_clock(&self) -> bool {
         self.launcher.as_ref().is_some_and(Launcher::moves_clock)
     }
@@ -150,7 +77,7 @@ impl Instances {
             are_independent: Default::default(),
             failed_start: OnceLock::new(),
             state: Mutex::new(State {
-                idle: vec![None],
+                idle: vec![Process::Foreign],
                 ..State::default()
             }),
             queue: Default::default(),
@@ -160,26 +87,29 @@ impl Instances {
         }
     }
 
-    /// A service that Lookback has started. `count_max` is by default four for each core, up to 16.
+    /// A service that Lookback has started. `count_max` replaces the default number of processes.
     pub fn started(launcher: Launcher, first: Arc<Instance>, count_max: Option<usize>) -> Self {
-        let first_instance = Some(first.clone());
-        let is_restarted = Target::stop_and_start(&*first, Shutdown::Clean).is_some();
-        let mut instances = Self::of_target(Arc::new(move || first.clone()));
-        instances.state().idle = vec![first_instance.clone()];
-        (instances.launcher, instances.first_instance) = (Some(launcher), first_instance);
-        if is_restarted || instances.count_max.is_some() {
-            instances.count_max = Some(count_max.unwrap_or((4 * cores()).min(16)));
+        let can_restart = Target::stop_and_start(&*first, Shutdown::Clean).is_some();
+        let target = first.clone();
+        let mut instances = Self::of_target(Arc::new(move || target.clone()));
+        instances.state().idle = vec![Process::Started(first.clone())];
+        instances.launcher = Some(launcher);
+        instances.first_instance = Some(first);
+        let has_movable_clock = instances.count_max.is_some();
+        if can_restart || has_movable_clock {
+            let default = (PROCESSES_PER_CORE * core_count()).min(PROCESSES_MAX);
+            instances.count_max = Some(count_max.unwrap_or(default));
         }
         instances
     }
 
-    /// A new process of the service, or else the service as it is.
-    pub async fn renewed(self: &Arc<Self>, is_single: bool) -> Result<Arc<Self>, CommandError> {
+    /// A new process of the service. If Lookback cannot start one with a store of its own, the service as it is.
+    pub async fn renewed(self: &Arc<Self>, scope: Scope) -> Result<Arc<Self>, CommandError> {
         let Some(launcher) = &self.launcher else {
             return Ok(self.clone());
         };
         let lease = self.lease().await?;
-        if let Some(instance) = lease.process.clone().flatten()
+        if let Some(instance) = lease.own_instance()
             && !self.are_independent(launcher, &instance).await
         {
             return Ok(self.clone());
@@ -187,7 +117,10 @@ impl Instances {
         drop(lease);
         let instance = Box::pin(launcher.start()).await?;
         instance.keep_running();
-        let count_max = if is_single { Some(1) } else { self.count_max };
+        let count_max = match scope {
+            Scope::Alone => Some(1),
+            Scope::WholeRun => self.count_max,
+        };
         let renewed = Self::started(launcher.clone(), instance, count_max);
         let _ = renewed.are_independent.set(true);
         Ok(Arc::new(renewed))
@@ -196,12 +129,15 @@ impl Instances {
     /// Whether each process has a store of its own. No program may be running on `instance`.
     async fn are_independent(&self, launcher: &Launcher, instance: &Instance) -> bool {
         let find_out = async || {
-            let second = Box::pin(launcher.start_second(instance)).await;
-            let (second, mut state) = (second.ok().flatten(), self.state());
+            let second = Box::pin(launcher.start_second(instance))
+                .await
+                .ok()
+                .flatten();
+            let mut state = self.state();
             state.is_single = second.is_none();
             if let Some(second) = second.filter(|_| self.count_max > Some(1)) {
                 second.keep_running();
-                state.idle.insert(0, Some(second));
+                state.idle.insert(0, Process::Started(second));
             }
             !state.is_single
         };
@@ -229,25 +165,13 @@ impl Instances {
     /// Waits until a program can run.
     pub async fn lease(&self) -> Result<Lease<'_>, CommandError> {
         let Some(count_max) = self.count_max else {
-            if let Some(instance) = &self.first_instance
-                && !Box::pin(instance.revive()).await
-            {
-                let why = self.failed_start.get_or_init(|| {
-                    CommandError("the service has crashed, and does not start again".to_owned())
-                });
-                return Err(CommandError(why.0.clone()));
-            }
-            return Ok(Lease {
-                owner: self,
-                silence: Arc::default(),
-                process: None,
-            });
+            return self.share_first().await;
         };
-        let Some((launcher, first)) = self.launcher.as_ref().zip(self.first_instance.as_ref())
-        else {
+        let (Some(launcher), Some(first)) = (&self.launcher, &self.first_instance) else {
             return Ok(self.reserve(count_max).await);
         };
         if count_max > 1 {
+            // This decides whether `reserve` may allow further processes.
             self.are_independent(launcher, first).await;
         }
         loop {
@@ -255,62 +179,92 @@ impl Instances {
             if let Some(why) = self.failed_start() {
                 return Err(CommandError(why.0.clone()));
             }
-            let current = lease.process.clone().flatten();
-            let is_up = match &current {
-                Some(instance) => Box::pin(instance.revive()).await,
-                None => false,
-            };
-            if let Some(instance) = current.as_ref().filter(|_| is_up) {
-                let own = Arc::downgrade(instance);
-                let is_damaged = self.state().damaged.iter().any(|it| it.ptr_eq(&own));
-                let is_spent =
-                    (is_damaged || instance.is_too_far_ahead()) && !self.state().is_single;
-                if !is_spent || !self.are_independent(launcher, instance).await {
+            let current = lease.own_instance();
+            let mut is_dead = false;
+            if let Some(instance) = &current {
+                is_dead = !Box::pin(instance.revive()).await;
+                if !is_dead && !self.should_replace(launcher, instance).await {
                     return Ok(lease);
                 }
             }
             match Box::pin(launcher.start()).await {
                 Ok(instance) => {
                     instance.keep_running();
-                    lease.process = Some(Some(instance));
+                    lease.process = Some(Process::Started(instance));
                     if let Some(replaced) = current {
                         self.prove_clock(&replaced).await;
                     }
                     return Ok(lease);
                 }
-                Err(why) if current.is_some() && !is_up => drop(self.failed_start.set(why)),
+                Err(why) if is_dead => {
+                    let _ = self.failed_start.set(why);
+                }
+                // The run goes on with the processes that it has.
                 Err(_) => self.state().is_single = true,
             }
         }
     }
 
-    /// An idle process, or the right to start one.
+    /// A lease of the process that all programs share, which is started again if it has crashed.
+    async fn share_first(&self) -> Result<Lease<'_>, CommandError> {
+        if let Some(instance) = &self.first_instance
+            && !Box::pin(instance.revive()).await
+        {
+            let why = "the service has crashed, and does not start again";
+            let error = self
+                .failed_start
+                .get_or_init(|| CommandError(why.to_owned()));
+            return Err(CommandError(error.0.clone()));
+        }
+        Ok(Lease {
+            owner: self,
+            activity: Arc::default(),
+            process: None,
+        })
+    }
+
+    /// Whether a running process is damaged or its clock too far ahead, and a new one would have a new store.
+    async fn should_replace(&self, launcher: &Launcher, instance: &Arc<Instance>) -> bool {
+        let weak = Arc::downgrade(instance);
+        let is_damaged = self.state().damaged.iter().any(|it| it.ptr_eq(&weak));
+        let is_spent = is_damaged || instance.is_too_far_ahead();
+        if !is_spent || self.state().is_single {
+            return false;
+        }
+        self.are_independent(launcher, instance).await
+    }
+
+    /// Waits for an idle process, or for the right to start one.
     async fn reserve(&self, count_max: usize) -> Lease<'_> {
         let _first_in_line = self.queue.lock().await;
         loop {
-            {
-                let mut state = self.state();
-                let working = state.lent.iter();
-                let working =
-                    working.filter(|it| lock(it).is_none_or(|it| it.elapsed() < SILENCE_MIN));
-                // A process rests while Lookback judges its response, so one more than the cores keeps them busy.
-                let may_start =
-                    working.count() <= cores() && state.lent.len() < count_max && !state.is_single;
-                let process = state.idle.pop();
-                if process.is_some() || may_start {
-                    let silence = Arc::<Silence>::default();
-                    state.lent.push(silence.clone());
-                    return Lease {
-                        owner: self,
-                        silence,
-                        process,
-                    };
-                }
+            if let Some(lease) = self.try_reserve(count_max) {
+                return lease;
             }
             let _ = tokio::time::timeout(CHECK_INTERVAL, self.returned.notified()).await;
         }
     }
 
+    fn try_reserve(&self, count_max: usize) -> Option<Lease<'_>> {
+        let mut state = self.state();
+        let working_count = state.lent.iter().filter(|it| it.is_working()).count();
+        // A process rests while Lookback judges its response, so one more than the cores keeps them busy.
+        let may_start =
+            working_count <= core_count() && state.lent.len() < count_max && !state.is_single;
+        let process = state.idle.pop();
+        if process.is_none() && !may_start {
+            return None;
+        }
+        let activity = Arc::<Activity>::default();
+        state.lent.push(activity.clone());
+        Some(Lease {
+            owner: self,
+            activity,
+            process,
+        })
+    }
+
+    /// Checks that a process still follows its moved clock, and keeps the first error.
     async fn prove_clock(&self, instance: &Instance) {
         if let Err(why) = Box::pin(instance.prove_clock_again()).await {
             let _ = self.clock_error.set(why);
@@ -320,7 +274,8 @@ impl Instances {
     /// Why nothing can be judged, if a process has stopped following its moved clock. No program may be running.
     pub async fn clock_error(&self) -> Option<String> {
         let idle = self.state().idle.clone();
-        futures::future::join_all(idle.iter().flatten().map(|it| self.prove_clock(it))).await;
+        let started = idle.iter().filter_map(Process::started);
+        futures::future::join_all(started.map(|it| self.prove_clock(it))).await;
         self.clock_error.get().cloned()
     }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use lookback_cases::finding::{Finding, Findings};
 use lookback_cases::program::Program;
 use lookback_cases::run::{
     CaseResult, Options, RerunPolicy, TargetLost, Verdict, judge_program, judge_programs_on,
@@ -31,125 +32,141 @@ pub(crate) enum Abort {
     Baseline(CommandError),
 }
 
-/// A drawn program, what the runner has taken of it, and the result.
+/// A drawn program with its result.
 pub(crate) struct Execution {
     pub program: Drawn,
-    /// The feature of which it is the probe.
+    /// The feature that the program tests, if it is a probe.
     pub probed: Option<Feature>,
+    /// The program as the runner has taken it.
     pub case: Program,
     pub run: CaseResult,
-    /// If it has faults and has failed: the result of the same program without them.
+    /// If the program has faults and has failed: the result of the same program without them.
     pub without_faults: Option<CaseResult>,
     pub redraw: Redraw,
-    /// Whether the time of the search was up before its end.
+    /// Whether the time of the search was up before the program's end.
     pub is_cut_off: bool,
-    /// Whether only its findings and recoveries count, and neither its steps nor a lack of a verdict.
-    pub is_aside: bool,
-    /// What has become of each cause that was examined.
+    /// Whether only its findings and recoveries are reported. It then adds no steps, and needs no verdict.
+    pub is_uncounted: bool,
+    /// The ruling on each cause that was examined.
     pub rulings: BTreeMap<String, Ruling>,
-    /// Why one of them has no verdict.
+    /// Why one of those causes has no verdict.
     pub not_judged: Option<String>,
 }
 
-/// How cases run. By default that is as in `check`.
-#[derive(Clone, Default)]
-pub(crate) struct Manner {
-    /// Spares a failure its second run on a careful clock. A search and a shrinker have theirs confirmed later.
+/// How a batch of cases runs.
+#[derive(Clone)]
+pub(crate) struct RunOptions {
+    pub wait_s_max: u64,
+    /// Cases stop at this time with what they have found.
+    pub until: Option<Instant>,
+    /// Whether a failure is spared the second run which rules out that a jump of the clock has caused it.
     pub trusts_clock: bool,
     /// The positions of the steps that are left out.
     pub omitted: Vec<String>,
 }
 
-impl Manner {
-    pub const HASTY: Self = Self {
-        trusts_clock: true,
-        omitted: Vec::new(),
-    };
+impl RunOptions {
+    /// The rules of `lookback check`.
+    pub fn as_in_check(wait_s_max: u64) -> Self {
+        Self {
+            wait_s_max,
+            until: None,
+            trusts_clock: false,
+            omitted: Vec::new(),
+        }
+    }
+
+    /// The rules of a search and of the shrinker, whose failures are confirmed later.
+    pub fn unconfirmed(wait_s_max: u64) -> Self {
+        Self {
+            trusts_clock: true,
+            ..Self::as_in_check(wait_s_max)
+        }
+    }
 }
 
-fn restarts(case: &Program) -> bool {
+/// A program of a batch, with the case that the runner takes.
+struct Prepared {
+    planned: Planned,
+    case: Program,
+}
+
+/// The result of a prepared program.
+struct Finished {
+    run: CaseResult,
+    is_cut_off: bool,
+}
+
+/// Whether a case restarts the service.
+pub(crate) fn restarts(case: &Program) -> bool {
     case.faults().any(|it| it.shutdown().is_some())
 }
 
 impl Explorer {
-    pub(crate) fn is_interrupted(&self) -> bool {
-        self.settings.shared.interrupted.load(Ordering::Relaxed)
-    }
-
     /// Runs cases concurrently. The results are sorted by id.
     pub(crate) async fn run_cases(
         &self,
         cases: &[Program],
         wait_s_max: u64,
-        mut on_finished: impl FnMut(&CaseResult),
     ) -> Result<Vec<CaseResult>, TargetLost> {
-        // Two builds and an expectation file are compared as they always were.
-        let manner = Manner {
-            trusts_clock: !self.settings.confirms,
-            ..Manner::default()
+        // A run beside a baseline or with expectations confirms nothing, and has always trusted the clock.
+        let options = if self.settings.confirms {
+            RunOptions::as_in_check(wait_s_max)
+        } else {
+            RunOptions::unconfirmed(wait_s_max)
         };
         // A restart would hit the other cases of its process.
-        let width = if cases.iter().any(restarts) {
+        let batch_size = if cases.iter().any(restarts) {
             1
         } else {
             usize::MAX
         };
         let mut runs = Vec::new();
-        for cases in cases.chunks(width) {
-            runs.extend(
-                self.run_cases_as(cases, wait_s_max, None, manner.clone(), &mut on_finished)
-                    .await?,
-            );
+        for batch in cases.chunks(batch_size) {
+            runs.extend(self.run_cases_with(batch, options.clone(), |_| {}).await?);
         }
         runs.sort_by(|one, other| one.id.cmp(&other.id));
         Ok(runs)
     }
 
-    /// Runs a program that has failed once more, without its faults.
+    /// If a program with faults has failed, runs it once more without them, up to its last failure.
     pub(crate) async fn run_without_faults(
         &self,
         execution: &mut Execution,
     ) -> Result<(), TargetLost> {
-        let steps = execution.run.failure.iter().flat_map(|it| it.counted());
-        let last = steps
-            .map(|it| it.step.index.unwrap_or(usize::MAX - 1))
-            .max();
-        if let (Drawn::Machine(program), Some(last)) = (&execution.program, last)
-            && program.program.faults().next().is_some()
-        {
-            let control = program.without_faults().ending_at(last);
-            let cases = [Drawn::Machine(control.into()).runnable(0)];
-            let runs = self.run_cases_as(
-                &cases,
-                self.settings.wait_s_max,
-                None,
-                Manner::HASTY,
-                |_| {},
-            );
-            execution.without_faults = runs.await?.pop();
+        let Drawn::Machine(script) = &execution.program else {
+            return Ok(());
+        };
+        // A finding without a step needs the whole program.
+        let failed_steps = execution
+            .counted_findings()
+            .into_iter()
+            .map(|it| it.step.index.unwrap_or(usize::MAX - 1));
+        let Some(last_step) = failed_steps.max() else {
+            return Ok(());
+        };
+        if script.program.faults().next().is_none() {
+            return Ok(());
         }
+        let control = Drawn::Machine(Arc::new(script.without_faults().ending_at(last_step)));
+        let options = RunOptions::unconfirmed(self.settings.wait_s_max);
+        let mut runs = self
+            .run_cases_with(&[control.runnable(0)], options, |_| {})
+            .await?;
+        execution.without_faults = runs.pop();
         Ok(())
     }
 
-    pub(crate) async fn run_cases_as(
-        &self,
-        cases: &[Program],
-        wait_s_max: u64,
-        until: Option<Instant>,
-        manner: Manner,
-        mut on_finished: impl FnMut(&CaseResult),
-    ) -> Result<Vec<CaseResult>, TargetLost> {
+    /// The options of the runner for the next batch.
+    fn runner_options(&self, options: RunOptions) -> Options {
         let defaults = Options::new();
-        let options = Options {
-            prefix: format!(
-                "{}-{}",
-                defaults.prefix,
-                self.batch_count.fetch_add(1, Ordering::Relaxed)
-            ),
-            wait_s_max: wait_s_max as f64,
-            stops_at: until,
-            trusts_clock: manner.trusts_clock,
-            omitted: manner.omitted,
+        let batch_number = self.batch_count.fetch_add(1, Ordering::Relaxed);
+        Options {
+            prefix: format!("{}-{batch_number}", defaults.prefix),
+            wait_s_max: options.wait_s_max as f64,
+            stops_at: options.until,
+            trusts_clock: options.trusts_clock,
+            omitted: options.omitted,
             blames_crash: true,
             // Expectations need the findings that their seed has always had.
             compares_fields: self.settings.is_guided,
@@ -161,36 +178,39 @@ impl Explorer {
                 proofs: 0,
             }),
             ..defaults
-        };
+        }
+    }
+
+    /// Runs cases concurrently on one process of the service, and calls `on_finished` as each ends.
+    pub(crate) async fn run_cases_with(
+        &self,
+        cases: &[Program],
+        options: RunOptions,
+        mut on_finished: impl FnMut(&CaseResult),
+    ) -> Result<Vec<CaseResult>, TargetLost> {
+        let options = self.runner_options(options);
         if cases.is_empty() {
             return Ok(Vec::new());
         }
         let lease = match self.instances.lease().await {
             Ok(lease) => lease,
             Err(CommandError(why)) => {
-                let why = format!("it was not run: {why}");
-                let unrun = cases
-                    .iter()
-                    .map(|it| CaseResult::new(&it.id, Verdict::Indeterminate, Some(why.clone())));
-                return Ok(unrun.collect());
+                return Ok(cases.iter().map(|it| not_run(it, &why)).collect());
             }
         };
-        let (instance, has_restart) = (lease.instance(), cases.iter().any(restarts));
-        let (factory, cases, jobs) = (lease.factory(), cases.to_vec(), self.settings.jobs);
+        let has_restart = cases.iter().any(restarts);
+        let instance = lease.instance();
+        let factory = lease.factory();
+        let cases = cases.to_vec();
+        let jobs = self.settings.jobs;
         let (sender, mut finished) = tokio::sync::mpsc::unbounded_channel();
         // In the caller's task, comparing the items of one program would hold up all others. Dropping the set ends the task.
         let mut task = JoinSet::new();
         task.spawn(async move {
             let report = |run: &CaseResult| drop(sender.send(run.clone()));
-            Box::pin(judge_programs_on(
-                instance.as_ref(),
-                &*factory,
-                &cases,
-                jobs,
-                &options,
-                report,
-            ))
-            .await
+            let runs =
+                judge_programs_on(instance.as_ref(), &*factory, &cases, jobs, &options, report);
+            Box::pin(runs).await
         });
         while let Some(run) = finished.recv().await {
             if has_restart && run.failure.is_some() {
@@ -201,7 +221,7 @@ impl Explorer {
         task.join_all().await.pop().unwrap_or(Ok(Vec::new()))
     }
 
-    /// Runs programs concurrently. They stop at `until` with what they have found, unless they are owed.
+    /// Runs programs concurrently. They stop at `until` with what they have found, unless they ignore the time limit.
     pub(crate) async fn execute(
         &self,
         programs: Vec<Planned>,
@@ -209,75 +229,131 @@ impl Explorer {
         until: Option<Instant>,
         on_finished: impl Fn(&Planned),
     ) -> Result<Vec<Execution>, Abort> {
-        let cases = programs.iter().enumerate();
-        let cases = Vec::from_iter(cases.map(|(position, it)| it.program.runnable(position)));
-        let (owed, others): (Vec<_>, Vec<_>) =
-            (programs.iter().zip(&cases)).partition(|(it, _)| it.is_owed);
-        let run = async |part: Vec<(&Planned, &Program)>, until| {
-            let cases = Vec::from_iter(part.iter().map(|it| it.1.clone()));
-            let on_finished = |run: &CaseResult| {
-                let own = part.iter().filter(|(_, case)| case.id == run.id);
-                own.for_each(|(program, _)| on_finished(program));
-            };
-            let runs = self.run_cases_as(&cases, wait_s_max, until, Manner::HASTY, on_finished);
-            let runs = runs.await?.into_iter();
-            let is_late = until.is_some_and(|it| Instant::now() >= it);
-            Ok::<_, TargetLost>(Vec::from_iter(runs.map(|it| (it, is_late))))
-        };
-        let (mut runs, others) = futures::try_join!(run(owed, None), run(others, until))?;
-        runs.extend(others);
+        let mut batch = Vec::new();
+        for (position, planned) in programs.into_iter().enumerate() {
+            let case = planned.program.runnable(position);
+            batch.push(Prepared { planned, case });
+        }
+        let (unlimited, limited): (Vec<_>, Vec<_>) =
+            batch.iter().partition(|it| it.planned.ignores_time_limit);
+        let (mut results, of_limited) = futures::try_join!(
+            self.run_prepared(&unlimited, wait_s_max, None, &on_finished),
+            self.run_prepared(&limited, wait_s_max, until, &on_finished)
+        )?;
+        results.extend(of_limited);
         if let Some(estimate) = &self.settings.estimate {
             estimate.end_batch(self.settings.jobs);
         }
-        let executions = programs.into_iter().zip(cases).filter_map(|(it, case)| {
-            let (run, is_late) = runs.remove(runs.iter().position(|it| it.0.id == case.id)?);
-            let is_cut_off = is_late && run.trail.ending == Some(Ending::Indeterminate);
+        let executions = batch.into_iter().filter_map(|Prepared { planned, case }| {
+            let Finished { run, is_cut_off } = results.remove(&case.id)?;
             Some(Execution {
-                program: it.program,
-                probed: it.probed,
-                redraw: it.redraw,
+                program: planned.program,
+                probed: planned.probed,
+                redraw: planned.redraw,
                 case,
                 run,
                 without_faults: None,
                 is_cut_off,
-                is_aside: is_cut_off,
+                is_uncounted: is_cut_off,
                 rulings: BTreeMap::new(),
                 not_judged: None,
             })
         });
         Ok(executions.collect())
     }
+
+    /// The results by the ids of their cases.
+    async fn run_prepared(
+        &self,
+        programs: &[&Prepared],
+        wait_s_max: u64,
+        until: Option<Instant>,
+        on_finished: &impl Fn(&Planned),
+    ) -> Result<BTreeMap<String, Finished>, TargetLost> {
+        let cases: Vec<Program> = programs.iter().map(|it| it.case.clone()).collect();
+        let report = |run: &CaseResult| {
+            if let Some(program) = programs.iter().find(|program| program.case.id == run.id) {
+                on_finished(&program.planned);
+            }
+        };
+        let options = RunOptions {
+            until,
+            ..RunOptions::unconfirmed(wait_s_max)
+        };
+        let runs = self.run_cases_with(&cases, options, report).await?;
+        let is_late = until.is_some_and(|it| Instant::now() >= it);
+        let results = runs.into_iter().map(|run| {
+            let is_cut_off = is_late && run.trail.ending == Some(Ending::Indeterminate);
+            (run.id.clone(), Finished { run, is_cut_off })
+        });
+        Ok(results.collect())
+    }
 }
 
-/// Runs a case on the reference model, with exact and with adversarial choices, and returns why it does not pass.
+impl Execution {
+    /// Everything that the runner has found wrong.
+    pub fn all_findings(&self) -> &[Finding] {
+        self.run.failure.as_ref().map_or(&[], |failure| &failure.0)
+    }
+
+    /// The runner's findings that count against the service.
+    pub fn counted_findings(&self) -> Vec<&Finding> {
+        self.run
+            .failure
+            .iter()
+            .flat_map(Findings::counted)
+            .collect()
+    }
+
+    /// Whether the program has got past this step of its case.
+    pub fn has_passed(&self, step: usize) -> bool {
+        self.run.trail.has_passed(&format!("steps/{step}"))
+    }
+}
+
+fn not_run(case: &Program, why: &str) -> CaseResult {
+    let reason = format!("it was not run: {why}");
+    CaseResult::new(&case.id, Verdict::Indeterminate, Some(reason))
+}
+
+/// Why a case does not pass on the reference model; `None` if it does.
+///
+/// With exact choices the case has to pass. With adversarial ones it must not fail, but may end without a verdict.
 pub(crate) async fn model_failure(case: &Program, identities: Identities) -> Option<String> {
     let case = case.clone();
     // The model never yields. In the caller's task it would hold up the programs that run on the service.
-    let judged = tokio::spawn(async move {
-        for (choices, has_to_pass) in [(Choices::exact(), true), (Choices::adversarial(1), false)] {
-            let model = Model::new(Settings {
-                choices,
-                ..Settings::default()
-            })
-            .with_identities(identities.clone());
-            match Box::pin(judge_program(&model, &case, 0, &Options::new())).await {
-                Ok(run)
-                    if run.verdict == Verdict::Pass
-                        || !(has_to_pass || run.verdict == Verdict::Fail) => {}
-                Ok(run) => return Some(explanation(&run)),
-                Err(error) => return Some(error.to_string()),
-            }
+    let task = tokio::spawn(async move {
+        let exact = run_on_model(&case, Choices::exact(), &identities).await?;
+        if exact.verdict != Verdict::Pass {
+            return Err(explanation(&exact));
         }
-        None
+        let adversarial = run_on_model(&case, Choices::adversarial(1), &identities).await?;
+        if adversarial.verdict == Verdict::Fail {
+            return Err(explanation(&adversarial));
+        }
+        Ok(())
     });
-    joined(judged.await)
+    joined(task.await).err()
+}
+
+async fn run_on_model(
+    case: &Program,
+    choices: Choices,
+    identities: &Identities,
+) -> Result<CaseResult, String> {
+    let settings = Settings {
+        choices,
+        ..Settings::default()
+    };
+    let model = Model::new(settings).with_identities(identities.clone());
+    let run = Box::pin(judge_program(&model, case, 0, &Options::new())).await;
+    run.map_err(|error| error.to_string())
 }
 
 /// Why a case did not pass.
 pub(crate) fn explanation(run: &CaseResult) -> String {
-    run.failure
-        .as_ref()
-        .map(words::summary)
-        .or(run.reason.clone())
-        .unwrap_or_default()
+    match &run.failure {
+        Some(failure) => words::summary(failure),
+        None => run.reason.clone().unwrap_or_default(),
+    }
 }

@@ -4,20 +4,18 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
+use lookback_cases::json::Json;
+use lookback_cases::run::Answer;
+use lookback_cases::target::{RawAnswer, Request, Target, Unreachable};
 use lookback_client::ledger::Ledger;
-use lookback_client::pagination::{Cursors, EndlessListing, cursor};
 use lookback_client::retry::{Backoff, after_lost_connection, is_read};
 use lookback_client::wait::{Wait, is_active};
+use lookback_protocol::wire::Operation;
 use lookback_traffic::program::{Body, FIRST_TABLE, Program, ProgramStep, Reading, SECOND_TABLE};
 use serde_json::{Map, Value, json};
 
 use super::batch;
-use lookback_cases::json::Json;
-use lookback_cases::run::Answer;
-use lookback_cases::target::{RawAnswer, Request, Target, Unreachable};
 
-/// The maximum number of Scan segments to follow. Of a Scan with more, only the first response is compared.
-const SEGMENTS_MAX: i64 = 8;
 /// How long a table may take to become ACTIVE, or deletable, if the caller sets no limit.
 pub(crate) const WAIT_MAX: Duration = Duration::from_secs(1_800);
 /// A change of tags takes about 2 s (TAG-001), so a shorter wait than this says nothing.
@@ -104,7 +102,9 @@ impl Side {
     pub async fn prepare(&mut self, program: &Program) -> Vec<Outcome> {
         let mut outcomes = Vec::new();
         for (name, table) in [FIRST_TABLE, SECOND_TABLE].into_iter().zip(&program.tables) {
-            let outcome = self.send("CreateTable", table.to_string()).await;
+            let outcome = self
+                .send(Operation::CreateTable.name(), table.to_string())
+                .await;
             if let Outcome::Answer(answer) = &outcome {
                 let arn = answer.text("/TableDescription/TableArn");
                 let stored_arn = self.arns.entry(name).or_default();
@@ -131,13 +131,19 @@ impl Side {
             Outcome::Answer(answer) if answer.is_ok() => answer,
             other => return other,
         };
-        match step.operation.as_str() {
-            "UpdateTable" | "CreateTable" => self.wait_until_active(table_name(step)).await,
-            "TagResource" | "UntagResource" => self.wait_until_tags_show(step).await,
-            "Query" | "Scan" if step.reading == Reading::Pages => {
+        match operation_of(step) {
+            Some(Operation::UpdateTable | Operation::CreateTable) => {
+                self.wait_until_active(table_name(step)).await;
+            }
+            Some(Operation::TagResource | Operation::UntagResource) => {
+                self.wait_until_tags_show(step).await;
+            }
+            Some(Operation::Query | Operation::Scan) if step.reading == Reading::Pages => {
                 return self.read_all_pages(step, *first).await;
             }
-            "BatchWriteItem" | "BatchGetItem" => return self.finish_batch(step, first).await,
+            Some(Operation::BatchWriteItem | Operation::BatchGetItem) => {
+                return self.finish_batch(step, first).await;
+            }
             _ => {}
         }
         Outcome::Answer(first)
@@ -166,68 +172,15 @@ impl Side {
         Outcome::Answer(answer)
     }
 
-    /// Follows LastEvaluatedKey to the last page of every segment, and joins the pages.
-    async fn read_all_pages(&self, step: &ProgramStep, first: Answer) -> Outcome {
-        let text = step.text();
-        let Ok(Value::Object(request)) = serde_json::from_str::<Value>(&text) else {
-            return Outcome::Answer(Box::new(first));
-        };
-        let segments = request
-            .get("TotalSegments")
-            .and_then(Value::as_i64)
-            .unwrap_or(1);
-        let is_parallel_scan = segments > 1;
-        if segments > SEGMENTS_MAX
-            || (!is_parallel_scan
-                && cursor(first.at("/LastEvaluatedKey")).is_none()
-                && request.get("Limit").is_none())
-        {
-            return Outcome::Answer(Box::new(first));
-        }
-        let mut joined = JoinedPages::default();
-        let mut page = first;
-        let mut segment = 0;
-        let mut cursors = Cursors::default();
-        loop {
-            joined.add(&page);
-            let mut next_request = request.clone();
-            match cursors.follow(
-                page.at("/LastEvaluatedKey"),
-                joined.items.as_ref().map_or(0, Vec::len),
-            ) {
-                Ok(Some(key)) => drop(next_request.insert("ExclusiveStartKey".to_owned(), key)),
-                Ok(None) => {
-                    segment += 1;
-                    cursors = Cursors::default();
-                }
-                Err(why) => {
-                    joined.pagination_error = Some(why);
-                    break;
-                }
-            }
-            if segment >= segments {
-                break;
-            }
-            if is_parallel_scan {
-                next_request.insert("Segment".to_owned(), segment.into());
-            }
-            match self
-                .send(&step.operation, Value::Object(next_request).to_string())
-                .await
-            {
-                Outcome::Answer(answer) if answer.is_ok() => page = *answer,
-                other => return other,
-            }
-        }
-        Outcome::Pages(joined.into_json())
-    }
-
     /// Polls until a table and its indexes are ACTIVE, or notes that the time has run out.
     async fn wait_until_active(&self, name: &str) {
         let request = json!({ "TableName": name }).to_string();
         let mut wait = Wait::new(self.wait_max);
         while self.timed_out().is_none() {
-            let is_pending = match self.send("DescribeTable", request.clone()).await {
+            let is_pending = match self
+                .send(Operation::DescribeTable.name(), request.clone())
+                .await
+            {
                 Outcome::Answer(answer) if answer.is_ok() => {
                     !answer.at("/Table").is_some_and(is_active)
                 }
@@ -256,7 +209,10 @@ impl Side {
         let change: Value = serde_json::from_str(&step.text()).unwrap_or_default();
         let request = json!({ "ResourceArn": change.get("ResourceArn") }).to_string();
         let mut wait = Wait::new(self.wait_max).with_virtual_limit(TAG_VIRTUAL_WAIT);
-        while let Outcome::Answer(answer) = self.send("ListTagsOfResource", request.clone()).await {
+        while let Outcome::Answer(answer) = self
+            .send(Operation::ListTagsOfResource.name(), request.clone())
+            .await
+        {
             let listed = answer.list("Tags");
             let is_listed = |key| listed.iter().any(|it| it.get("Key") == Some(key));
             let is_shown = change.list("Tags").iter().all(|tag| listed.contains(tag))
@@ -278,13 +234,14 @@ impl Side {
 
     /// Deletes every table that the program may have created. `lookback explore` reports at its end what is left.
     pub async fn tear_down(&self, _program: &Program) {
-        let (mut ledger, mut wait) = (self.ledger().clone(), Wait::new(self.wait_max));
+        let mut ledger = self.ledger().clone();
+        let mut wait = Wait::new(self.wait_max);
         let backoff = Backoff::default();
         let cleanup = ledger.clean_up(self.target.as_ref(), &mut wait, &backoff, |_| {});
         drop(cleanup.await);
     }
 
-    async fn send(&self, operation: &str, text: String) -> Outcome {
+    pub(super) async fn send(&self, operation: &str, text: String) -> Outcome {
         let request = Request {
             body: self.named(text).into_bytes(),
             operation: operation.to_owned(),
@@ -343,48 +300,14 @@ pub fn raw(outcome: &Outcome) -> Option<&RawAnswer> {
     }
 }
 
+/// The operation that a step calls; `None` if the API has none of that name.
+pub(crate) fn operation_of(step: &ProgramStep) -> Option<Operation> {
+    Operation::from_name(&step.operation)
+}
+
 fn table_name(step: &ProgramStep) -> &str {
     match &step.body {
         Body::Json(body) => body.text("TableName").unwrap_or(FIRST_TABLE),
         Body::Raw(_) => FIRST_TABLE,
-    }
-}
-
-/// The concatenation of pages.
-#[derive(Default)]
-struct JoinedPages {
-    items: Option<Vec<Value>>,
-    count: i64,
-    scanned: i64,
-    /// Why pagination was abandoned before the last page, if it was.
-    pagination_error: Option<EndlessListing>,
-}
-
-impl JoinedPages {
-    fn add(&mut self, page: &Answer) {
-        if let Some(items) = page.at("/Items").and_then(Value::as_array) {
-            self.items
-                .get_or_insert_default()
-                .extend(items.iter().cloned());
-        }
-        let number = |name: &str| page.at(name).and_then(Value::as_i64).unwrap_or(0);
-        self.count += number("/Count");
-        self.scanned += number("/ScannedCount");
-    }
-
-    fn into_json(self) -> Value {
-        let mut value = json!({ "Count": self.count, "ScannedCount": self.scanned });
-        if let Some(items) = self.items {
-            value.set("Items", items);
-        }
-        // Files of known differences match these words.
-        match self.pagination_error {
-            Some(EndlessListing::RepeatedCursor(_)) => {
-                value.set("(no last page)", "repeats a cursor")
-            }
-            Some(other) => value.set("(no last page)", format!("has {other}")),
-            None => {}
-        }
-        value
     }
 }

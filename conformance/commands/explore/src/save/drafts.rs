@@ -1,4 +1,6 @@
 //! Saves each cause as soon as it is found, so that a run which is interrupted or killed loses none.
+//!
+//! Such a case is a *draft* until it is shrunk. Two cases that seem to show one defect are *twins*, and only one gets a test.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -12,26 +14,28 @@ use lookback_command::{CommandError, print_diagnostic};
 use lookback_reproduce::files::Folder;
 use lookback_reproduce::{Defect, Failure, Reproduction};
 
-use super::entry::{CaseFile, Entry, files_in};
+use super::case_file::{CaseFile, files_in, is_as_saved};
+use super::entry::{Entry, Paths};
 
 /// Where a shrunk finding has gone.
 pub(crate) enum Stored {
-    /// Its case, and its test if it deserves one.
-    Own(PathBuf, Option<PathBuf>),
-    /// Its case, and the case of the same defect that has the test.
-    Twin(PathBuf, PathBuf),
-    /// Another case with the same calls.
-    Merged(PathBuf),
+    /// Into files of its own.
+    Own(Paths),
+    /// Into a case without a test, because its twin has one.
+    Twin { case: PathBuf, twin: PathBuf },
+    /// Into an existing case with the same calls.
+    Merged { case: PathBuf },
 }
 
-/// The cases in a folder that fail on the service, by their first causes. A cause that has one gets no second.
+/// The cases in a folder that fail on the service. A cause that has a case gets no second one.
 #[derive(Debug)]
 pub struct Drafts {
     pub(crate) folder: Folder,
     /// See [`super::Options::target`].
     pub(crate) target: String,
-    /// What its files say has found them.
+    /// The command that the files name as their origin.
     pub(crate) command: String,
+    /// By their first causes.
     entries: Mutex<BTreeMap<String, Entry>>,
 }
 
@@ -53,13 +57,19 @@ impl Drafts {
         self.entries.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// A copy of the entry with this first cause.
+    pub(crate) fn entry(&self, first_cause: &str) -> Option<Entry> {
+        self.entries().get(first_cause).cloned()
+    }
+
     /// The first causes of the cases that are worth shrinking further.
     pub(crate) fn unshrunk(&self) -> Vec<String> {
         let entries = self.entries();
-        let open = entries
+        entries
             .iter()
-            .filter(|(_, it)| !it.found.shrunk && twin(&entries, it).is_none());
-        open.map(|it| it.0.clone()).collect()
+            .filter(|(_, entry)| !entry.found.shrunk && tested_twin(&entries, entry).is_none())
+            .map(|(first_cause, _)| first_cause.clone())
+            .collect()
     }
 
     /// How many cases are worth shrinking further.
@@ -67,22 +77,29 @@ impl Drafts {
         self.unshrunk().len()
     }
 
-    /// The first cause of the case that stands for this one.
-    pub(crate) fn name_of(&self, cause: &str) -> Option<String> {
-        self.entries()
-            .iter()
-            .find(|(_, it)| it.found.causes.iter().any(|it| it == cause))
-            .map(|it| it.0.clone())
+    /// The first cause of the case that stands for `cause`. Several causes may have shrunk to one case.
+    pub(crate) fn first_cause_of(&self, cause: &str) -> Option<String> {
+        for (first_cause, entry) in self.entries().iter() {
+            if entry.found.causes.iter().any(|it| it == cause) {
+                return Some(first_cause.clone());
+            }
+        }
+        None
     }
 
+    pub(crate) fn has_case_for(&self, cause: &str) -> bool {
+        self.first_cause_of(cause).is_some()
+    }
+
+    /// Adds an entry, or replaces the one with the same first cause. Writes no file.
     pub(crate) fn note(&self, entry: Entry) {
-        self.entries()
-            .extend(entry.found.causes.first().cloned().map(|it| (it, entry)));
+        if let Some(first_cause) = entry.found.causes.first().cloned() {
+            self.entries().insert(first_cause, entry);
+        }
     }
 
-    /// Saves a case that has just failed on the service and passed on the model. The search goes on if that fails.
-    pub(crate) fn add(&self, entry: Option<Entry>) {
-        let Some(mut entry) = entry else { return };
+    /// Saves a case that has just failed on the service and passed on the model. If it cannot be written, the search goes on.
+    pub(crate) fn add(&self, mut entry: Entry) {
         match entry.write_case(&self.folder) {
             Ok(_) => self.note(entry),
             Err(error) => print_diagnostic(&format!("warning: {error}")),
@@ -96,42 +113,47 @@ impl Drafts {
         shrunk: &Reproduction,
         corpus: &Corpus,
     ) -> Result<Stored, CommandError> {
-        // Another run may have saved the same calls since this one has read the folder.
-        let files = files_in(&self.folder.path, "json")
-            .into_iter()
-            .filter_map(CaseFile::read);
-        let known = Vec::from_iter(self.entries().values().filter_map(|it| it.file.clone()));
-        if let Some(same) = known
-            .into_iter()
-            .chain(files)
-            .find(|it| it.has_calls_of(shrunk))
-        {
-            return self.merge(entry, same, shrunk, corpus);
+        if let Some(existing) = self.file_with_calls_of(shrunk) {
+            return self.merge(entry, existing, shrunk, corpus);
         }
         entry.defect = shrunk.defect();
-        let twin = twin(&self.entries(), &entry);
+        let twin = tested_twin(&self.entries(), &entry);
         let stored = match twin {
             Some(twin) => {
                 entry.replace_case(shrunk, corpus, &self.command);
                 entry.remove_test()?;
-                // So a later run writes its test, if it still fails when the other passes.
+                // The case stays a draft, so that a later run writes its test if it still fails when its twin passes.
                 entry.found.shrunk = false;
-                Stored::Twin(entry.write_case(&self.folder)?, twin)
+                let case = entry.write_case(&self.folder)?;
+                Stored::Twin { case, twin }
             }
-            None => {
-                let (path, test) = entry.write(shrunk, &self.folder, corpus, &self.command)?;
-                Stored::Own(path, test)
-            }
+            None => Stored::Own(entry.write(shrunk, &self.folder, corpus, &self.command)?),
         };
         self.note(entry);
         Ok(stored)
     }
 
-    /// Lets the case in another file stand for a cause too.
+    fn file_with_calls_of(&self, shrunk: &Reproduction) -> Option<CaseFile> {
+        let known: Vec<CaseFile> = self
+            .entries()
+            .values()
+            .filter_map(|it| it.file.clone())
+            .collect();
+        // Another run may have saved the same calls since this one has read the folder.
+        let on_disk = files_in(&self.folder.path, "json")
+            .into_iter()
+            .filter_map(CaseFile::read);
+        known
+            .into_iter()
+            .chain(on_disk)
+            .find(|it| it.has_calls_of(shrunk))
+    }
+
+    /// Lets the `existing` case stand for the causes of `entry` too.
     fn merge(
         &self,
         mut entry: Entry,
-        same: CaseFile,
+        existing: CaseFile,
         shrunk: &Reproduction,
         corpus: &Corpus,
     ) -> Result<Stored, CommandError> {
@@ -139,62 +161,76 @@ impl Drafts {
         let known = self
             .entries()
             .values()
-            .find(|it| it.path() == Some(&same.path))
+            .find(|it| it.path() == Some(&existing.path))
             .cloned();
         let Some(mut known) = known else {
-            // The user has not been shown this case yet.
-            entry.replace_case(shrunk, corpus, &self.command);
-            let test = shrunk
-                .deserves_test()
-                .then(|| entry.write_test(shrunk, &self.folder, corpus));
-            let path = same.path.clone();
-            (entry.file, entry.is_replayed) = (Some(same), true);
-            self.note(entry);
-            return Ok(Stored::Own(path, test.transpose()?));
+            return self.adopt(entry, existing, shrunk, corpus);
         };
         known.found.causes.append(&mut entry.found.causes);
-        if !known.is_replayed && same.is_untouched() {
+        if !known.is_replayed && existing.is_untouched() {
             known.write_case(&self.folder)?;
         }
         self.note(known);
-        Ok(Stored::Merged(same.path))
+        Ok(Stored::Merged {
+            case: existing.path,
+        })
+    }
+
+    /// Takes an `existing` case that this run has not reported yet as the file of `entry`, and writes its test.
+    fn adopt(
+        &self,
+        mut entry: Entry,
+        existing: CaseFile,
+        shrunk: &Reproduction,
+        corpus: &Corpus,
+    ) -> Result<Stored, CommandError> {
+        entry.replace_case(shrunk, corpus, &self.command);
+        let test = shrunk
+            .deserves_test()
+            .then(|| entry.write_test(shrunk, &self.folder, corpus));
+        let case = existing.path.clone();
+        entry.file = Some(existing);
+        entry.is_replayed = true;
+        self.note(entry);
+        Ok(Stored::Own(Paths {
+            case,
+            test: test.transpose()?,
+        }))
     }
 
     /// Takes note of a saved case that still fails. One that a user has written or edited counts as shrunk, and so stays as it is.
     pub(crate) fn add_replayed(&self, case: &Case, findings: &Findings, failure: Failure) {
-        let (path, tier) = (PathBuf::from(&case.id), findings.tier());
-        let mut found = case
-            .found()
-            .unwrap_or_else(|| Found::new(case.title.clone(), tier));
-        found.shrunk |= !super::is_as_saved(case);
+        // The id of a replayed case is its path.
+        let path = PathBuf::from(&case.id);
         let name = path
             .file_stem()
             .unwrap_or_default()
             .to_string_lossy()
             .into_owned();
+        let mut found = case
+            .found()
+            .unwrap_or_else(|| Found::new(case.title.clone(), findings.tier()));
+        found.shrunk |= !is_as_saved(case);
         self.note(Entry {
-            name,
             defect: Defect::of_case(case, &failure),
             file: Some(CaseFile {
                 path,
                 content: case.source.clone(),
             }),
-            case: case.clone(),
-            failure,
-            found,
             is_replayed: true,
+            ..Entry::of_case(name, case, failure, found)
         });
     }
 }
 
-/// The other case that has a test for the defect of `entry`.
-fn twin(entries: &BTreeMap<String, Entry>, entry: &Entry) -> Option<PathBuf> {
-    let has_test =
-        |it: &&Entry| it.found.pytest_crc.is_some() && (it.found.shrunk || !it.is_replayed);
-    let mut others = entries
-        .values()
-        .filter(has_test)
-        .filter(|it| it.path() != entry.path());
-    let twin = others.find(|it| it.defect.is_some() && it.defect == entry.defect)?;
+/// The path of another case that has a test for the defect of `entry`.
+fn tested_twin(entries: &BTreeMap<String, Entry>, entry: &Entry) -> Option<PathBuf> {
+    let defect = entry.defect.as_ref()?;
+    let twin = entries.values().find(|other| {
+        // The test of a draft from an earlier run is about to be replaced.
+        let has_test =
+            other.found.pytest_crc.is_some() && (other.found.shrunk || !other.is_replayed);
+        has_test && other.path() != entry.path() && other.defect.as_ref() == Some(defect)
+    })?;
     twin.path().map(Into::into)
 }

@@ -1,27 +1,34 @@
-//! One cause with the case that shows it, and the two files in which it is saved.
+//! One cause with the program that shows it, and the two files in which it is saved: a case and a pytest file.
 
-use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use lookback_cases::case::found::{FOUND, Found};
 use lookback_cases::case::{Case, load};
 use lookback_cases::corpus::Corpus;
-use lookback_cases::finding::{Findings, Tier};
+use lookback_cases::finding::Tier;
 use lookback_cases::json::Json as _;
-use lookback_cases::released::outline::by_step;
+use lookback_cases::program::Program;
 use lookback_command::CommandError;
+use lookback_machine::Script;
 use lookback_reproduce::files::{self, Folder};
 use lookback_reproduce::{Defect, Failure, Reproduction, case_text};
 use serde_json::{Value, json};
+
+use super::case_file::{CaseFile, case_crc, files_in, remove};
+use super::failure_id::failure_id;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Entry {
     /// The name of its file, without the extension.
     pub name: String,
-    pub case: Case,
+    pub title: String,
+    pub program: Program,
+    pub content: Content,
+    /// How the program fails on the service.
     pub failure: Failure,
     pub found: Found,
-    /// Known once its case has been shrunk or replayed.
+    /// Known once the program has been shrunk or replayed.
     pub defect: Option<Defect>,
     /// Where the case is, once it is saved.
     pub file: Option<CaseFile>,
@@ -29,55 +36,39 @@ pub(crate) struct Entry {
     pub is_replayed: bool,
 }
 
-/// The file of a case, with what this run has last seen in it.
+/// What the case file of an entry is made from.
 #[derive(Clone, Debug)]
-pub(crate) struct CaseFile {
-    pub path: PathBuf,
-    pub content: Value,
+pub(crate) enum Content {
+    /// A program of the state machine, which becomes JSON only when it is needed as a file.
+    Script { script: Arc<Script>, why: String },
+    /// A case that has come as JSON, and is saved as it was written: by the frozen generator, the shrinker, or a user.
+    Written(Value),
 }
 
-impl CaseFile {
-    /// `None` if it is gone, or is no JSON.
-    pub fn read(path: PathBuf) -> Option<Self> {
-        let text = path
-            .is_file()
-            .then(|| lookback_command::read(&path).ok())??;
-        Some(Self {
-            content: text.parse().ok()?,
-            path,
-        })
-    }
-
-    /// Whether neither the user nor another run has changed it since.
-    pub fn is_untouched(&self) -> bool {
-        Self::read(self.path.clone()).is_some_and(|it| it.content == self.content)
-    }
-
-    /// Whether it is a shrunk case that does the same as a reproduction.
-    pub fn has_calls_of(&self, reproduction: &Reproduction) -> bool {
-        let calls = reproduction.calls();
-        self.content.at("/found/shrunk") == true
-            && calls
-                .fields("")
-                .all(|(name, it)| self.content.at(name) == it)
-    }
+/// The files of a shrunk entry.
+pub(crate) struct Paths {
+    pub case: PathBuf,
+    /// `None` if the case does not deserve a test.
+    pub test: Option<PathBuf>,
 }
 
 impl Entry {
-    /// `case` has the field `found`.
-    pub fn new(name: String, (case, failure): (Case, Failure)) -> Option<Self> {
-        Some(Self {
+    /// An entry that is not saved yet, for a case that has come as JSON.
+    pub fn of_case(name: String, case: &Case, failure: Failure, found: Found) -> Self {
+        Self {
             name,
-            found: case.found()?,
-            case,
+            title: case.title.clone(),
+            program: case.program(),
+            content: Content::Written(case.source.clone()),
             failure,
+            found,
             defect: None,
             file: None,
             is_replayed: false,
-        })
+        }
     }
 
-    /// A defect that the shrinking of this one has met.
+    /// The entry for another defect that the shrinker has met on its way.
     pub fn of_other(&self, other: &Reproduction, corpus: &Corpus, command: &str) -> Self {
         let tier = other.failure.0.tier().unwrap_or(Tier::Behaviour);
         let mut entry = Self {
@@ -95,90 +86,120 @@ impl Entry {
         Some(&self.file.as_ref()?.path)
     }
 
-    /// Makes the reproduction its case. `command` has found it, unless an earlier run has.
-    pub fn replace_case(&mut self, reproduction: &Reproduction, corpus: &Corpus, command: &str) {
+    /// The id of the clause that the failure is reported under; empty if there is none.
+    pub fn clause(&self) -> &str {
+        self.program.clause().unwrap_or_default()
+    }
+
+    /// The content of the case file. This is the only place where an entry becomes JSON.
+    pub fn to_json(&self) -> Value {
+        let mut file = match &self.content {
+            Content::Script { script, why } => script.case_file(&self.title, self.clause(), why),
+            Content::Written(file) => file.clone(),
+        };
+        file.set(FOUND, json!(self.found));
+        file
+    }
+
+    /// The entry as the shrinker takes it; `None` if it would not be a valid case.
+    pub fn to_case(&self) -> Option<Case> {
+        load::of_file(&self.program.id, self.to_json()).ok()
+    }
+
+    /// Replaces the program by what it has shrunk to. `command` has found the failure, unless an earlier run has.
+    pub fn replace_case(&mut self, shrunk: &Reproduction, corpus: &Corpus, command: &str) {
         let command = if self.is_replayed {
             "lookback explore"
         } else {
             command
         };
-        let clause = reproduction.clause(corpus, &[self.case.clause()]);
-        let mut file = reproduction.case_file(clause, command);
-        self.found.shrunk = reproduction.is_minimal;
-        self.found.runs = reproduction.is_flaky.then_some(reproduction.runs);
-        file.set(FOUND, json!(self.found));
-        if let Ok(case) = load::of_file(&self.case.id, file) {
-            (self.case, self.failure) = (case, reproduction.failure.clone());
-            self.defect = reproduction.defect();
-        }
+        self.found.shrunk = shrunk.is_minimal;
+        self.found.runs = shrunk.is_flaky.then_some(shrunk.runs);
+        let clause = shrunk.clause(corpus, &[self.clause()]);
+        let Ok(case) = load::of_file(&self.program.id, shrunk.case_file(clause, command)) else {
+            return;
+        };
+        self.program = case.program();
+        self.title = case.title;
+        self.content = Content::Written(case.source);
+        self.failure = shrunk.failure.clone();
+        self.defect = shrunk.defect();
     }
 
-    /// Writes its case over the earlier version if nobody has touched that, or else into a new file in `folder`.
+    /// Writes the case over its earlier version if nobody has touched that, or else into a new file in `folder`.
     pub fn write_case(&mut self, folder: &Folder) -> Result<PathBuf, CommandError> {
-        self.found.case_crc = Some(crc(&self.case));
-        // The check of a field has not run before it is shrunk, and is the last step.
-        self.found.failure =
-            (self.failure.0.assertion.is_none()).then(|| failure_id(&self.failure));
-        self.case.source.set(FOUND, json!(self.found));
-        let text = case_text(&self.case.source);
+        let mut content = self.to_json();
+        self.found.case_crc = Some(case_crc(&content));
+        // A wrong field needs no id: its case checks it in the last step, which has not run yet.
+        let is_of_field = self.failure.0.assertion.is_some();
+        self.found.failure = (!is_of_field).then(|| failure_id(&self.failure));
+        content.set(FOUND, json!(self.found));
+
+        let text = case_text(&content);
         let path = match self.file.take().filter(CaseFile::is_untouched) {
-            Some(CaseFile { path, content }) if content == self.case.source => path,
-            Some(CaseFile { path, .. }) => lookback_command::write(&path, &text).map(|()| path)?,
+            Some(earlier) => {
+                if earlier.content != content {
+                    lookback_command::write(&earlier.path, &text)?;
+                }
+                earlier.path
+            }
             None => files::write_new(&folder.path.join(format!("{}.json", self.name)), &text)?,
         };
-        let content = self.case.source.clone();
-        Ok(self.file.insert(CaseFile { path, content }).path.clone())
+        self.file = Some(CaseFile {
+            path: path.clone(),
+            content,
+        });
+        Ok(path)
     }
 
-    /// Writes the test of its case, which is `reproduction`.
+    /// Writes the pytest file for `shrunk`, which is the entry's case by now.
     pub fn write_test(
         &mut self,
-        reproduction: &Reproduction,
+        shrunk: &Reproduction,
         folder: &Folder,
         corpus: &Corpus,
     ) -> Result<PathBuf, CommandError> {
-        let text = |name: &str| {
-            reproduction.pytest(name, corpus, self.case.clause(), "`lookback explore`")
-        };
-        let (path, text) = folder.add_test(reproduction, text)?;
+        let text_for_name =
+            |name: &str| shrunk.pytest(name, corpus, self.clause(), "`lookback explore`");
+        let (path, text) = folder.add_test(shrunk, text_for_name)?;
         self.found.pytest_crc = Some(crc32fast::hash(text.as_bytes()));
         Ok(path)
     }
 
-    /// Writes the reproduction as its case, with a test beside it if it deserves one. Returns both paths.
+    /// Writes `shrunk` as the entry's case, with a test beside it if it deserves one.
     pub fn write(
         &mut self,
-        reproduction: &Reproduction,
+        shrunk: &Reproduction,
         folder: &Folder,
         corpus: &Corpus,
         command: &str,
-    ) -> Result<(PathBuf, Option<PathBuf>), CommandError> {
-        self.replace_case(reproduction, corpus, command);
+    ) -> Result<Paths, CommandError> {
+        self.replace_case(shrunk, corpus, command);
         let mut test = None;
         // An earlier test stays until there is a better one.
-        if reproduction.deserves_test() {
+        if shrunk.deserves_test() {
             self.remove_test()?;
-            test = Some(self.write_test(reproduction, folder, corpus)?);
+            test = Some(self.write_test(shrunk, folder, corpus)?);
         }
-        Ok((self.write_case(folder)?, test))
+        let case = self.write_case(folder)?;
+        Ok(Paths { case, test })
     }
 
-    /// Removes the test of a case that is about to be replaced, unless somebody has edited either.
+    /// Removes the test of a case that is about to be replaced, unless somebody has edited either file.
     pub fn remove_test(&mut self) -> Result<(), CommandError> {
-        let file = self.file.as_ref().filter(|it| it.is_untouched());
-        let Some((crc, folder)) = self
-            .found
-            .pytest_crc
-            .take()
-            .zip(file.and_then(|it| it.path.parent()))
-        else {
+        let Some(written_crc) = self.found.pytest_crc.take() else {
             return Ok(());
         };
-        let is_as_written =
-            |path: &PathBuf| std::fs::read(path).is_ok_and(|it| crc32fast::hash(&it) == crc);
-        let tests = files_in(folder, "py");
-        // Copies that the user has made cannot be told from the original.
-        match Vec::from_iter(tests.into_iter().filter(is_as_written)).as_slice() {
+        let untouched_case = self.file.as_ref().filter(|it| it.is_untouched());
+        let Some(folder) = untouched_case.and_then(|it| it.path.parent()) else {
+            return Ok(());
+        };
+        let mut tests = files_in(folder, "py");
+        tests.retain(|path| {
+            std::fs::read(path).is_ok_and(|bytes| crc32fast::hash(&bytes) == written_crc)
+        });
+        // Copies that the user has made cannot be told from the original, so then all stay.
+        match tests.as_slice() {
             [test] => remove(test),
             _ => Ok(()),
         }
@@ -187,66 +208,9 @@ impl Entry {
     /// Removes the files of a case that is not shrunk yet, unless somebody has edited it.
     pub fn remove_files(&mut self) -> Result<(), CommandError> {
         self.remove_test()?;
-        let file = self.file.take().filter(CaseFile::is_untouched);
-        file.map_or(Ok(()), |it| remove(&it.path))
+        match self.file.take() {
+            Some(file) if file.is_untouched() => remove(&file.path),
+            _ => Ok(()),
+        }
     }
-}
-
-/// The regular files with this extension, sorted. A folder that cannot be read has none.
-pub(super) fn files_in(folder: &Path, extension: &str) -> Vec<PathBuf> {
-    let paths = folder
-        .read_dir()
-        .into_iter()
-        .flatten()
-        .flatten()
-        .map(|it| it.path());
-    let mut paths = Vec::from_iter(
-        paths.filter(|it| it.extension().is_some_and(|it| it == extension) && it.is_file()),
-    );
-    paths.sort();
-    paths
-}
-
-fn remove(path: &Path) -> Result<(), CommandError> {
-    match std::fs::remove_file(path) {
-        // Another run may have been faster.
-        Err(why) if why.kind() != ErrorKind::NotFound => Err(CommandError(format!(
-            "cannot remove {}: {why}; remove it yourself",
-            path.display()
-        ))),
-        _ => Ok(()),
-    }
-}
-
-/// Whether a run has saved this case, and nobody has edited it since. A change of its layout does not count.
-pub(crate) fn is_as_saved(case: &Case) -> bool {
-    case.found()
-        .is_some_and(|it| it.case_crc == Some(crc(case)))
-}
-
-fn crc(case: &Case) -> u32 {
-    let fields = Vec::from_iter(case.source.fields("").filter(|it| it.0 != FOUND));
-    crc32fast::hash(json!(fields).to_string().as_bytes())
-}
-
-/// The step of a failure, and the name that expectations have for its cause.
-fn step_and_cause(failure: &Failure) -> String {
-    let step = failure.0.step.index.map(|it| format!("steps/{it}"));
-    let causes = by_step(&Findings(vec![failure.0.clone()]))
-        .into_iter()
-        .map(|it| it.cause);
-    Vec::from_iter(step.into_iter().chain(causes)).join(" ")
-}
-
-/// What tells a failure from the others of its case.
-fn failure_id(failure: &Failure) -> String {
-    match json!(failure.mismatch()).as_str() {
-        Some(mismatch) => format!("{} ({mismatch})", step_and_cause(failure)),
-        None => step_and_cause(failure),
-    }
-}
-
-/// The ids of release 0.6.0 do not say how an item is wrong.
-pub(crate) fn has_failure_id(failure: &Failure, id: &str) -> bool {
-    id == failure_id(failure) || id == step_and_cause(failure)
 }

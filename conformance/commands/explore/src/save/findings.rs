@@ -1,83 +1,148 @@
 //! Turns the findings of both kinds of program into cases that can be saved.
 
+use std::sync::Arc;
+
 use lookback_cases::case::found::{FOUND, Found};
 use lookback_cases::case::load;
 use lookback_cases::corpus::Source;
 use lookback_cases::json::Json as _;
-use lookback_reproduce::{Failure, case_text, reproduce};
-use lookback_traffic::recovery::Program;
-use serde_json::{Value, json};
+use lookback_cases::program::Program;
+use lookback_machine::Script;
+use lookback_reproduce::{Failure, case_text, reproduce, with_check};
+use lookback_traffic::recovery as frozen;
+use serde_json::json;
 
+use super::entry::Content;
 use super::{Drafts, Entry, clauses};
+use crate::draw::Drawn;
 use crate::judge::items::Pair;
 use crate::judge::recovery::{Finding, Summary};
 use crate::run::Explorer;
-use crate::shrink::assertion::failing_case;
+use crate::shrink::assertion::{Gaps, failing_case};
 use crate::shrink::{Shrunk, case_file};
 
+/// The id of a recovery program that is about to be saved.
+const ID: &str = "recovery/found";
+
 impl Entry {
-    /// `command` has found it.
+    /// The entry for the finding of a recovery program, which `command` has found. `None` if no valid case can show it.
     pub fn of_finding(finding: &Finding, command: &str) -> Option<Self> {
         let title = finding.title.as_ref().unwrap_or(&finding.cause);
         let why = format!("Found by `{command}`: {}", finding.detail);
-        let text = finding.shortest()?.case_file(title, &finding.clause, &why);
-        let mut file: Value = text.parse().ok()?;
-        file.set(
-            FOUND,
-            json!(Found::new(finding.cause.clone(), finding.tier)),
-        );
-        let parse =
-            |file: &Value| load::parse("recovery/found", "found.json", &file.to_string()).ok();
-        let mut found = (parse(&file)?, Failure::clone(finding.failure.as_ref()?));
-        // No step of a program checks a field, so its own case would pass.
-        if finding.is_of_field() {
-            let (mut calls, failure) = lookback_reproduce::with_check(&found.0, &found.1)?;
-            for name in ["title", "why", FOUND] {
-                calls.set(name, file.at(name).clone());
+        let failure = Failure::clone(finding.failure.as_ref()?);
+        let found = Found::new(finding.cause.clone(), finding.tier);
+        let entry = match finding.shortest()? {
+            Drawn::Machine(script) => Self {
+                name: finding.file_name(),
+                title: title.clone(),
+                program: citing_first(&script, &finding.clause)?,
+                content: Content::Script {
+                    script: Arc::clone(&script),
+                    why,
+                },
+                failure,
+                found,
+                defect: None,
+                file: None,
+                is_replayed: false,
+            },
+            Drawn::Frozen(frozen) => {
+                let text = frozen.script.case_file(title, &finding.clause, &why);
+                let case = load::parse(ID, ID, &text).ok()?;
+                Self::of_case(finding.file_name(), &case, failure, found)
             }
-            calls.set("clauses", json!([finding.clause]));
-            found = (parse(&calls)?, failure);
+        };
+        if finding.is_of_field() {
+            return entry.with_check_of_field(&finding.clause);
         }
-        Self::new(finding.file_name(), found)
+        Some(entry)
+    }
+
+    /// Ends the case with a step that checks the wrong field. No step of a drawn program does, so it would pass when it is replayed.
+    fn with_check_of_field(self, clause: &str) -> Option<Self> {
+        let unchecked = self.to_case()?;
+        let (mut file, failure) = with_check(&unchecked, &self.failure)?;
+        file.set("title", json!(unchecked.title));
+        file.set("why", json!(unchecked.why));
+        file.set(FOUND, json!(self.found));
+        file.set("clauses", json!([clause]));
+        let case = load::of_file(ID, file).ok()?;
+        Some(Self::of_case(self.name, &case, failure, self.found))
+    }
+
+    /// The entry for the difference of an item program on the service named `target`. `None` if no case can assert it.
+    pub async fn of_difference(
+        pair: &Pair,
+        program: &Shrunk,
+        target: &str,
+        command: &str,
+        gaps: Gaps,
+    ) -> Option<Self> {
+        let (case, failure) = Box::pin(failing_case(pair, program, command, gaps)).await?;
+        let name = case_file::name(target, program);
+        Some(Self::of_case(name, &case, failure, case.found()?))
     }
 }
 
+/// The program of a script that was cut, with `clause` as its first unless that is empty. `None` if the cut has made it invalid.
+fn citing_first(script: &Script, clause: &str) -> Option<Program> {
+    if !script.program.problems().is_empty() {
+        return None;
+    }
+    let mut program = script.named(ID.to_owned());
+    if !clause.is_empty() {
+        program.clauses.retain(|it| it != clause);
+        program.clauses.insert(0, clause.to_owned());
+    }
+    Some(program)
+}
+
 impl Drafts {
+    /// Saves the difference of an item program, if it has evidence and no case yet.
     pub(crate) async fn add_items(&self, pair: &Pair, unshrunk: &Shrunk) {
-        let cause = &unshrunk.difference.cause;
-        let has_evidence = cause.evidence(&unshrunk.difference.request).is_some();
-        if has_evidence && self.name_of(&cause.to_string()).is_none() {
-            let failing = Box::pin(failing_case(pair, unshrunk, &self.command, false)).await;
-            self.add(
-                failing.and_then(|it| Entry::new(case_file::name(&self.target, unshrunk), it)),
-            );
+        let difference = &unshrunk.difference;
+        let has_evidence = difference.cause.evidence(&difference.request).is_some();
+        if !has_evidence || self.has_case_for(&difference.cause.to_string()) {
+            return;
+        }
+        // Other programs are still running, and a wait would move their clock.
+        let entry =
+            Entry::of_difference(pair, unshrunk, &self.target, &self.command, Gaps::Omitted);
+        if let Some(entry) = entry.await {
+            self.add(entry);
         }
     }
 
-    /// The cases of the new findings have failed on the service and passed on the model.
+    /// Saves each new finding that has no case yet. Their programs have failed on the service and passed on the model.
     pub(crate) fn add_recovery(&self, summary: &Summary) {
-        for finding in summary.findings.iter().filter(|it| it.is_new) {
-            if self.name_of(&finding.cause).is_none() {
-                self.add(Entry::of_finding(finding, &self.command));
+        for finding in summary.new_findings() {
+            if !self.has_case_for(&finding.cause)
+                && let Some(entry) = Entry::of_finding(finding, &self.command)
+            {
+                self.add(entry);
             }
         }
     }
 
     /// Counts each new finding under the one whose calls it is known to shrink to.
     pub(crate) fn merge_findings(&self, summary: &mut Summary) {
-        let new = summary.findings.iter().filter(|it| it.is_new);
-        let new = Vec::from_iter(new.map(|it| it.cause.clone()));
-        let other_name = |it: &Finding| {
-            self.name_of(&it.cause)
-                .filter(|name| it.is_new && *name != it.cause && new.contains(name))
-        };
-        let has_other_name = |it: &mut Finding| other_name(it).is_some();
-        for merged in Vec::from_iter(summary.findings.extract_if(.., has_other_name)) {
-            let name = other_name(&merged);
-            let findings = summary.findings.iter_mut();
-            findings
-                .filter(|it| Some(&it.cause) == name.as_ref())
-                .for_each(|it| it.count += merged.count);
+        let new_causes: Vec<String> = summary.new_findings().map(|it| it.cause.clone()).collect();
+        let mut merged_counts = Vec::new();
+        summary
+            .findings
+            .retain(|finding| match self.first_cause_of(&finding.cause) {
+                Some(first)
+                    if finding.is_new && first != finding.cause && new_causes.contains(&first) =>
+                {
+                    merged_counts.push((first, finding.count));
+                    false
+                }
+                _ => true,
+            });
+        for (cause, count) in merged_counts {
+            for finding in summary.findings.iter_mut().filter(|it| it.cause == cause) {
+                finding.count += count;
+            }
         }
     }
 }
@@ -87,7 +152,7 @@ impl Drafts {
 #[non_exhaustive]
 pub struct Reproduction {
     /// The smallest program found.
-    pub program: Program,
+    pub program: frozen::Program,
     /// The text of the case file, which has only the calls of that program that the finding needs. Its title describes the difference.
     pub case_file: String,
     /// How many programs and cases were tried.
@@ -107,19 +172,17 @@ impl Explorer {
             .with_smallest_program(finding.clone(), tries_max)
             .await?;
         let mut entry = Entry::of_finding(&finding, command)?;
+        let case = entry.to_case()?;
         let stops = || self.is_late() || self.is_interrupted();
         let limits = self.limits(tries_max.saturating_sub(tries), &stops, &|_, _| {});
-        if let Ok(shrunk) = Box::pin(reproduce(&entry.case, &entry.failure, limits, |it| {
-            self.run_case(it)
-        }))
-        .await
-        {
+        let service = |program| self.run_case(program);
+        if let Ok(shrunk) = Box::pin(reproduce(&case, &entry.failure, limits, service)).await {
             entry.replace_case(&shrunk, &clauses(&Source::BuiltIn).ok()?, command);
             tries += shrunk.tries;
         }
         Some(Reproduction {
             program: finding.program?,
-            case_file: case_text(&entry.case.source),
+            case_file: case_text(&entry.to_json()),
             tries,
         })
     }

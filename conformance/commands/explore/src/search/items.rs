@@ -4,16 +4,15 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use futures::StreamExt as _;
 use lookback_command::Shard;
-use lookback_traffic::program::program;
-use lookback_traffic::program::tree::ValueTree as _;
 
-use super::confirm;
+use super::confirm::items::confirm;
 use crate::judge::items::Pair;
 use crate::judge::items::results::CampaignResult;
 use crate::run::joined;
 use crate::run::side::WAIT_MAX;
 use crate::save::Drafts;
 use crate::settings::{CampaignControl, Plan};
+use crate::shrink::Shrunk;
 
 /// Runs programs until enough calls are compared, the target stays unreachable, or `control` ends the run. Unless
 /// [`Plan::keeps_going`] is set, a difference that is not already known also ends it.
@@ -41,30 +40,25 @@ pub async fn explore_saving(
     drafts: Option<&Drafts>,
 ) -> CampaignResult {
     let mut result = CampaignResult::default();
-    let (is_done, wait_max) = (AtomicBool::new(false), control.wait_max.unwrap_or(WAIT_MAX));
+    let is_done = AtomicBool::new(false);
+    let wait_max = control.wait_max.unwrap_or(WAIT_MAX);
     let has_ended = || is_done.load(Ordering::Relaxed) || control.ended.load(Ordering::Relaxed);
     let mut programs = futures::stream::iter(shard.numbers())
         .take_while(|_| std::future::ready(!has_ended()))
         .map(|number| {
-            let (pair, plan) = (pair.clone(), plan.clone());
+            let pair = pair.clone();
+            let plan = plan.clone();
             let wait_max = control.time_limit.shorten(wait_max);
             // Generating a program costs as much as running it, so both happen in the task.
             let run = tokio::spawn(async move {
-                // `program` returns a shrinkable value, and `current` its unshrunk form.
-                let generated = program(plan.programs, plan.seed, number).current();
-                pair.run_within(&generated, &number.to_string(), wait_max)
+                pair.run_within(&plan.program(number), &number.to_string(), wait_max)
                     .await
             });
             async move { (number, joined(run.await)) }
         })
         // Results arrive in program order, so that every run with this seed reports the same first difference.
         .buffered(plan.jobs.max(1));
-    let needs_more = |result: &CampaignResult| {
-        let has_gaps = || control.closes_gaps && !result.coverage.gaps(&result.missing).is_empty();
-        let steps = shard.share(plan.steps);
-        result.steps < steps || (result.steps / 2 < steps && has_gaps())
-    };
-    while needs_more(&result) && !control.is_late() {
+    while needs_more(&result, shard.share(plan.steps), control) && !control.is_late() {
         let Some((number, mut program_result)) = programs.next().await else {
             result.interrupted = true;
             break;
@@ -75,21 +69,13 @@ pub async fn explore_saving(
             result.deaths += 1;
         }
         if control.confirms && !program_result.differences.is_empty() {
-            let program = program(plan.programs, plan.seed, number).current();
+            let program = plan.program(number);
             let differences = &mut program_result.differences;
-            confirm::items(pair, control, (number, &program), differences, &mut result).await;
+            confirm(pair, control, number, &program, differences, &mut result).await;
         }
         result.add(pair, number, program_result);
         if let Some(drafts) = drafts {
-            let new = result.unjudged().map(|(_, it)| it);
-            let new = Vec::from_iter(
-                new.filter(|it| it.examples.first().is_some_and(|it| it.program == number)),
-            );
-            for it in new {
-                let program = program(plan.programs, plan.seed, number).current();
-                let whole = crate::shrink::Shrunk::up_to(it.first.clone(), program, 0);
-                drafts.add_items(pair, &whole).await;
-            }
+            save_new_causes(drafts, pair, plan, &result, number).await;
         }
         control.steps.store(result.steps, Ordering::Relaxed);
         let has_new_difference = result.unjudged().next().is_some();
@@ -104,4 +90,39 @@ pub async fn explore_saving(
     is_done.store(true, Ordering::Relaxed);
     while programs.next().await.is_some() {}
     result
+}
+
+/// Whether a campaign goes on that is asked for so many `steps`. To close gaps in its coverage, it may take twice as many.
+fn needs_more(result: &CampaignResult, steps: u64, control: &CampaignControl) -> bool {
+    if result.steps < steps {
+        return true;
+    }
+    control.closes_gaps
+        && result.steps / 2 < steps
+        && !result.coverage.gaps(&result.missing).is_empty()
+}
+
+/// Saves the causes that the program with this number was the first to show.
+async fn save_new_causes(
+    drafts: &Drafts,
+    pair: &Pair,
+    plan: &Plan,
+    result: &CampaignResult,
+    number: u64,
+) {
+    let mut differences = Vec::new();
+    for (_, occurrences) in result.unjudged() {
+        if occurrences
+            .examples
+            .first()
+            .is_some_and(|it| it.program == number)
+        {
+            differences.push(occurrences.first.clone());
+        }
+    }
+    for difference in differences {
+        drafts
+            .add_items(pair, &Shrunk::up_to(difference, plan.program(number), 0))
+            .await;
+    }
 }

@@ -1,27 +1,29 @@
 //! Replays the saved cases of earlier runs.
 
+use std::cmp::Reverse;
 use std::io::ErrorKind;
 use std::path::Path;
+use std::sync::Arc;
 
 use lookback_cases::case::{Case, load};
 use lookback_cases::finding::Findings;
 use lookback_cases::released::outline::by_step;
 use lookback_cases::run::{CaseResult, TargetLost, Verdict};
 use lookback_cases::tier::Tier;
-use lookback_cases::words;
+use lookback_cases::{story, words};
 use lookback_command::CommandError;
 use lookback_gate::folder::Contents;
 use lookback_reproduce::replay::{Outcome, Replayed};
 use lookback_reproduce::{Failure, files};
 use lookback_traffic::recovery::RECOVERY_CLAUSES;
 
-use crate::judge::recovery::{Finding, Summary};
+use crate::judge::recovery::{Finding, SavedFailure, Summary};
 use crate::run::Explorer;
 use crate::run::recovery::explanation;
 use crate::save::{Drafts, has_failure_id, is_as_saved};
 
 /// How many runs of a flaky case go on at once.
-const REPEATS_WIDTH: usize = 10;
+const CONCURRENT_REPEATS_MAX: usize = 10;
 
 /// The cases in the `.json` files of a folder and its subfolders, each with its path as its id. A missing folder has none.
 ///
@@ -69,83 +71,68 @@ fn tier(case: &Case, failure: &Findings) -> Tier {
     }
 }
 
-/// The failure that a case was saved for, if it has the `id` of one, and else its last.
-fn own_failure(id: Option<&str>, findings: &Findings) -> Option<Failure> {
-    let failures = Failure::all_of(findings).into_iter();
-    failures
-        .filter(|it| id.is_none_or(|id| has_failure_id(it, id)))
-        .min_by_key(|it| (std::cmp::Reverse(it.0.step.index), it.mismatch()))
+/// The last failure of a run, among those with this `id` if one is given.
+fn last_failure(findings: &Findings, id: Option<&str>) -> Option<Failure> {
+    Failure::all_of(findings)
+        .into_iter()
+        .filter(|failure| id.is_none_or(|id| has_failure_id(failure, id)))
+        .min_by_key(|failure| (Reverse(failure.0.step.index), failure.mismatch()))
+}
+
+/// How a saved case fails, compared with the failure that it was saved for.
+enum Recurrence {
+    /// In the same way. A case that a user has written or edited always does.
+    Same(Option<Box<Failure>>),
+    /// In another way, in a case that is still about its cause.
+    Different,
+    /// In a step that has nothing to do with its cause, which a case that is not shrunk may have.
+    Unrelated,
+}
+
+impl Recurrence {
+    fn of(case: &Case, findings: &Findings) -> Self {
+        let Some(found) = case.found().filter(|_| is_as_saved(case)) else {
+            return Self::Same(last_failure(findings, None).map(Box::new));
+        };
+        let id = found.failure.as_deref();
+        let is_before_last_step = |failure: &Failure| {
+            failure
+                .0
+                .step
+                .index
+                .is_some_and(|step| step + 1 < case.steps.len())
+        };
+        match last_failure(findings, id) {
+            // Release 0.6.0 has noted no id in a shrunk case, which fails at its last step.
+            Some(failure) if id.is_none() && is_before_last_step(&failure) => Self::Different,
+            Some(failure) => Self::Same(Some(Box::new(failure))),
+            None if id.is_some() && !found.shrunk => Self::Unrelated,
+            None => Self::Different,
+        }
+    }
+}
+
+/// The finding of a failing case, under the cause that it was saved for, or else under its title.
+fn finding_of(case: &Case, findings: &Findings, detail: String) -> Finding {
+    let found = case.found();
+    let saved = found
+        .as_ref()
+        .and_then(|it| Some((it.tier, it.causes.first()?.clone())));
+    let (tier, cause) = saved.unwrap_or_else(|| (tier(case, findings), case.title.clone()));
+    // The title of a shrunk case names its trigger.
+    let heading = match found {
+        Some(found) if found.shrunk => Some(case.title.clone()),
+        Some(found) => found.heading,
+        None => None,
+    };
+    Finding {
+        clause: case.clause().to_owned(),
+        heading,
+        ..Finding::new(tier, cause, detail)
+    }
 }
 
 impl Explorer {
-    /// The finding of a saved case that fails, and whether it does so as it did when it was saved.
-    fn replayed(
-        &self,
-        case: &Case,
-        findings: &Findings,
-        detail: String,
-        drafts: Option<&Drafts>,
-    ) -> (Finding, bool) {
-        let found = case.found();
-        let own_record = found.as_ref().filter(|_| is_as_saved(case));
-        let id = own_record.and_then(|it| it.failure.as_deref());
-        let own = own_failure(id, findings);
-        if own.is_none() && own_record.is_some_and(|it| !it.shrunk && id.is_some()) {
-            let cause = "a saved case fails, but not with the defect that it was saved for";
-            return (
-                Finding::new(findings.tier(), cause.to_owned(), detail),
-                false,
-            );
-        }
-        // Release 0.6.0 has noted no failure in a shrunk case, which fails at its last step.
-        let is_early = |it: &Failure| {
-            own_record.is_some()
-                && id.is_none()
-                && it.0.step.index.is_some_and(|it| it + 1 < case.steps.len())
-        };
-        let own = own.filter(|it| !is_early(it));
-        let is_same = own.is_some() || own_record.is_none();
-        if let Some((drafts, own)) = drafts.zip(own) {
-            drafts.add_replayed(case, findings, own);
-        }
-        let saved = found
-            .as_ref()
-            .and_then(|it| Some((it.tier, it.causes.first()?.clone())));
-        let (tier, cause) = saved.unwrap_or_else(|| (tier(case, findings), case.title.clone()));
-        let finding = Finding {
-            clause: case.clause().to_owned(),
-            heading: found.and_then(|it| it.heading),
-            ..Finding::new(tier, cause, detail)
-        };
-        (finding, is_same)
-    }
-
-    /// Runs a case whose failure depends on chance again, until it no longer passes or has had its runs.
-    async fn repeated(
-        &self,
-        case: &Case,
-        mut run: CaseResult,
-        summary: &mut Summary,
-    ) -> Result<CaseResult, TargetLost> {
-        let mut left =
-            usize::from(case.found().and_then(|it| it.runs).unwrap_or(1)).saturating_sub(1);
-        summary.leftovers.extend_from_slice(&run.leftovers);
-        while left > 0 && run.verdict == Verdict::Pass {
-            let copies = vec![case.program(); left.min(REPEATS_WIDTH)];
-            left -= copies.len();
-            for next in self
-                .run_cases(&copies, self.settings.wait_s_max, |_| {})
-                .await?
-            {
-                summary.leftovers.extend_from_slice(&next.leftovers);
-                if run.failure.is_none() && next.verdict != Verdict::Pass {
-                    run = next;
-                }
-            }
-        }
-        Ok(run)
-    }
-
     /// Runs saved cases. A failure is reported under the cause that the case was saved for, or else under its title.
     pub async fn replay(&self, cases: &[Case], summary: &mut Summary) {
         self.replay_noting(cases, summary, None).await;
@@ -171,56 +158,32 @@ impl Explorer {
         summary: &mut Summary,
         drafts: Option<&Drafts>,
     ) -> Result<(), TargetLost> {
-        let programs = Vec::from_iter(cases.iter().map(Case::program));
-        let runs = self.run_cases(&programs, self.settings.wait_s_max, |_| {});
-        for run in runs.await? {
+        let programs: Vec<_> = cases.iter().map(Case::program).collect();
+        for run in self.run_cases(&programs, self.settings.wait_s_max).await? {
             let Some(case) = cases.iter().find(|it| it.id == run.id) else {
                 continue;
             };
-            let run = self.repeated(case, run, summary).await?;
+            let run = self.repeat_if_flaky(case, run, summary).await?;
             summary.replayed += 1;
             let detail = format!("{}: {}", case.id, explanation(&run));
-            let (outcome, cause) = match (&run.failure, run.verdict) {
-                (Some(failure), _) => {
-                    let (mut finding, is_same) = self.replayed(case, failure, detail, drafts);
-                    let own = own_failure(None, failure)
-                        .filter(|_| is_same)
-                        .map(|it| it.0);
-                    let shown = own.or(failure.first().cloned());
-                    // The title of a shrunk case names its trigger. One that fails in another way gets the words for that.
-                    let title = case
-                        .found()
-                        .filter(|it| it.shrunk)
-                        .map(|_| case.title.clone());
-                    finding.heading = match is_same {
-                        true => title.or(finding.heading),
-                        false => shown.as_ref().map(lookback_cases::story::title),
-                    };
-                    finding.replayed = shown.map(|it| (case.id.clone(), it.into()));
-                    let merged = case
-                        .found()
-                        .into_iter()
-                        .flat_map(|it| it.causes)
-                        .filter(|_| is_same);
-                    summary
-                        .saved_causes
-                        .extend(merged.chain([finding.cause.clone()]));
-                    summary.add(finding, &self.settings.gate);
-                    match is_same {
-                        true => (Outcome::StillFails, None),
-                        false => (Outcome::FailsDifferently, failure.first().map(words::cause)),
-                    }
-                }
+            let outcome = match (&run.failure, run.verdict) {
+                (Some(findings), _) => self.record_failure(case, findings, detail, summary, drafts),
                 // A case that only records responses has nothing to pass or fail.
                 (None, Verdict::Unspecified) if case.unspecified.is_some() => {
                     summary.only_observed += 1;
                     continue;
                 }
-                (None, Verdict::Pass) => (Outcome::Passes, None),
+                (None, Verdict::Pass) => Outcome::Passes,
                 (None, _) => {
                     summary.not_compared.push(detail);
-                    (Outcome::NotJudged, None)
+                    Outcome::NotJudged
                 }
+            };
+            let cause = match &run.failure {
+                Some(findings) if outcome == Outcome::FailsDifferently => {
+                    findings.first().map(words::cause)
+                }
+                _ => None,
             };
             summary.saved_cases.push(Replayed {
                 name: case.id.clone(),
@@ -229,5 +192,69 @@ impl Explorer {
             });
         }
         Ok(())
+    }
+
+    /// Runs a case whose failure depends on chance again, until it no longer passes or has had its runs.
+    async fn repeat_if_flaky(
+        &self,
+        case: &Case,
+        mut run: CaseResult,
+        summary: &mut Summary,
+    ) -> Result<CaseResult, TargetLost> {
+        summary.leftovers.extend_from_slice(&run.leftovers);
+        let runs_max = case.found().and_then(|it| it.runs).unwrap_or(1);
+        let mut runs_left = usize::from(runs_max).saturating_sub(1);
+        while runs_left > 0 && run.verdict == Verdict::Pass {
+            let copies = vec![case.program(); runs_left.min(CONCURRENT_REPEATS_MAX)];
+            runs_left -= copies.len();
+            for next in self.run_cases(&copies, self.settings.wait_s_max).await? {
+                summary.leftovers.extend_from_slice(&next.leftovers);
+                if run.failure.is_none() && next.verdict != Verdict::Pass {
+                    run = next;
+                }
+            }
+        }
+        Ok(run)
+    }
+
+    /// Adds the finding of a saved case that fails to `summary`, and returns the outcome of the case.
+    fn record_failure(
+        &self,
+        case: &Case,
+        findings: &Findings,
+        detail: String,
+        summary: &mut Summary,
+        drafts: Option<&Drafts>,
+    ) -> Outcome {
+        let recurrence = Recurrence::of(case, findings);
+        let mut finding = if matches!(recurrence, Recurrence::Unrelated) {
+            let cause = "a saved case fails, but not with the defect that it was saved for";
+            Finding::new(findings.tier(), cause.to_owned(), detail)
+        } else {
+            finding_of(case, findings, detail)
+        };
+        let mut shown = findings.first().cloned();
+        let outcome = if let Recurrence::Same(failure) = recurrence {
+            if let (Some(drafts), Some(failure)) = (drafts, failure) {
+                drafts.add_replayed(case, findings, *failure);
+            }
+            if let Some(found) = case.found() {
+                summary.saved_causes.extend(found.causes);
+            }
+            if let Some(last) = last_failure(findings, None) {
+                shown = Some(last.0);
+            }
+            Outcome::StillFails
+        } else {
+            finding.heading = shown.as_ref().map(story::title);
+            Outcome::FailsDifferently
+        };
+        finding.replayed = shown.map(|it| SavedFailure {
+            file: case.id.clone(),
+            finding: Arc::new(it),
+        });
+        summary.saved_causes.insert(finding.cause.clone());
+        summary.add(finding, &self.settings.gate);
+        outcome
     }
 }

@@ -30,9 +30,10 @@ async fn a_program_that_the_model_fails_too_accuses_nobody_and_names_the_seed() 
     };
     let model = Arc::new(|| Arc::new(Model::new(Default::default())) as _);
     let explorer = Explorer::new(model, settings);
-    let batch = vec![Planned::of_machine(with_wrong_expectation, None, 1)];
+    let batch = vec![Planned::of_machine(with_wrong_expectation, 1)];
     let executions = explorer.run_batch(batch, 60, None, None, |_| {}).await;
-    let (execution, mut summary) = (executions.unwrap().remove(0), Summary::default());
+    let execution = executions.unwrap().remove(0);
+    let mut summary = Summary::default();
     assert!(execution.run.failure.is_some());
     explorer.record(&mut summary, &execution);
     // Only findings are saved.

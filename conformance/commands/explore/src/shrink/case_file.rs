@@ -1,6 +1,7 @@
 //! Converts an item program into a test case file (docs/cases.md) that records responses without asserting them.
 
 use lookback_cases::json::Json;
+use lookback_protocol::wire::Operation;
 use lookback_traffic::program::{Body, ProgramStep, Reading};
 use serde_json::{Map, Value, json};
 
@@ -9,7 +10,6 @@ use super::Shrunk;
 /// The JSON text of the case file. `command` is the command line that found the difference.
 pub fn text(shrunk: &Shrunk, target: &str, command: &str) -> String {
     let difference = &shrunk.difference;
-    // The class of the difference.
     let cause = &difference.cause;
     let table_count = shrunk.program.tables.len();
     let mut steps = Vec::new();
@@ -32,7 +32,7 @@ pub fn text(shrunk: &Shrunk, target: &str, command: &str) -> String {
     let mut case = json!({
         "$schema": "../case.schema.json",
         "title": format!("{} of a program found by exploration", cause.operation),
-        "clauses": [requirement_id(&cause.operation)],
+        "clauses": [general_clause(&cause.operation)],
         "unspecified": "found by exploration and not judged yet",
         "why": format!("{target} answers {}; expected was {}. Found by: {command}", difference.found, difference.expected),
         "steps": steps,
@@ -51,6 +51,7 @@ pub fn text(shrunk: &Shrunk, target: &str, command: &str) -> String {
     serde_json::to_string_pretty(&case).unwrap_or_default() + "\n"
 }
 
+/// The step of a case that sends the request of `step`, and only records the response.
 pub(crate) fn call_step(step: &ProgramStep) -> Value {
     match &step.body {
         Body::Raw(text) => {
@@ -100,21 +101,23 @@ pub(crate) fn with_case_prefix(table: &Value) -> Value {
 }
 
 /// The id of the clause that covers an operation in general.
-pub(crate) fn requirement_id(operation: &str) -> &'static str {
-    match operation {
-        "PutItem" => "ITEM-003",
-        "GetItem" => "ITEM-024",
-        "UpdateItem" => "ITEM-015",
-        "DeleteItem" => "ITEM-012",
-        "BatchWriteItem" => "ITEM-016",
-        "BatchGetItem" => "ITEM-017",
-        "TransactWriteItems" | "TransactGetItems" => "ITEM-018",
-        "Query" => "ITEM-020",
-        "Scan" => "ITEM-021",
-        "UpdateTimeToLive" | "DescribeTimeToLive" => "TTL-001",
-        "TagResource" | "UntagResource" | "ListTagsOfResource" => "TAG-001",
-        "UpdateTable" => "TABLE-009",
-        "ListTables" => "TABLE-017",
+pub(crate) fn general_clause(operation: &str) -> &'static str {
+    match Operation::from_name(operation) {
+        Some(Operation::PutItem) => "ITEM-003",
+        Some(Operation::GetItem) => "ITEM-024",
+        Some(Operation::UpdateItem) => "ITEM-015",
+        Some(Operation::DeleteItem) => "ITEM-012",
+        Some(Operation::BatchWriteItem) => "ITEM-016",
+        Some(Operation::BatchGetItem) => "ITEM-017",
+        Some(Operation::TransactWriteItems | Operation::TransactGetItems) => "ITEM-018",
+        Some(Operation::Query) => "ITEM-020",
+        Some(Operation::Scan) => "ITEM-021",
+        Some(Operation::UpdateTimeToLive | Operation::DescribeTimeToLive) => "TTL-001",
+        Some(Operation::TagResource | Operation::UntagResource | Operation::ListTagsOfResource) => {
+            "TAG-001"
+        }
+        Some(Operation::UpdateTable) => "TABLE-009",
+        Some(Operation::ListTables) => "TABLE-017",
         _ => "TABLE-001",
     }
 }

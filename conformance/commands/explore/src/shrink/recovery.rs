@@ -5,23 +5,28 @@ use std::time::Duration;
 use lookback_cases::program::Program;
 use lookback_cases::run::CaseResult;
 use lookback_reproduce::Limits;
+use lookback_traffic::recovery as frozen;
 use tokio::time::Instant;
 
 use crate::judge::recovery::Finding;
 use crate::run::Explorer;
-use crate::run::recovery::{Manner, model_failure};
+use crate::run::recovery::{Execution, RunOptions, model_failure};
 
 /// No further program is tried after this time.
 const DURATION_MAX: Duration = Duration::from_secs(45);
+/// How many runs with full waits the confirmation of shrunk cases is given time for.
+const CONFIRMATION_ROUNDS: u64 = 3;
 
 impl Explorer {
-    /// Only the released `Reproduction::program` needs this, because literal calls cannot be turned into a program again.
+    /// Shrinks the frozen program of a finding by whole operations, and also returns the number of tries. Only the released
+    /// `Reproduction::program` needs this, because literal calls cannot be turned into such a program again.
     pub(crate) async fn with_smallest_program(
         &self,
         mut best: Finding,
         tries_max: u32,
     ) -> Option<(Finding, u32)> {
-        let (started, mut tried) = (Instant::now(), Vec::new());
+        let started = Instant::now();
+        let mut tried = Vec::new();
         while tried.len() < tries_max as usize
             && started.elapsed() < DURATION_MAX
             && !self.is_late()
@@ -29,50 +34,50 @@ impl Explorer {
         {
             let program = best.program.as_ref()?;
             // The last step is the one that failed, so a candidate must end with the same kind of step and expected outcome.
-            let Some(candidate) = program
-                .simplifications()
-                .into_iter()
-                .find(|it| it.ends_like(program) && !tried.contains(it))
+            let mut candidates = program.simplifications().into_iter();
+            let Some(candidate) =
+                candidates.find(|it| it.ends_like(program) && !tried.contains(it))
             else {
                 break;
             };
             tried.push(candidate.clone());
-            let executions = self
-                .execute(
-                    vec![candidate.into()],
-                    self.settings.wait_s_max,
-                    self.settings.ends_at.map(Into::into),
-                    |_| {},
-                )
-                .await;
-            let Some(execution) = executions
-                .ok()
-                .and_then(|mut it| it.pop())
-                .filter(|it| !it.is_cut_off)
-            else {
+            let Some(execution) = self.execute_whole(candidate).await else {
                 break;
             };
-            let same = execution
-                .findings(&self.settings.gate)
-                .into_iter()
-                .find(|it| it.cause == best.cause);
-            if let Some(same) = same
-                && model_failure(&execution.case, self.instances.identities())
-                    .await
-                    .is_none()
-            {
+            let findings = execution.findings(&self.settings.gate);
+            let Some(same) = findings.into_iter().find(|it| it.cause == best.cause) else {
+                continue;
+            };
+            let on_model = model_failure(&execution.case, self.instances.identities());
+            if on_model.await.is_none() {
                 best = same;
             }
         }
         Some((best, tried.len() as u32))
     }
 
-    pub(crate) async fn run_case(&self, case: Program) -> Option<CaseResult> {
-        let (cases, wait_s_max) = ([case], self.settings.wait_s_max);
-        let runs = self.run_cases_as(&cases, wait_s_max, None, Manner::HASTY, |_| {});
-        runs.await.ok()?.pop()
+    /// Runs one program. `None` if the service is lost, or the time of the run is up before the program's end.
+    async fn execute_whole(&self, program: frozen::Program) -> Option<Execution> {
+        let until = self.settings.ends_at.map(Into::into);
+        let executions = self.execute(
+            vec![program.into()],
+            self.settings.wait_s_max,
+            until,
+            |_| {},
+        );
+        executions.await.ok()?.pop().filter(|it| !it.is_cut_off)
     }
 
+    /// Runs one of the shrinker's tries on the service.
+    pub(crate) async fn run_case(&self, case: Program) -> Option<CaseResult> {
+        let options = RunOptions::unconfirmed(self.settings.wait_s_max);
+        self.run_cases_with(&[case], options, |_| {})
+            .await
+            .ok()?
+            .pop()
+    }
+
+    /// The limits of a shrinker on this service. It ends once `stops` says so, and tells `progress` its tries and steps.
     pub(crate) fn limits<'a>(
         &self,
         tries_max: u32,
@@ -90,12 +95,10 @@ impl Explorer {
 
     /// The real time for which shrunk cases may wait when they run once more with their full waits.
     pub(crate) fn confirmation_time(&self) -> Duration {
-        const ROUNDS: u64 = 3;
-        Duration::from_secs(if self.has_movable_clock {
-            0
-        } else {
-            ROUNDS * self.settings.wait_s_max
-        })
+        if self.has_movable_clock {
+            return Duration::ZERO;
+        }
+        Duration::from_secs(CONFIRMATION_ROUNDS * self.settings.wait_s_max)
     }
 
     /// How many findings can be shrunk at once.

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use lookback_command::counted;
 use lookback_protocol::shape::{Kind, api};
+use lookback_protocol::wire::Operation;
 use lookback_traffic::program::{Body, ProgramStep};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -156,7 +157,7 @@ impl Coverage {
                 let counts = self.parameters.get(&name).copied().unwrap_or_default();
                 if counts.sent == 0 {
                     gaps.push(format!("{name} never occurs"));
-                } else if counts.accepted == 0 && *operation != "DeleteTable" {
+                } else if counts.accepted == 0 && *operation != Operation::DeleteTable.name() {
                     gaps.push(format!(
                         "{name} occurs {} and is never accepted",
                         counted(counts.sent, "time")

@@ -8,16 +8,20 @@
 use std::collections::BTreeSet;
 
 use lookback_cases::tier::Tier;
-use lookback_gate::story::Severity;
+use lookback_protocol::wire::Operation;
 use lookback_traffic::program::{Program, ProgramStep, Reading};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::message::{EquivalentMessages, template};
-use super::normalise;
+use super::normalise::{self, INDEX_ORDER};
 use crate::run::side::{Outcome, raw};
 
 const NO_TYPE: &str = "(no type)";
+/// The start of [`Cause::at`] for a difference that was found by reading an updated item back.
+pub(crate) const READ_BACK_PREFIX: &str = "(stored)";
+/// [`Cause::at`] for numbers that are equal, but written differently.
+pub(super) const NUMBER_SPELLING: &str = "(how a number is written)";
 
 /// In what way two responses differ.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -54,63 +58,20 @@ pub struct Cause {
 }
 
 impl Cause {
-    /// What is wrong, in words that follow the operation.
-    pub(crate) fn symptom(&self) -> String {
-        let mut path = self.at.split('/').skip(1).filter(|it| *it != "*");
-        let symptom = match (self.kind, path.next()) {
-            (Kind::Accepted, _) if self.is_of_condition() => "ignores a condition that is false",
-            (Kind::Accepted, _) => "accepts an invalid request",
-            (Kind::Refused, _) if self.is_of_condition() => "fails a condition that is true",
-            (Kind::Refused, _) => "rejects a valid request",
-            (Kind::Error, _) => "returns a wrong error",
-            (Kind::Message, _) => "returns another error message",
-            (Kind::Unanswered, _) => "gets no response",
-            _ if self.at.starts_with(super::execute::READ_BACK_PREFIX) => "stores a wrong item",
-            (_, Some("Item" | "Items" | "Responses" | "Count")) => "returns wrong items",
-            (_, Some("(order of the index)")) => "returns items in a wrong order",
-            (_, None) => "writes a number in another form",
-            (_, Some(first)) => {
-                let field = path.take_while(|it| *it != "..").last().unwrap_or(first);
-                return match (&*self.expected, &*self.found) {
-                    _ if self.at.contains("/../") => format!("returns wrong {field}"),
-                    (_, "nothing") => format!("returns no {field}"),
-                    ("nothing", _) => format!("returns an extra {field}"),
-                    _ => format!("returns a wrong {field}"),
-                };
-            }
-        };
-        symptom.to_owned()
+    pub(crate) fn is_of(&self, operation: Operation) -> bool {
+        self.operation == operation.name()
     }
 
-    /// What reports call it.
-    pub(crate) fn heading(&self) -> String {
-        format!("{} {}", self.operation, self.symptom())
-    }
-
-    fn is_of_condition(&self) -> bool {
-        let is_failed = |it: &str| it.starts_with("ConditionalCheckFailed");
-        is_failed(&self.expected) || is_failed(&self.found)
-    }
-
-    pub(crate) fn severity(&self) -> Severity {
-        match self.kind {
-            Kind::Accepted | Kind::Refused if self.is_of_condition() => Severity::WrongItems,
-            _ if self.tier() == Tier::Data => Severity::WrongItems,
-            Kind::Unanswered => Severity::Crash,
-            Kind::Refused => Severity::Rejection,
-            Kind::Accepted => Severity::Acceptance,
-            _ => Severity::Field,
-        }
+    /// Whether the difference is in what a write has stored, and not in its response.
+    pub(crate) fn is_of_stored_item(&self) -> bool {
+        self.at.starts_with(READ_BACK_PREFIX)
     }
 
     /// The severity of the difference: wrong data, other behaviour, or only wording.
     pub fn tier(&self) -> Tier {
-        // `normalise` adds "(order of the index)" to the response to a Query of an index: the sort keys in returned order.
         let member = self.at.split('/').nth(1).unwrap_or_default();
         match (self.kind, member) {
-            (Kind::Body, "Item" | "Items" | "Responses" | "Count" | "(order of the index)") => {
-                Tier::Data
-            }
+            (Kind::Body, "Item" | "Items" | "Responses" | "Count" | INDEX_ORDER) => Tier::Data,
             // Differing `Attributes` are wrong data, unless the target merely returns an empty map instead of omitting it.
             (Kind::Body, "Attributes") if (&*self.expected, &*self.found) != ("nothing", "{}") => {
                 Tier::Data
@@ -156,29 +117,46 @@ pub fn between(
         expected,
         found,
     };
-    let (is_accepted, is_found_accepted) = (expected.is_ok(), found.is_ok());
     let kind = match (expected, found) {
         (Outcome::Nothing(_), _) | (_, Outcome::Nothing(_)) => Kind::Unanswered,
-        _ if is_accepted && !is_found_accepted => Kind::Refused,
-        _ if !is_accepted && is_found_accepted => Kind::Accepted,
-        // For such a step, correct services may return different bodies, so only its acceptance is compared.
-        _ if is_accepted && step.reading == Reading::Outcome => return Vec::new(),
-        _ if is_accepted => Kind::Body,
-        _ if status_and_error(expected) != status_and_error(found) => Kind::Error,
-        _ if !equivalent.equal(&message_template(expected), &message_template(found)) => {
-            Kind::Message
-        }
-        _ => Kind::Body,
+        _ => match (expected.is_ok(), found.is_ok()) {
+            (true, false) => Kind::Refused,
+            (false, true) => Kind::Accepted,
+            // For such a step, correct services may return different bodies, so only its acceptance is compared.
+            (true, true) if step.reading == Reading::Outcome => return Vec::new(),
+            (true, true) => Kind::Body,
+            (false, false) => kind_of_rejections(equivalent, expected, found),
+        },
     };
     if kind != Kind::Body {
-        let [expected, found] = [expected, found].map(summarise_outcome);
-        return vec![cause(kind, String::new(), expected, found)];
+        return vec![cause(
+            kind,
+            String::new(),
+            summarise_outcome(expected),
+            summarise_outcome(found),
+        )];
     }
-    let [expected, found] = [expected, found].map(|it| without_error_members(it, body(it)));
+    let expected = without_error_members(expected, body(expected));
+    let found = without_error_members(found, body(found));
     body_differences(program, step, expected, found)
         .into_iter()
-        .map(|(at, expected, found)| cause(kind, at, expected, found))
+        .map(|it| cause(kind, it.at, it.expected, it.found))
         .collect()
+}
+
+/// The first thing in which two rejections may differ.
+fn kind_of_rejections(
+    equivalent: &EquivalentMessages,
+    expected: &Outcome,
+    found: &Outcome,
+) -> Kind {
+    if status_and_error(expected) != status_and_error(found) {
+        return Kind::Error;
+    }
+    if !equivalent.equal(&message_template(expected), &message_template(found)) {
+        return Kind::Message;
+    }
+    Kind::Body
 }
 
 /// The body of a response, without the type and the message of its error. Those are compared separately.
@@ -189,8 +167,13 @@ pub(super) fn without_error_members(outcome: &Outcome, mut json: Value) -> Value
     json
 }
 
-/// A path in a response body, the shape of the reference service's value there, and the shape of the target's.
-type BodyDifference = (String, String, String);
+/// A path in a response body, with the shape of the value that each service has there.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct BodyDifference {
+    at: String,
+    expected: String,
+    found: String,
+}
 
 /// The paths at which two bodies differ, comparing numbers by value. If there is none, also reports numbers that are only
 /// written differently, such as `1.0` and `1`.
@@ -207,11 +190,11 @@ fn body_differences(
     if differences.is_empty()
         && !differing_paths(&normalised(&expected, false), &normalised(&found, false)).is_empty()
     {
-        differences.insert((
-            "(how a number is written)".to_owned(),
-            "normalised".to_owned(),
-            "otherwise".to_owned(),
-        ));
+        differences.insert(BodyDifference {
+            at: NUMBER_SPELLING.to_owned(),
+            expected: "normalised".to_owned(),
+            found: "otherwise".to_owned(),
+        });
     }
     differences
 }
@@ -239,15 +222,31 @@ fn message_template(outcome: &Outcome) -> String {
     }
 }
 
-/// The status with the name of the error, and the template of the message, if the service has the operation and has rejected it.
-pub(super) fn rejection(outcome: &Outcome) -> Option<(String, String)> {
-    match outcome {
-        Outcome::Answer(it) if !it.is_ok() && it.not_implemented().is_none() => {
-            let error = format!("HTTP {} {}", it.raw.status, it.error().unwrap_or(NO_TYPE));
-            Some((error, message_template(outcome)))
-        }
-        _ => None,
+/// The error with which a service has rejected a request.
+#[derive(Clone, Debug)]
+pub(crate) struct Rejection {
+    /// The HTTP status with the type of the error.
+    pub error: String,
+    /// The [`template`] of the message.
+    pub message: String,
+}
+
+/// `None` unless the service has the operation, and has rejected the request.
+pub(super) fn rejection(outcome: &Outcome) -> Option<Rejection> {
+    let Outcome::Answer(answer) = outcome else {
+        return None;
+    };
+    if answer.is_ok() || answer.not_implemented().is_some() {
+        return None;
     }
+    Some(Rejection {
+        error: format!(
+            "HTTP {} {}",
+            answer.raw.status,
+            answer.error().unwrap_or(NO_TYPE)
+        ),
+        message: message_template(outcome),
+    })
 }
 
 /// A summary of an outcome that omits names and values, for [`Cause::expected`] and [`Cause::found`].
@@ -273,11 +272,11 @@ fn differing_paths(expected: &Value, found: &Value) -> BTreeSet<BodyDifference> 
         found,
         &mut Vec::new(),
         &mut |path, expected, found| {
-            differences.insert((
-                generic_path(path),
-                describe_shape(expected),
-                describe_shape(found),
-            ));
+            differences.insert(BodyDifference {
+                at: generic_path(path),
+                expected: describe_shape(expected),
+                found: describe_shape(found),
+            });
         },
     );
     differences
@@ -308,7 +307,7 @@ pub(crate) fn visit_differences(
                 path.push(name.clone());
                 match (expected_children.get(name), found_children.get(name)) {
                     (Some(expected), Some(found)) => {
-                        visit_differences(expected, found, path, visit)
+                        visit_differences(expected, found, path, visit);
                     }
                     (expected, found) => visit(path, expected, found),
                 }
@@ -347,7 +346,7 @@ pub(crate) fn generic_path(segments: &[String]) -> String {
                 | "Responses"
                 | "CancellationReasons"
                 | "LastEvaluatedKey"
-                | "(order of the index)"
+                | INDEX_ORDER
         ) {
             if let Some(last) = segments.last().filter(|last| is_reported_leaf(last)) {
                 path.push_str("/../");
@@ -393,7 +392,7 @@ mod tests {
         let found = json!({ "Count": 2, "Items": [{ "a": { "S": "y" } }, { "b": { "S": "y" } }], "Table": {} });
         let differences: Vec<String> = differing_paths(&expected, &found)
             .into_iter()
-            .map(|(at, expected, found)| format!("{at}: {expected}, {found}"))
+            .map(|it| format!("{}: {}, {}", it.at, it.expected, it.found))
             .collect();
         assert_eq!(
             differences,

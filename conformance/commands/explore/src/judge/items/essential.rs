@@ -1,10 +1,17 @@
 //! The operations that must work for a run of random item operations to be meaningful.
 
+use lookback_protocol::wire::Operation;
+
 use super::difference::Kind;
 use super::results::{CauseReport, Report};
 
 /// The operations needed to compare stored items.
-const ESSENTIAL_OPERATIONS: [&str; 4] = ["CreateTable", "PutItem", "GetItem", "Scan"];
+const ESSENTIAL_OPERATIONS: [Operation; 4] = [
+    Operation::CreateTable,
+    Operation::PutItem,
+    Operation::GetItem,
+    Operation::Scan,
+];
 /// The minimum number of valid calls for a meaningful failure rate.
 const CALLS_MIN: u64 = 10;
 
@@ -16,31 +23,32 @@ impl Report {
         if self.steps == 0 {
             reasons.push("no call was made".to_owned());
         }
-        let (indeterminate_calls, outages) = (self.indeterminate, self.deaths);
-        if indeterminate_calls + outages > 0 {
+        if self.indeterminate > 0 || self.deaths > 0 {
             reasons.push(
                 "the rest of each program in which the service throttled or was gone".to_owned(),
             );
         }
-        for operation in ESSENTIAL_OPERATIONS {
-            let valid_calls = self
-                .coverage
-                .operations
-                .get(operation)
-                .map_or(0, |it| it.accepted);
-            let failures = self.causes.iter().filter(|cause_report| {
-                cause_report.cause.operation == operation
-                    && matches!(cause_report.cause.kind, Kind::Refused | Kind::Unanswered)
-            });
-            let failed_calls: u64 = failures.map(CauseReport::count).sum();
-            if self.missing.iter().any(|name| name == operation) {
-                reasons.push(format!("{operation}, which the service does not have"));
-            } else if valid_calls >= CALLS_MIN && failed_calls * 2 > valid_calls {
-                reasons.push(format!(
-                    "{operation}, which failed in {failed_calls} of {valid_calls} valid calls"
-                ));
-            }
-        }
+        reasons.extend(
+            ESSENTIAL_OPERATIONS
+                .into_iter()
+                .filter_map(|it| self.why_unusable(it)),
+        );
         reasons
+    }
+
+    fn why_unusable(&self, operation: Operation) -> Option<String> {
+        let name = operation.name();
+        if self.missing.iter().any(|it| it == name) {
+            return Some(format!("{name}, which the service does not have"));
+        }
+        let valid_calls = self.coverage.operations.get(name)?.accepted;
+        let failures = self.causes.iter().filter(|report| {
+            report.cause.is_of(operation)
+                && matches!(report.cause.kind, Kind::Refused | Kind::Unanswered)
+        });
+        let failed_calls: u64 = failures.map(CauseReport::count).sum();
+        let mostly_fails = valid_calls >= CALLS_MIN && failed_calls * 2 > valid_calls;
+        mostly_fails
+            .then(|| format!("{name}, which failed in {failed_calls} of {valid_calls} valid calls"))
     }
 }

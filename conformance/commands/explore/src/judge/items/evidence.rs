@@ -14,11 +14,10 @@ use super::difference::{Cause, Kind};
 use super::known::{KnownCauses, Matchers};
 
 /// The errors by which a service says that a request is valid, and that its condition does not hold.
-const CONDITION_ERRORS: [&str; 2] = [
-    "ConditionalCheckFailedException",
-    "TransactionCanceledException",
-];
+const CONDITION_FAILED: &str = "ConditionalCheckFailedException";
+const TRANSACTION_CANCELED: &str = "TransactionCanceledException";
 
+/// The entries of `evidence.json`, and their compiled patterns.
 static ENTRIES: LazyLock<(KnownCauses, Matchers)> = LazyLock::new(|| {
     let text = include_str!("../../../../../../corpus/exploration/evidence.json");
     let entries = serde_json::from_str(text).unwrap_or_default();
@@ -30,61 +29,79 @@ impl Cause {
     /// The ids of the clauses and records against the service's response to `request`; `None` without evidence. What always has
     /// evidence may cite nothing.
     pub(crate) fn evidence(&self, request: &str) -> Option<&'static [String]> {
-        let model_fails = CONDITION_ERRORS
-            .iter()
-            .any(|it| self.expected.starts_with(it));
-        // A transaction is also cancelled for an invalid action.
-        let service_fails = self.found.starts_with(CONDITION_ERRORS[0]);
-        // A service that has evaluated the condition of a request has taken that for valid.
-        let kind = match self.kind {
-            Kind::Error if service_fails && !model_fails => Kind::Accepted,
-            Kind::Error if self.expected.starts_with(CONDITION_ERRORS[0]) => Kind::Refused,
-            kind => kind,
-        };
-        let is_outcome = matches!(self.kind, Kind::Accepted | Kind::Refused);
-        let is_always = self.tier() == Tier::Data
-            || self.kind == Kind::Unanswered
-            || (is_outcome
-                && [&self.expected, &self.found]
-                    .iter()
-                    .any(|it| it.starts_with(CONDITION_ERRORS[0])));
+        if self.always_has_evidence() {
+            return Some(&[]);
+        }
+        let kind = self.kind_as_to_validity();
         let (entries, matchers) = &*ENTRIES;
-        let position = matchers.find(
+        let index = matchers.find(
             &Self {
                 kind,
                 ..self.clone()
             },
             request,
         );
-        match position.and_then(|it| entries.causes.get(it)) {
-            _ if is_always => Some(&[]),
-            Some(entry) => Some(&entry.cite[..]).filter(|it| !it.is_empty()),
-            None => {
-                let is_about_valid = kind == Kind::Refused || (is_outcome && model_fails);
-                (is_about_valid && is_plain(&self.operation, request)).then_some(&[])
+        if let Some(entry) = index.and_then(|it| entries.causes.get(it)) {
+            // An undecided entry cites nothing.
+            return Some(entry.cite.as_slice()).filter(|cited| !cited.is_empty());
+        }
+        let is_valid_for_model =
+            kind == Kind::Refused || (self.differs_in_acceptance() && self.model_fails_condition());
+        (is_valid_for_model && is_plain(&self.operation, request)).then_some(&[])
+    }
+
+    /// Wrong items, a missing response, and the wrong outcome of a condition.
+    fn always_has_evidence(&self) -> bool {
+        let has_failed_condition =
+            self.expected.starts_with(CONDITION_FAILED) || self.found.starts_with(CONDITION_FAILED);
+        self.tier() == Tier::Data
+            || self.kind == Kind::Unanswered
+            || (self.differs_in_acceptance() && has_failed_condition)
+    }
+
+    fn differs_in_acceptance(&self) -> bool {
+        matches!(self.kind, Kind::Accepted | Kind::Refused)
+    }
+
+    fn model_fails_condition(&self) -> bool {
+        self.expected.starts_with(CONDITION_FAILED)
+            || self.expected.starts_with(TRANSACTION_CANCELED)
+    }
+
+    /// The kind of the difference if a failed condition counts as an acceptance: whoever evaluates the condition of a request has
+    /// taken that request for valid. A cancelled transaction does not count, because an invalid action cancels it too.
+    fn kind_as_to_validity(&self) -> Kind {
+        match self.kind {
+            Kind::Error
+                if self.found.starts_with(CONDITION_FAILED) && !self.model_fails_condition() =>
+            {
+                Kind::Accepted
             }
+            Kind::Error if self.expected.starts_with(CONDITION_FAILED) => Kind::Refused,
+            kind => kind,
         }
     }
 }
 
 /// Whether the API model allows a request without the leniency that the reference model may only guess at.
 fn is_plain(operation: &str, request: &str) -> bool {
-    let shapes = shape::api()
+    let Some(shapes) = shape::api()
         .ok()
-        .and_then(|it| it.operations.get(operation));
-    let request = serde_json::from_str(request).ok();
-    (shapes.zip(request)).is_some_and(|(shapes, request)| fits(&request, &shapes.input))
+        .and_then(|api| api.operations.get(operation))
+    else {
+        return false;
+    };
+    serde_json::from_str(request).is_ok_and(|request| fits(&request, &shapes.input))
 }
 
-/// Nothing is unknown, null, of another type, or empty. Only the value of an attribute is documented to be allowed that.
+/// Whether a value has its shape, with no part that is unknown, null or empty. Only the value of an attribute may be empty.
 fn fits(value: &Value, shape: &Shape) -> bool {
     use shape::Kind::*;
     match (&shape.kind, value) {
         (Structure(members), Value::Object(fields)) => fields.iter().all(|(name, value)| {
-            let member = members.iter().find(|it| it.name == *name);
-            member.is_some_and(|it| {
-                fits(value, &it.shape) && value.as_object().is_none_or(|it| !it.is_empty())
-            })
+            let member = members.iter().find(|member| member.name == *name);
+            let is_empty_object = value.as_object().is_some_and(serde_json::Map::is_empty);
+            !is_empty_object && member.is_some_and(|member| fits(value, &member.shape))
         }),
         (List { element, .. }, Value::Array(all)) => {
             !all.is_empty() && all.iter().all(|it| fits(it, element))
@@ -130,13 +147,11 @@ mod tests {
     }
 
     #[test]
+    #[allow(clippy::too_many_lines, reason = "it is one table")]
     fn a_guess_of_the_model_is_no_evidence() {
         use Kind::*;
         let (ok, invalid) = ("accepted", "ValidationException: no");
-        let (untag, condition) = (
-            r#"{"ResourceArn":"a","TagKeys":["k"]}"#,
-            CONDITION_ERRORS[0],
-        );
+        let (untag, condition) = (r#"{"ResourceArn":"a","TagKeys":["k"]}"#, CONDITION_FAILED);
         let put = r#"{"TableName":"t","Item":{"a":{"L":[]},"b":{"S":""}}}"#;
         let syntax = "ValidationException: Invalid ConditionExpression: Syntax error";
         let consistent =

@@ -8,24 +8,20 @@
 
 use std::collections::BTreeSet;
 
-use lookback_traffic::program::{Body, Program, ProgramStep, Reading};
-use serde_json::{Value, json};
+use lookback_cases::baseline::{CheckId, Results};
+use lookback_cases::target::Unreachable;
+use lookback_traffic::program::{Program, ProgramStep};
 
 use super::coverage::Coverage;
-use super::difference::{Cause, Kind, between};
+use super::difference::{Cause, Kind, READ_BACK_PREFIX, Rejection, between};
 use super::message::EquivalentMessages;
-use super::parts::{Part, wrong_parts};
+use super::parts::{Exchange, Part, wrong_parts};
+use super::steps::{creation, is_write, read_backs};
 use crate::run::side::{Outcome, Side};
-use lookback_cases::baseline::{CheckId, Results};
-use lookback_cases::json::Json;
-use lookback_cases::target::Unreachable;
 
 // Former names, kept for compatibility.
 #[allow(deprecated)]
 pub use crate::compat::Executed;
-
-/// The path prefix of a difference that was found by reading an updated item back.
-pub(crate) const READ_BACK_PREFIX: &str = "(stored)";
 
 /// One step whose responses differed.
 #[derive(Clone, Debug)]
@@ -47,8 +43,8 @@ pub struct Difference {
 #[derive(Clone, Debug)]
 pub struct WrongPart {
     pub(crate) difference: Difference,
-    /// The error and the message with which the target has rejected the request.
-    pub(crate) rejection: Option<(String, String)>,
+    /// Set if the target has rejected the request.
+    pub(crate) rejection: Option<Rejection>,
 }
 
 /// The result of one program.
@@ -83,71 +79,228 @@ pub async fn execute(
     reference: &mut Side,
     target: &mut Side,
 ) -> ProgramResult {
-    let mut result = ProgramResult::default();
     let (expected, found) = futures::join!(reference.prepare(program), target.prepare(program));
-    let creations = program.tables.iter().map(creation);
-    let mut in_sync = true;
-    for (index, (step, (expected, found))) in creations.zip(expected.iter().zip(&found)).enumerate()
-    {
-        let outcomes = [(&*reference, expected), (&*target, found)];
-        in_sync &= result.compare(program, index, &step, equivalent, outcomes);
-    }
-    if in_sync && result.are_ready(reference, target) {
-        for (step_index, step) in program.steps.iter().enumerate() {
-            let (expected, found) = futures::join!(reference.call(step), target.call(step));
-            let step_index = step_index + program.tables.len();
-            let outcomes = [(&*reference, &expected), (&*target, &found)];
-            let differences_before = result.differences.len();
-            if !result.compare(program, step_index, step, equivalent, outcomes)
-                || !result.are_ready(reference, target)
-            {
-                break;
-            }
-            if !(expected.is_ok() && found.is_ok()) {
-                continue;
-            }
-            let mut in_sync = true;
-            let has_differed = result.differences.len() > differences_before;
-            for (position, read) in read_backs(step).iter().enumerate() {
-                let (expected, found) = futures::join!(reference.call(read), target.call(read));
-                let causes = between(program, read, equivalent, &expected, &found);
-                let outcomes = [(&*reference, &expected), (&*target, &found)];
-                let parts = wrong_parts(program, read, &causes, outcomes);
-                result.note_judged((step_index, step), position + 1, parts);
-                for cause in causes {
-                    in_sync &= !implies_diverged_state(&cause);
-                    result.differences.push(Difference {
-                        step: step_index,
-                        request: step.text(),
-                        cause: as_read_back(step, cause),
-                        expected: describe_outcome(target, &expected),
-                        found: describe_outcome(target, &found),
-                    });
-                }
-            }
-            if !has_differed && result.differences.len() > differences_before {
-                result.different += 1;
-            }
-            if !in_sync {
+    let mut comparison = Comparison {
+        program,
+        equivalent,
+        reference,
+        target,
+        result: ProgramResult::default(),
+    };
+    if comparison.compare_creations(&expected, &found) && comparison.are_ready() {
+        for (index, step) in (program.tables.len()..).zip(&program.steps) {
+            if !comparison.run_step(index, step).await {
                 break;
             }
         }
     }
-    result
+    comparison.result
 }
 
-/// A step that no wait precedes, and whose whole response is compared.
-fn plain_step(operation: &str, body: Value) -> ProgramStep {
-    ProgramStep {
-        gap_s: 0,
-        operation: operation.to_owned(),
-        body: Body::Json(body),
-        reading: Reading::Whole,
+/// One program that is running on both services. Each method that returns a `bool` says whether the program can go on.
+struct Comparison<'a> {
+    program: &'a Program,
+    equivalent: &'a EquivalentMessages,
+    reference: &'a Side,
+    target: &'a Side,
+    result: ProgramResult,
+}
+
+impl<'a> Comparison<'a> {
+    fn exchange<'e>(
+        &self,
+        request: &'e ProgramStep,
+        expected: &'e Outcome,
+        found: &'e Outcome,
+    ) -> Exchange<'e>
+    where
+        'a: 'e,
+    {
+        Exchange {
+            request,
+            reference: self.reference,
+            expected,
+            target: self.target,
+            found,
+        }
     }
-}
 
-pub(crate) fn creation(table: &Value) -> ProgramStep {
-    plain_step("CreateTable", table.clone())
+    fn compare_creations(&mut self, expected: &[Outcome], found: &[Outcome]) -> bool {
+        let mut is_in_sync = true;
+        let outcomes = expected.iter().zip(found);
+        for (index, (table, (expected, found))) in
+            self.program.tables.iter().zip(outcomes).enumerate()
+        {
+            is_in_sync &= self.compare(index, self.exchange(&creation(table), expected, found));
+        }
+        is_in_sync
+    }
+
+    /// Sends a step to both services, and reads back the items that it has updated.
+    async fn run_step(&mut self, index: usize, step: &ProgramStep) -> bool {
+        let (expected, found) = futures::join!(self.reference.call(step), self.target.call(step));
+        let count_before_call = self.result.differences.len();
+        if !self.compare(index, self.exchange(step, &expected, &found)) || !self.are_ready() {
+            return false;
+        }
+        if !expected.is_ok() || !found.is_ok() {
+            return true;
+        }
+        let count_after_call = self.result.differences.len();
+        let is_in_sync = self.read_back(index, step).await;
+        // A step counts as different once, whether in its response, in its stored items, or in both.
+        if count_after_call == count_before_call && self.result.differences.len() > count_after_call
+        {
+            self.result.different += 1;
+        }
+        is_in_sync
+    }
+
+    /// Compares the items that an accepted step has stored.
+    async fn read_back(&mut self, index: usize, step: &ProgramStep) -> bool {
+        let mut is_in_sync = true;
+        for (read_number, read) in (1..).zip(&read_backs(step)) {
+            let (expected, found) =
+                futures::join!(self.reference.call(read), self.target.call(read));
+            let exchange = self.exchange(read, &expected, &found);
+            let causes = between(self.program, read, self.equivalent, &expected, &found);
+            self.note_judged(
+                index,
+                step,
+                read_number,
+                wrong_parts(self.program, &causes, exchange),
+            );
+            for cause in causes {
+                is_in_sync &= !implies_diverged_state(&cause);
+                self.note_difference(index, step, as_read_back(step, cause), exchange);
+            }
+        }
+        is_in_sync
+    }
+
+    /// Counts and compares one call. The program ends if the services may now hold different items, or if the target has
+    /// throttled the call or cannot be connected to.
+    fn compare(&mut self, index: usize, exchange: Exchange<'_>) -> bool {
+        let Exchange {
+            request: step,
+            expected,
+            found,
+            ..
+        } = exchange;
+        self.result.steps += 1;
+        self.result.coverage.add(step, expected);
+        match found {
+            Outcome::Answer(answer) if answer.not_implemented().is_some() => {
+                self.note_missing_operation(index, exchange);
+                return !is_write(step) || !expected.is_ok();
+            }
+            Outcome::Answer(answer) if answer.is_throttle() => {
+                self.result.indeterminate += 1;
+                return false;
+            }
+            Outcome::Nothing(why @ Unreachable::Refused(_)) => {
+                self.result.lost = Some(why.to_string());
+                return false;
+            }
+            _ => {}
+        }
+        let causes = between(self.program, step, self.equivalent, expected, found);
+        self.note_judged(index, step, 0, wrong_parts(self.program, &causes, exchange));
+        if !causes.is_empty() {
+            self.result.different += 1;
+        }
+        let mut is_in_sync = true;
+        for cause in causes {
+            is_in_sync &= match cause.kind {
+                Kind::Message | Kind::Error => true,
+                Kind::Body => !(is_write(step) && implies_diverged_state(&cause)),
+                Kind::Accepted | Kind::Refused | Kind::Unanswered => !is_write(step),
+            };
+            self.note_difference(index, step, cause, exchange);
+        }
+        is_in_sync
+    }
+
+    /// Whether the tables of both services are ready for the next step. If not, the rest of the program is not judged.
+    fn are_ready(&mut self) -> bool {
+        let timed_out = self.target.timed_out().or(self.reference.timed_out());
+        self.result.timed_out = timed_out.map(|why| format!("{why}; raise --max-wait"));
+        timed_out.is_none()
+    }
+
+    fn note_difference(
+        &mut self,
+        index: usize,
+        step: &ProgramStep,
+        cause: Cause,
+        exchange: Exchange<'_>,
+    ) {
+        self.result.differences.push(Difference {
+            step: index,
+            request: step.text(),
+            cause,
+            expected: self.target.unnamed(&exchange.expected.shown()),
+            found: self.target.unnamed(&exchange.found.shown()),
+        });
+    }
+
+    /// A missing operation is no difference from the reference, but it may be one between two builds.
+    fn note_missing_operation(&mut self, index: usize, exchange: Exchange<'_>) {
+        let step = exchange.request;
+        self.result.missing.insert(step.operation.clone());
+        let cause = Cause {
+            operation: step.operation.clone(),
+            kind: Kind::Refused,
+            at: String::new(),
+            expected: "a response".to_owned(),
+            found: "no such operation".to_owned(),
+        };
+        self.note_judged(
+            index,
+            step,
+            0,
+            wrong_parts(self.program, &[cause], exchange),
+        );
+    }
+
+    /// Notes a judged response with its wrong parts, for the comparison of two builds. `read_number` is 0 for the call of the
+    /// step itself, and counts the reads after it from 1.
+    fn note_judged(
+        &mut self,
+        index: usize,
+        step: &ProgramStep,
+        read_number: usize,
+        parts: Vec<Part>,
+    ) {
+        let is_read_back = read_number > 0;
+        let id = CheckId::of_step(format!("{index}/{read_number}"));
+        let checked = self.result.results.checks.entry(id).or_default();
+        for part in parts {
+            let row = part.row(step, is_read_back);
+            let cause = if is_read_back {
+                as_read_back(step, part.cause)
+            } else {
+                part.cause
+            };
+            let tier = cause.tier();
+            let difference = Difference {
+                step: index,
+                request: step.text(),
+                cause,
+                expected: part.expected,
+                found: part.found,
+            };
+            checked.add(
+                part.address,
+                row,
+                tier,
+                WrongPart {
+                    difference,
+                    rejection: part.rejection,
+                },
+            );
+        }
+    }
 }
 
 /// The cause of a difference in reading an item back, as that of the step which wrote it.
@@ -159,145 +312,10 @@ fn as_read_back(step: &ProgramStep, cause: Cause) -> Cause {
     }
 }
 
-/// An outcome as one line of text, with placeholders for the table names and ARNs of `service`.
-fn describe_outcome(service: &Side, outcome: &Outcome) -> String {
-    service.unnamed(&outcome.shown())
-}
-
-/// GetItem requests for the items that a step updates. They attribute a wrongly stored item to the step that wrote it.
-pub(crate) fn read_backs(step: &ProgramStep) -> Vec<ProgramStep> {
-    let Body::Json(body) = &step.body else {
-        return Vec::new();
-    };
-    let updates: Vec<&Value> = match step.operation.as_str() {
-        "UpdateItem" => vec![body],
-        "TransactWriteItems" => {
-            let actions = body.list("TransactItems").iter();
-            actions.filter_map(|action| action.get("Update")).collect()
-        }
-        _ => Vec::new(),
-    };
-    let reads = updates.into_iter().filter_map(|update| {
-        let read = json!({
-            "TableName": update.get("TableName")?,
-            "Key": update.get("Key")?,
-            "ConsistentRead": true,
-        });
-        Some(plain_step("GetItem", read))
-    });
-    reads.collect()
-}
-
 /// Whether this difference, in an accepted write or in reading its item back, means that the two services now hold different
 /// items.
 fn implies_diverged_state(cause: &Cause) -> bool {
     ["/Item", "/Attributes", "/Unprocessed"]
         .iter()
         .any(|prefix| cause.at.starts_with(prefix))
-}
-
-impl ProgramResult {
-    /// Notes a response to a step's call, if `read` is 0, or else to that read after it.
-    fn note_judged(&mut self, (index, step): (usize, &ProgramStep), read: usize, parts: Vec<Part>) {
-        let id = CheckId::of_step(format!("{index}/{read}"));
-        let checked = self.results.checks.entry(id).or_default();
-        for part in parts {
-            let row = part.row(step, read > 0);
-            let difference = Difference {
-                step: index,
-                request: step.text(),
-                cause: match read {
-                    0 => part.cause,
-                    _ => as_read_back(step, part.cause),
-                },
-                expected: part.expected,
-                found: part.found,
-            };
-            let (tier, rejection) = (difference.cause.tier(), part.rejection);
-            let wrong = WrongPart {
-                difference,
-                rejection,
-            };
-            checked.add(part.address, row, tier, wrong);
-        }
-    }
-
-    /// Whether the tables of both services are ready for the next step. If not, the rest of the program is not judged.
-    fn are_ready(&mut self, reference: &Side, target: &Side) -> bool {
-        let timed_out = target.timed_out().or(reference.timed_out());
-        self.timed_out = timed_out.map(|it| format!("{it}; raise --max-wait"));
-        timed_out.is_none()
-    }
-
-    /// Counts and compares one step. Returns whether the program can continue: not if the services may now hold different
-    /// items, or the target throttled the call or cannot be connected to.
-    fn compare(
-        &mut self,
-        program: &Program,
-        step_index: usize,
-        step: &ProgramStep,
-        equivalent: &EquivalentMessages,
-        outcomes: [(&Side, &Outcome); 2],
-    ) -> bool {
-        let [(_, expected), (target, found)] = outcomes;
-        self.steps += 1;
-        self.coverage.add(step, expected);
-        match found {
-            Outcome::Answer(answer) if answer.not_implemented().is_some() => {
-                self.missing.insert(step.operation.clone());
-                let cause = Cause {
-                    operation: step.operation.clone(),
-                    kind: Kind::Refused,
-                    at: String::new(),
-                    expected: "a response".to_owned(),
-                    found: "no such operation".to_owned(),
-                };
-                let parts = wrong_parts(program, step, &[cause], outcomes);
-                self.note_judged((step_index, step), 0, parts);
-                return !is_write(&step.operation) || !expected.is_ok();
-            }
-            Outcome::Answer(answer) if answer.is_throttle() => {
-                self.indeterminate += 1;
-                return false;
-            }
-            Outcome::Nothing(why @ Unreachable::Refused(_)) => {
-                self.lost = Some(why.to_string());
-                return false;
-            }
-            _ => {}
-        }
-        let causes = between(program, step, equivalent, expected, found);
-        let parts = wrong_parts(program, step, &causes, outcomes);
-        self.note_judged((step_index, step), 0, parts);
-        self.different += u64::from(!causes.is_empty());
-        let mut in_sync = true;
-        for cause in causes {
-            in_sync &= match cause.kind {
-                Kind::Message | Kind::Error => true,
-                Kind::Body => !(is_write(&step.operation) && implies_diverged_state(&cause)),
-                Kind::Accepted | Kind::Refused | Kind::Unanswered => !is_write(&step.operation),
-            };
-            self.differences.push(Difference {
-                step: step_index,
-                request: step.text(),
-                cause,
-                expected: describe_outcome(target, expected),
-                found: describe_outcome(target, found),
-            });
-        }
-        in_sync
-    }
-}
-
-pub(crate) fn is_write(operation: &str) -> bool {
-    let reads = [
-        "GetItem",
-        "Query",
-        "Scan",
-        "BatchGetItem",
-        "TransactGetItems",
-    ];
-    !(reads.contains(&operation)
-        || operation.starts_with("Describe")
-        || operation.starts_with("List"))
 }

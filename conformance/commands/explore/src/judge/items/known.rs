@@ -11,13 +11,13 @@
 
 use std::collections::BTreeMap;
 
+use lookback_cases::corpus::{CorpusError, Source};
 use lookback_gate::confirmation::Difference;
 use regex::Regex;
 use serde::{Deserialize, Serialize};
 
 use super::difference::{Cause, Kind};
 use crate::settings::Gate;
-use lookback_cases::corpus::{CorpusError, Source};
 
 // Former names, kept for compatibility.
 #[allow(deprecated)]
@@ -193,7 +193,24 @@ struct Matcher {
     request: Option<Regex>,
 }
 
+impl Matcher {
+    fn matches(&self, cause: &Cause, request: &str) -> bool {
+        let allows =
+            |pattern: &Option<Regex>, text| pattern.iter().all(|regex| regex.is_match(text));
+        (self.kinds.is_empty() || self.kinds.contains(&cause.kind))
+            && allows(&self.operation, &cause.operation)
+            && allows(&self.at, &cause.at)
+            && allows(&self.model, &cause.expected)
+            && allows(&self.found, &cause.found)
+            && allows(&self.request, request)
+    }
+}
+
 impl Matchers {
+    pub(crate) fn gate(&self) -> &Gate {
+        &self.0.gate
+    }
+
     /// Compiles the patterns.
     ///
     /// # Errors
@@ -231,23 +248,23 @@ impl Matchers {
     /// The index of the first classification that matches. If none does: `None` if the difference fails the run, and otherwise
     /// the index after the last classification (see [`Self::with_gate`]), or 1,000,000 if it only lacks evidence.
     pub fn find(&self, cause: &Cause, request: &str) -> Option<usize> {
-        let is_match = |pattern: &Option<Regex>, text| pattern.iter().all(|it| it.is_match(text));
         let Rules { patterns, gate } = &self.0;
-        let position = patterns.iter().position(|matcher| {
-            (matcher.kinds.is_empty() || matcher.kinds.contains(&cause.kind))
-                && is_match(&matcher.operation, &cause.operation)
-                && is_match(&matcher.at, &cause.at)
-                && is_match(&matcher.model, &cause.expected)
-                && is_match(&matcher.found, &cause.found)
-                && is_match(&matcher.request, request)
-        });
-        if position.is_some() || !gate.fails(cause.tier(), &cause.to_string()) {
-            return position.or(Some(patterns.len()));
+        if let Some(index) = patterns.iter().position(|it| it.matches(cause, request)) {
+            return Some(index);
         }
+        if !gate.fails(cause.tier(), &cause.to_string()) {
+            return Some(patterns.len());
+        }
+        // Looking for evidence uses a `Matchers` too, whose gate needs none.
+        let is_strict = !gate.needs_evidence;
         let difference = Difference {
-            has_evidence: gate.needs_evidence && cause.evidence(request).is_some(),
+            has_evidence: !is_strict && cause.evidence(request).is_some(),
             ..Difference::default()
         };
-        (!difference.rule(!gate.needs_evidence).is_failure()).then_some(WITHOUT_EVIDENCE)
+        if difference.rule(is_strict).is_failure() {
+            None
+        } else {
+            Some(WITHOUT_EVIDENCE)
+        }
     }
 }

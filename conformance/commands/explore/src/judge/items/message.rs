@@ -66,7 +66,8 @@ impl EquivalentMessages {
     /// Whether two results of [`template`] are equivalent. The prefix "1 validation error detected" is ignored, because it
     /// varies by region (AWS record 11.1 in `corpus/records`).
     pub fn equal(&self, left: &str, right: &str) -> bool {
-        let (left, right) = (without_count(left), without_count(right));
+        let left = without_count(left);
+        let right = without_count(right);
         left == right
             || self.sets.iter().any(|set| {
                 let is_in_set = |text: &str| set.iter().any(|pattern| pattern.is_match(text));

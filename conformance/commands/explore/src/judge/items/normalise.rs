@@ -5,8 +5,14 @@
 
 use lookback_cases::json::Json;
 use lookback_protocol::number::Number;
+use lookback_protocol::wire::Operation;
 use lookback_traffic::program::{Body, Program, ProgramStep};
 use serde_json::{Value, json};
+
+use crate::run::side::operation_of;
+
+/// The member that is added to the response to a Query of an index: the sort keys of its items, in the order of the response.
+pub(crate) const INDEX_ORDER: &str = "(order of the index)";
 
 /// The identifiers and transient statuses in a table description, which may differ between any two services.
 const MASKED_MEMBERS: [&str; 5] = [
@@ -38,17 +44,23 @@ pub fn answer(
     if canonical_numbers {
         normalise_numbers(&mut json);
     }
-    match step.operation.as_str() {
-        "PutItem" | "GetItem" | "UpdateItem" | "DeleteItem" | "TransactGetItems" => {}
-        "Query" | "Scan" => {
-            sort_page(program, step, &mut json);
-        }
-        "BatchGetItem" | "BatchWriteItem" | "TransactWriteItems" => {
-            sort_lists(&mut json, &["Responses", "ItemCollectionMetrics"])
+    match operation_of(step) {
+        Some(
+            Operation::PutItem
+            | Operation::GetItem
+            | Operation::UpdateItem
+            | Operation::DeleteItem
+            | Operation::TransactGetItems,
+        ) => {}
+        Some(Operation::Query | Operation::Scan) => sort_page(program, step, &mut json),
+        Some(
+            Operation::BatchGetItem | Operation::BatchWriteItem | Operation::TransactWriteItems,
+        ) => {
+            sort_lists(&mut json, &["Responses", "ItemCollectionMetrics"]);
         }
         // The listing includes the tables of other request sequences that run concurrently.
-        "ListTables" => return json!({ "TableNames": "~" }),
-        "ListTagsOfResource" => sort(json.get_mut("Tags")),
+        Some(Operation::ListTables) => return json!({ "TableNames": "~" }),
+        Some(Operation::ListTagsOfResource) => sort(json.get_mut("Tags")),
         _ => mask_table_description(&mut json),
     }
     if let Some(Value::Array(consumed)) = json.get_mut("ConsumedCapacity") {
@@ -63,11 +75,12 @@ fn sort_page(program: &Program, step: &ProgramStep, json: &mut Value) {
     let Body::Json(request) = &step.body else {
         return;
     };
+    let is_query = operation_of(step) == Some(Operation::Query);
     let index = request.text("IndexName");
-    if step.operation == "Query" && index.is_none() {
+    if is_query && index.is_none() {
         return;
     }
-    if step.operation == "Query"
+    if is_query
         && let Some(sort_key) = index.and_then(|index| index_sort_key(program, request, index))
         && let Some(items) = json.get("Items").and_then(Value::as_array)
     {
@@ -76,10 +89,10 @@ fn sort_page(program: &Program, step: &ProgramStep, json: &mut Value) {
             .iter()
             .map(|item| item.get(&sort_key).cloned().unwrap_or_default())
             .collect();
-        json.set("(order of the index)", sort_key_values);
+        json.set(INDEX_ORDER, sort_key_values);
     }
     sort(json.get_mut("Items"));
-    if step.operation == "Scan" {
+    if !is_query {
         // What a Scan costs depends on the number of partitions (AWS record 17.8 in `corpus/records`).
         json.unset("ConsumedCapacity");
     }
@@ -90,6 +103,7 @@ fn sort_page(program: &Program, step: &ProgramStep, json: &mut Value) {
     }
 }
 
+/// The name of the sort key of an index of the table that `request` reads.
 pub(crate) fn index_sort_key(program: &Program, request: &Value, index: &str) -> Option<String> {
     let name = request.get("TableName")?;
     let table = program
@@ -102,6 +116,7 @@ pub(crate) fn index_sort_key(program: &Program, request: &Value, index: &str) ->
     found.text("/KeySchema/1/AttributeName").map(str::to_owned)
 }
 
+/// Sorts the members with these names. Each is a list, or has one list for each table.
 fn sort_lists(json: &mut Value, names: &[&str]) {
     for name in names {
         match json.get_mut(*name) {

@@ -2,23 +2,37 @@
 //!
 //! A part's address lies below that of every larger whole: a build that returns the wrong error is not right about its message.
 
+use std::collections::BTreeMap;
+
 use lookback_cases::baseline::is_selective;
 use lookback_cases::finding::Tier;
 use lookback_cases::json::Json;
 use lookback_gate::baseline::table::{Damage, Row};
+use lookback_protocol::wire::Operation;
 use lookback_traffic::program::{Program, ProgramStep};
 use serde_json::Value;
 
 use super::difference::{
-    Cause, Kind, body, describe_shape, generic_path, rejection, without_error_members,
+    Cause, Kind, NUMBER_SPELLING, Rejection, body, describe_shape, generic_path, rejection,
+    without_error_members,
 };
 use super::normalise;
-use crate::run::side::{Outcome, Side};
+use crate::run::side::{Outcome, Side, operation_of};
 
 /// The members that tell the elements of a description's lists apart.
 const NAMES: [&str; 4] = ["IndexName", "AttributeName", "TableName", "Key"];
-const SPELLING: &str = "(how a number is written)";
+/// The last segment of the address of a list whose elements are in a wrong order.
 const ORDER: &str = "(order)";
+
+/// One request, with what each service has answered.
+#[derive(Clone, Copy)]
+pub(super) struct Exchange<'a> {
+    pub request: &'a ProgramStep,
+    pub reference: &'a Side,
+    pub expected: &'a Outcome,
+    pub target: &'a Side,
+    pub found: &'a Outcome,
+}
 
 /// One wrong part.
 pub(crate) struct Part {
@@ -27,21 +41,25 @@ pub(crate) struct Part {
     pub cause: Cause,
     pub expected: String,
     pub found: String,
-    pub rejection: Option<(String, String)>,
+    pub rejection: Option<Rejection>,
     damage: Damage,
 }
 
 impl Part {
     /// The row of the gate's table. `is_read_back` says that the response is to a read of what `step` has written.
     pub fn row(&self, step: &ProgramStep, is_read_back: bool) -> Row {
+        // `depth` is the length of the address of a whole item.
         let depth = match self.address.first().map(String::as_str) {
-            Some("Count" | "ScannedCount" | "LastEvaluatedKey" | "ConsumedCapacity" | SPELLING) => {
+            Some(
+                "Count" | "ScannedCount" | "LastEvaluatedKey" | "ConsumedCapacity"
+                | NUMBER_SPELLING,
+            ) => {
                 return Row::Derived;
             }
             _ if self.cause.tier() != Tier::Data => return Row::Field,
             _ if !is_read_back && is_selective(&step.text()) => return Row::ResultSet,
             Some("Item" | "Attributes") => 1,
-            Some("Responses") if step.operation == "BatchGetItem" => 3,
+            Some("Responses") if operation_of(step) == Some(Operation::BatchGetItem) => 3,
             _ => 2,
         };
         Row::Item {
@@ -52,151 +70,187 @@ impl Part {
 }
 
 /// The wrong parts of a response that differs from the reference's by these `causes`.
-pub(crate) fn wrong_parts(
+pub(super) fn wrong_parts(
     program: &Program,
-    step: &ProgramStep,
     causes: &[Cause],
-    [(reference, expected), (target, found)]: [(&Side, &Outcome); 2],
+    exchange: Exchange<'_>,
 ) -> Vec<Part> {
     let Some(first) = causes.first() else {
         return Vec::new();
     };
-    let whole: &[&str] = match first.kind {
+    let root: &[&str] = match first.kind {
         Kind::Accepted | Kind::Refused | Kind::Unanswered => &[],
         Kind::Error => &["error"],
-        Kind::Body if found.is_ok() => &[],
+        Kind::Body if exchange.found.is_ok() => &[],
         Kind::Message | Kind::Body => &["error", "message"],
     };
-    let whole = Vec::from_iter(whole.iter().map(|it| (*it).to_owned()));
-    let as_whole = |address, cause: &Cause| Part {
-        address,
-        cause: cause.clone(),
-        expected: reference.unnamed(&expected.shown()),
-        found: target.unnamed(&found.shown()),
-        rejection: rejection(found),
-        damage: Damage::Other,
-    };
+    let root: Vec<String> = root.iter().map(|it| (*it).to_owned()).collect();
     if first.kind != Kind::Body {
-        return vec![as_whole(whole, first)];
+        return vec![exchange.whole_response(root, first.clone())];
     }
-    let normalised = |side: &Side, outcome: &Outcome, has_canonical_numbers| {
-        let json = normalise::answer(program, step, body(outcome), has_canonical_numbers);
+
+    let normalised = |side: &Side, outcome: &Outcome, has_canonical_numbers| -> Value {
+        let json = normalise::answer(
+            program,
+            exchange.request,
+            body(outcome),
+            has_canonical_numbers,
+        );
         let json = without_error_members(outcome, json);
         // Each build has table names of its own.
         serde_json::from_str(&side.unnamed(&json.to_string())).unwrap_or(json)
     };
+    let expected = normalised(exchange.reference, exchange.expected, true);
+    let found = normalised(exchange.target, exchange.found, true);
+    let found_as_written = normalised(exchange.target, exchange.found, false);
+
     let keys = program.tables.iter().flat_map(|it| it.list("KeySchema"));
-    let keys = keys.filter_map(|it| it.text("AttributeName"));
+    let key_names = keys.filter_map(|it| it.text("AttributeName"));
     let mut walk = Walk {
-        names: keys.chain(NAMES).collect(),
-        operation: &step.operation,
-        address: whole.clone(),
+        identifying_members: key_names.chain(NAMES).collect(),
+        operation: &exchange.request.operation,
+        address: root.clone(),
         path: Vec::new(),
         parts: Vec::new(),
     };
-    let canonical = normalised(target, found, true);
-    walk.compare(
-        Some(&normalised(reference, expected, true)),
-        Some(&canonical),
-    );
-    // The causes name the spelling only if nothing else differs, and a repair must not make it look new.
-    if walk.parts.is_empty() || canonical != normalised(target, found, false) {
+    walk.compare(Some(&expected), Some(&found));
+    // The causes name the spelling of numbers only if nothing else differs. Here it is always a part, so that it does not look
+    // new once another defect is fixed.
+    if walk.parts.is_empty() || found != found_as_written {
         let cause = Cause {
-            at: SPELLING.to_owned(),
+            at: NUMBER_SPELLING.to_owned(),
             ..first.clone()
         };
-        let address = [whole, vec![SPELLING.to_owned()]].concat();
-        walk.parts.push(as_whole(address, &cause));
+        let address = [root, vec![NUMBER_SPELLING.to_owned()]].concat();
+        walk.parts.push(exchange.whole_response(address, cause));
     }
     walk.parts
 }
 
+impl Exchange<'_> {
+    /// A part that shows both responses in full.
+    fn whole_response(&self, address: Vec<String>, cause: Cause) -> Part {
+        Part {
+            address,
+            cause,
+            expected: self.reference.unnamed(&self.expected.shown()),
+            found: self.target.unnamed(&self.found.shown()),
+            rejection: rejection(self.found),
+            damage: Damage::Other,
+        }
+    }
+}
+
+/// Descends into two bodies at once, and collects the parts in which they differ.
 struct Walk<'a> {
-    /// The members that identify an element of a list.
-    names: Vec<&'a str>,
+    /// The members that tell the elements of a list apart.
+    identifying_members: Vec<&'a str>,
     operation: &'a str,
+    /// The current place, with the id of each element of a list.
     address: Vec<String>,
-    /// The same place, as a cause names it.
+    /// The same place as a cause names it, with `*` for an element.
     path: Vec<String>,
     parts: Vec<Part>,
 }
 
+/// An element of a list, with an id that is the same on both sides.
+struct Element<'v> {
+    id: String,
+    value: &'v Value,
+}
+
+fn find<'v>(elements: &[Element<'v>], id: &str) -> Option<&'v Value> {
+    elements.iter().find(|it| it.id == id).map(|it| it.value)
+}
+
+/// The ids of `elements` that `others` have too, in their order.
+fn common_ids(elements: &[Element<'_>], others: &[Element<'_>]) -> Value {
+    let common = elements.iter().filter(|it| find(others, &it.id).is_some());
+    common.map(|it| it.id.as_str()).collect()
+}
+
 impl Walk<'_> {
-    fn compare_at(&mut self, name: (&str, &str), expected: Option<&Value>, found: Option<&Value>) {
-        self.address.push(name.0.to_owned());
-        self.path.push(name.1.to_owned());
+    fn compare(&mut self, expected: Option<&Value>, found: Option<&Value>) {
+        match (expected, found) {
+            _ if expected == found => {}
+            // 1 and 1.0 are one JSON number.
+            (Some(Value::Number(expected)), Some(Value::Number(found)))
+                if expected.as_f64() == found.as_f64() => {}
+            (Some(Value::Object(expected)), Some(Value::Object(found))) => {
+                let extra_names = found.keys().filter(|it| !expected.contains_key(*it));
+                for name in expected.keys().chain(extra_names) {
+                    self.descend(name, name, expected.get(name), found.get(name));
+                }
+            }
+            (Some(Value::Array(expected)), Some(Value::Array(found))) => {
+                self.compare_lists(expected, found);
+            }
+            (_, None) => self.add(Damage::Missing, expected, found),
+            (Some(_), Some(_)) => self.add(Damage::Changed, expected, found),
+            (None, Some(_)) => self.add(Damage::Other, expected, found),
+        }
+    }
+
+    fn descend(
+        &mut self,
+        in_address: &str,
+        in_path: &str,
+        expected: Option<&Value>,
+        found: Option<&Value>,
+    ) {
+        self.address.push(in_address.to_owned());
+        self.path.push(in_path.to_owned());
         self.compare(expected, found);
         self.address.pop();
         self.path.pop();
     }
 
-    fn compare(&mut self, expected: Option<&Value>, found: Option<&Value>) {
-        match (expected, found) {
-            _ if expected == found => {}
-            (Some(Value::Number(left)), Some(Value::Number(right)))
-                if left.as_f64() == right.as_f64() => {}
-            (Some(Value::Object(left)), Some(Value::Object(right))) => {
-                for name in left
-                    .keys()
-                    .chain(right.keys().filter(|it| !left.contains_key(*it)))
-                {
-                    self.compare_at((name, name), left.get(name), right.get(name));
-                }
-            }
-            (Some(Value::Array(left)), Some(Value::Array(right))) => {
-                self.compare_lists(left, right)
-            }
-            _ => self.add(None, expected, found),
-        }
-    }
-
     /// Elements are matched by their keys or names, so that one that is missing does not make all later ones wrong.
     fn compare_lists(&mut self, expected: &[Value], found: &[Value]) {
-        let [left, right] = [expected, found].map(|it| self.identified(it));
-        let element = |list: &'_ [(String, Value)], id: &str| {
-            list.iter()
-                .find(|(it, _)| it == id)
-                .map(|(_, it)| it.clone())
-        };
-        let extra = right.iter().filter(|(id, _)| element(&left, id).is_none());
-        for (id, _) in left.iter().chain(extra) {
-            let (expected, found) = (element(&left, id), element(&right, id));
-            self.compare_at((id, "*"), expected.as_ref(), found.as_ref());
+        let expected = self.identify(expected);
+        let found = self.identify(found);
+        let extra = found.iter().filter(|it| find(&expected, &it.id).is_none());
+        for Element { id, .. } in expected.iter().chain(extra) {
+            self.descend(id, "*", find(&expected, id), find(&found, id));
         }
-        let [left, right] = [(&left, &right), (&right, &left)].map(|(own, other)| {
-            let common = own.iter().filter(|(id, _)| element(other, id).is_some());
-            Value::from_iter(common.map(|(id, _)| id.as_str()))
-        });
-        if left != right {
-            self.add(Some(ORDER), Some(&left), Some(&right));
+        let expected_order = common_ids(&expected, &found);
+        let found_order = common_ids(&found, &expected);
+        if expected_order != found_order {
+            self.address.push(ORDER.to_owned());
+            self.add(Damage::Other, Some(&expected_order), Some(&found_order));
+            self.address.pop();
         }
     }
 
-    /// Each element with its key or name, and with how many of that identity precede it. Without one, that is its position.
-    fn identified(&self, list: &[Value]) -> Vec<(String, Value)> {
-        let identities = Vec::from_iter(list.iter().map(|element| {
-            let members = self.names.iter().filter_map(|name| element.get(name));
+    /// The id of an element is its key or name. Where that is repeated or absent, the number of such earlier elements is added.
+    fn identify<'v>(&self, list: &'v [Value]) -> Vec<Element<'v>> {
+        let mut counts: BTreeMap<String, usize> = BTreeMap::new();
+        let mut elements = Vec::new();
+        for value in list {
+            let members = self
+                .identifying_members
+                .iter()
+                .filter_map(|name| value.get(name));
             // An element of a set is its own name.
-            let own = element.is_string().then_some(element);
-            String::from_iter(members.chain(own).map(Value::to_string))
-        }));
-        let elements = identities.iter().zip(list).enumerate();
-        let elements = elements.map(|(position, (identity, element))| {
-            let earlier = identities.iter().take(position);
-            let id = match earlier.filter(|it| *it == identity).count() {
-                0 if !identity.is_empty() => identity.clone(),
-                earlier => format!("{identity}{earlier}"),
+            let itself = value.is_string().then_some(value);
+            let name: String = members.chain(itself).map(Value::to_string).collect();
+            let earlier_count = counts.entry(name.clone()).or_default();
+            let id = if *earlier_count == 0 && !name.is_empty() {
+                name
+            } else {
+                format!("{name}{earlier_count}")
             };
-            (id, element.clone())
-        });
-        elements.collect()
+            *earlier_count += 1;
+            elements.push(Element { id, value });
+        }
+        elements
     }
 
-    fn add(&mut self, aspect: Option<&str>, expected: Option<&Value>, found: Option<&Value>) {
-        let address = self.address.iter().map(String::as_str).chain(aspect);
-        let address = Vec::from_iter(address.map(str::to_owned));
+    /// Adds the current place as a wrong part.
+    fn add(&mut self, damage: Damage, expected: Option<&Value>, found: Option<&Value>) {
         let shown = |value: Option<&Value>| value.map_or("nothing".to_owned(), Value::to_string);
         self.parts.push(Part {
+            address: self.address.clone(),
             cause: Cause {
                 operation: self.operation.to_owned(),
                 kind: Kind::Body,
@@ -204,15 +258,10 @@ impl Walk<'_> {
                 expected: describe_shape(expected),
                 found: describe_shape(found),
             },
-            expected: format!("/{}: {}", address.join("/"), shown(expected)),
+            expected: format!("/{}: {}", self.address.join("/"), shown(expected)),
             found: shown(found),
             rejection: None,
-            damage: match (aspect, expected, found) {
-                (None, _, None) => Damage::Missing,
-                (None, Some(_), Some(_)) => Damage::Changed,
-                _ => Damage::Other,
-            },
-            address,
+            damage,
         });
     }
 }

@@ -63,6 +63,7 @@ pub struct CampaignResult {
 }
 
 impl CampaignResult {
+    /// Adds the result of the program with this number.
     pub(crate) fn add(&mut self, pair: &Pair, number: u64, program_result: ProgramResult) {
         self.programs += 1;
         self.steps += program_result.steps;
@@ -239,7 +240,9 @@ impl Report {
 
     /// The classes of differences that would be new if they had evidence.
     pub(crate) fn without_evidence(&self) -> impl Iterator<Item = &CauseReport> {
-        (self.causes.iter()).filter(|it| it.judged == Some(WITHOUT_EVIDENCE))
+        self.causes
+            .iter()
+            .filter(|it| it.judged == Some(WITHOUT_EVIDENCE))
     }
 
     /// The number of occurrences for each classification, by its index.
@@ -260,8 +263,10 @@ impl CauseReport {
         self.examples.len() as u64
     }
 
+    /// Whether a clause or a record says that the response to its first request is wrong.
     pub(crate) fn has_evidence(&self) -> bool {
-        self.cause.evidence(self.first().1).is_some()
+        let (_, request) = self.first();
+        self.cause.evidence(request).is_some()
     }
 
     /// The number of the first program that showed this difference, and the request that did.

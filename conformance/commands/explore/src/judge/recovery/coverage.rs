@@ -1,6 +1,6 @@
 //! Whether a run has judged each recovery path. Where it has not, the way in which the path's probe has ended says why.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use lookback_cases::finding::RecoveryPath;
 use lookback_cases::run::Verdict;
@@ -13,33 +13,56 @@ use super::Summary;
 use crate::run::recovery::{Execution, explanation};
 use crate::settings::Gate;
 
-/// How the probes of the paths have ended, unless they have passed.
+/// How the probes have ended that did not pass.
 #[derive(Default)]
-pub(crate) struct Endings(BTreeMap<Feature, (Verdict, String)>);
+pub(crate) struct Endings(BTreeMap<Feature, Ending>);
+
+struct Ending {
+    verdict: Verdict,
+    why: String,
+}
+
+impl Ending {
+    /// `None` if the probe has passed.
+    fn of(probe: &Execution) -> Option<Self> {
+        match probe.inconclusive_verdict() {
+            Some((verdict, why)) => Some(Self {
+                verdict,
+                why: why.to_owned(),
+            }),
+            None if probe.run.failure.is_some() => Some(Self {
+                verdict: Verdict::Fail,
+                why: explanation(&probe.run),
+            }),
+            None => None,
+        }
+    }
+
+    fn coverage(&self, path: RecoveryPath) -> Coverage {
+        of_ending(path, self.verdict, &self.why)
+    }
+}
 
 impl Endings {
+    /// Takes note of a probe, in place of an earlier one of the same feature.
     pub fn note(&mut self, feature: Feature, probe: &Execution) {
-        let failure =
-            || (probe.run.failure.as_ref()).map(|_| (Verdict::Fail, explanation(&probe.run)));
-        let ending = probe.inconclusive_verdict();
-        match ending
-            .map(|(it, why)| (it, why.to_owned()))
-            .or_else(failure)
-        {
+        match Ending::of(probe) {
             Some(ending) => self.0.insert(feature, ending),
             None => self.0.remove(&feature),
         };
     }
 
-    /// Why the path need not be judged: by its own probe, or by that of a feature which it needs.
-    pub fn excuse(&self, path: RecoveryPath) -> Option<Coverage> {
+    /// Why the path need not be judged, according to its own probe or to that of a feature which it needs.
+    fn excuse(&self, path: RecoveryPath) -> Option<Coverage> {
         let mut features = vec![Feature::of_path(path)];
         while let Some(feature) = features.pop() {
-            if let Some((Verdict::Unsupported, why)) = self.0.get(&feature)
-                && let coverage = of_ending(path, Verdict::Unsupported, why)
-                && !coverage.is_missing()
+            if let Some(ending) = self.0.get(&feature)
+                && ending.verdict == Verdict::Unsupported
             {
-                return Some(coverage);
+                let coverage = ending.coverage(path);
+                if !coverage.is_missing() {
+                    return Some(coverage);
+                }
             }
             features.extend(feature.needs());
         }
@@ -47,32 +70,45 @@ impl Endings {
     }
 
     /// The features of the paths that have no excuse so far.
-    pub fn open_paths(&self) -> impl Iterator<Item = Feature> {
-        let open = RecoveryPath::ALL.into_iter();
-        open.filter(|it| self.excuse(*it).is_none())
+    pub fn open_paths(&self) -> BTreeSet<Feature> {
+        RecoveryPath::ALL
+            .into_iter()
+            .filter(|it| self.excuse(*it).is_none())
             .map(Feature::of_path)
+            .collect()
+    }
+
+    /// Why no program has judged a path. `narrowed_by` is the option that may have kept them from it.
+    fn why_unjudged(&self, path: RecoveryPath, narrowed_by: Option<&str>) -> Coverage {
+        if let Some(excuse) = self.excuse(path) {
+            return excuse;
+        }
+        if let Some(ending) = self.0.get(&Feature::of_path(path)) {
+            return ending.coverage(path);
+        }
+        match narrowed_by {
+            Some(option) => Coverage::left_out(option),
+            None => path
+                .subject()
+                .missing("no program has compared its items", "run again"),
+        }
     }
 }
 
 impl Summary {
     /// Settles the coverage of each path. `narrowed_by` is the option that may have kept all programs from one.
     pub(crate) fn cover(&mut self, endings: &Endings, narrowed_by: Option<&str>) {
-        let coverage = |path: RecoveryPath| {
-            let ending = endings.0.get(&Feature::of_path(path));
-            let of_probe = ending.map(|(verdict, why)| of_ending(path, *verdict, why));
-            let unexplained = narrowed_by.map_or_else(
-                || (path.subject()).missing("no program has compared its items", "run again"),
-                Coverage::left_out,
-            );
-            match self.paths.contains_key(path.display_name()) {
-                true => Coverage::Judged,
-                false => endings.excuse(path).or(of_probe).unwrap_or(unexplained),
-            }
-        };
-        self.coverage = RecoveryPath::ALL.map(|it| (it, coverage(it))).into();
+        for path in RecoveryPath::ALL {
+            let coverage = if self.paths.contains_key(path.display_name()) {
+                Coverage::Judged
+            } else {
+                endings.why_unjudged(path, narrowed_by)
+            };
+            self.coverage.insert(path, coverage);
+        }
     }
 
-    /// Notes that no path was asked for.
+    /// Notes that `option` has left out every path.
     pub(crate) fn leave_out_paths(&mut self, option: &str) {
         self.coverage = RecoveryPath::ALL
             .map(|it| (it, Coverage::left_out(option)))
@@ -81,8 +117,8 @@ impl Summary {
 
     /// A path is no longer missing if the expectations list it as not offered.
     pub(crate) fn accept_known_gaps(&mut self, gate: &Gate) {
-        for (path, coverage) in self.coverage.iter_mut().filter(|it| it.1.is_missing()) {
-            if gate.expects(&not_offered(Feature::of_path(*path).name())) {
+        for (path, coverage) in &mut self.coverage {
+            if coverage.is_missing() && gate.expects(&not_offered(Feature::of_path(*path).name())) {
                 *coverage = Coverage::left_out(EXPECTATIONS);
             }
         }

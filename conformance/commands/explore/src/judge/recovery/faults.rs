@@ -3,82 +3,127 @@
 use std::collections::BTreeMap;
 
 use lookback_cases::case::fault::Fault;
-use lookback_cases::finding::Blamed;
+use lookback_cases::finding::{Blamed, Findings};
 use lookback_cases::released::outline::by_step;
+use lookback_cases::run::CaseResult;
+use lookback_cases::words;
 
 use super::Finding;
-use super::findings::LIVE_TABLE;
+use super::failed_step::{LIVE_TABLE, LIVE_TABLE_CLAUSE};
+use super::summary::NeededFault;
 use crate::run::recovery::Execution;
 
 impl Execution {
-    /// Puts the fault into the cause of a finding that needs it.
+    /// If a finding needs the fault of the program, names that fault in its cause.
     pub(super) fn name_fault(&self, finding: &mut Finding) {
-        let (Some(fault), Some(control)) = (self.case.faults().next(), &self.without_faults) else {
+        let (Some(fault), Some(without_faults)) = (self.case.faults().next(), &self.without_faults)
+        else {
             return;
         };
-        let own = finding.failure.as_ref().map(|it| &it.0);
-        let mut others = control.failure.iter().flat_map(|it| it.counted());
-        let is_needless = match own {
-            Some(_) if let Some(topic) = finding.topic() => {
-                let fields = control.trail.further_findings.iter();
-                (fields.flat_map(|it| &it.assertion)).any(|it| it.topic == topic)
-            }
-            Some(own) => others.any(|it| it.step.index == own.step.index && it.has_place_of(own)),
-            None => (control.failure.iter().flat_map(by_step)).any(|it| it.step == finding.step),
-        };
-        if is_needless {
+        if also_occurs_in(without_faults, finding) {
             return;
         }
-        let after = |what: &str| format!("after a {}: {what}", fault.noun());
-        // One harm is one finding, whichever step has met it.
-        if let Some(harm) = own.and_then(|it| it.harm()) {
-            (finding.cause, finding.path) = (harm.words(), None);
-            finding.is_of_live_table &= !harm.is_outage();
-            finding.clause = harm.clause().unwrap_or_default().to_owned();
-            finding.tier = own.and_then(|it| it.tier()).unwrap_or(finding.tier);
-            finding.detail = own
-                .map(lookback_cases::words::difference)
-                .unwrap_or_default();
-        }
-        // The twin that acquits the writes to a copy has had no fault, so it says nothing about the path.
-        let origin = finding.step.and_then(|it| self.program.origin(it));
-        if origin.is_some_and(|it| it.subject == LIVE_TABLE)
-            && (finding.path.take().is_some()
-                || own.is_some_and(|it| it.blamed == Blamed::Unjudged))
-            && let Some(cause) = finding.former_cause.take()
+        let is_harm = describe_harm(finding);
+        self.blame_live_table(finding);
+        // A store that is sound at rest may still fail while a job writes to it. Each of these defects needs its own case.
+        if fault.shutdown().is_some()
+            && finding.has_wrong_items
+            && !is_harm
+            && self.follows_fault_in_call(finding)
         {
-            (finding.cause, finding.is_of_live_table) = (cause, true);
-            "ITEM-024".clone_into(&mut finding.clause);
-        }
-        // A store that is sound at rest may still fail while a job writes to it. Each defect needs its own case.
-        let earlier = self.case.steps.iter().take(finding.step.unwrap_or(0));
-        let restart = earlier.rev().find(|it| it.fault().is_some());
-        let is_of_job = fault.shutdown().is_some() && restart.is_some_and(|it| it.call().is_some());
-        if is_of_job && finding.has_wrong_items && own.is_none_or(|it| it.harm().is_none()) {
             finding.cause += " (a job was interrupted)";
         }
-        finding.fault = Some((fault, finding.cause.clone()));
-        (finding.cause, finding.former_cause) = (after(&finding.cause), None);
-        finding.title = finding.title.as_deref().map(after);
+        let after_fault = |text: &str| format!("after a {}: {text}", fault.noun());
+        finding.fault = Some(NeededFault {
+            fault,
+            plain_cause: finding.cause.clone(),
+        });
+        finding.cause = after_fault(&finding.cause);
+        finding.title = finding.title.as_deref().map(after_fault);
+        finding.former_cause = None;
     }
 
-    /// How many faults of each kind it has injected and got past, or found a defect with.
-    pub(crate) fn injected(&self) -> BTreeMap<Fault, u64> {
-        let harmed = self
-            .run
+    /// Blames the live table for wrong items that were read from it, even if it began as a copy. The runner blames the copy's
+    /// path if the same writes are right in a new table, but that table has had no fault.
+    fn blame_live_table(&self, finding: &mut Finding) {
+        let origin = finding.step.and_then(|it| self.program.origin(it));
+        if origin.is_none_or(|it| it.subject != LIVE_TABLE) {
+            return;
+        }
+        let blamed_path = finding.path.take();
+        let is_unjudged = finding
             .failure
-            .iter()
-            .flat_map(|it| &it.0)
-            .filter(|it| it.harm().is_some());
-        let harmed = Vec::from_iter(harmed.filter_map(|it| it.step.index));
+            .as_ref()
+            .is_some_and(|it| it.0.blamed == Blamed::Unjudged);
+        if (blamed_path.is_some() || is_unjudged)
+            && let Some(cause) = finding.former_cause.take()
+        {
+            finding.cause = cause;
+            finding.is_of_live_table = true;
+            LIVE_TABLE_CLAUSE.clone_into(&mut finding.clause);
+        }
+    }
+
+    /// Whether the last fault before a finding has struck during a call, and not at rest.
+    fn follows_fault_in_call(&self, finding: &Finding) -> bool {
+        let earlier_steps = self.case.steps.iter().take(finding.step.unwrap_or(0));
+        let last_with_fault = earlier_steps.rev().find(|it| it.fault().is_some());
+        last_with_fault.is_some_and(|it| it.call().is_some())
+    }
+
+    /// How many faults of each kind the program has injected and got past, or has found a defect with.
+    pub(crate) fn injected(&self) -> BTreeMap<Fault, u64> {
+        let harms = self.all_findings().iter().filter(|it| it.harm().is_some());
+        let harmed_steps: Vec<usize> = harms.filter_map(|it| it.step.index).collect();
         let mut counts = BTreeMap::new();
         for (step, action) in self.case.steps.iter().enumerate() {
             if let Some(fault) = action.fault()
-                && (harmed.contains(&step) || self.run.trail.has_passed(&format!("steps/{step}")))
+                && (harmed_steps.contains(&step) || self.has_passed(step))
             {
                 *counts.entry(fault).or_default() += 1;
             }
         }
         counts
     }
+}
+
+/// Whether another run of the same steps shows the finding too.
+fn also_occurs_in(run: &CaseResult, finding: &Finding) -> bool {
+    if let Some(topic) = finding.topic() {
+        let mut wrong_fields = run
+            .trail
+            .further_findings
+            .iter()
+            .flat_map(|it| &it.assertion);
+        return wrong_fields.any(|it| it.topic == topic);
+    }
+    let Some(failure) = &finding.failure else {
+        return run
+            .failure
+            .iter()
+            .flat_map(by_step)
+            .any(|it| it.step == finding.step);
+    };
+    let mut others = run.failure.iter().flat_map(Findings::counted);
+    others.any(|it| it.step.index == failure.0.step.index && it.has_place_of(&failure.0))
+}
+
+/// If the finding is a harm that faults are known to do, such as an outage, describes it as that, whichever step has met it.
+/// Returns whether it is one.
+fn describe_harm(finding: &mut Finding) -> bool {
+    let Some(failure) = finding.failure.clone() else {
+        return false;
+    };
+    let Some(harm) = failure.0.harm() else {
+        return false;
+    };
+    finding.cause = harm.words();
+    finding.path = None;
+    finding.is_of_live_table &= !harm.is_outage();
+    harm.clause()
+        .unwrap_or_default()
+        .clone_into(&mut finding.clause);
+    finding.tier = failure.0.tier().unwrap_or(finding.tier);
+    finding.detail = words::difference(&failure.0);
+    true
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use lookback_cases::finding::Findings;
+use lookback_cases::finding::{self, Findings};
 use lookback_cases::tier::Tier;
 use lookback_cases::words;
 use lookback_reproduce::Failure;
@@ -11,54 +11,55 @@ use lookback_reproduce::Failure;
 use super::{Finding, Summary};
 use crate::run::recovery::Execution;
 
+/// The items of a copy are read within this many steps after its job is described.
+const STEPS_UNTIL_READ: usize = 3;
+
 impl Execution {
     /// One finding for each wrong field, at the first response that shows it. `others` are the program's other findings.
     pub(super) fn wrong_fields(&self, others: &[Finding]) -> Vec<Finding> {
         let losses = others.iter().filter(|it| it.tier == Tier::Data);
         let first_loss = losses.filter_map(|it| it.step).min();
-        let mut topics = BTreeSet::new();
-        let wrong = self
-            .run
-            .trail
-            .further_findings
-            .iter()
-            .filter_map(|finding| {
-                let assertion = finding.assertion.as_ref()?;
-                // The items of a copy are read a few steps after its job is described.
-                let is_explained = |it| assertion.may_follow_loss && it <= assertion.step + 3;
-                let is_same = |it: &Finding| {
-                    let mut failures = it.failure.iter();
-                    failures.any(|it| {
-                        it.0.operation() == finding.operation() && it.0.has_place_of(finding)
-                    })
-                };
-                if first_loss.is_some_and(is_explained)
-                    || others.iter().any(is_same)
-                    || !topics.insert(&assertion.topic)
-                {
-                    return None;
-                }
-                let failure = Failure::all_of(&Findings(vec![finding.clone()])).pop()?;
-                // The report has the clause in its heading.
-                let mut uncited = finding.clone();
-                let clause = uncited.clause.take().unwrap_or_default();
-                Some(Finding {
-                    whole: Some(self.program.clone()),
-                    clause,
-                    failure: Some(Arc::new(failure)),
-                    step: Some(assertion.step),
-                    ..Finding::new(
-                        finding.tier()?,
-                        assertion.title.clone(),
-                        words::difference(&uncited),
-                    )
-                })
-            });
-        wrong.collect()
+        let mut seen_topics = BTreeSet::new();
+        let mut findings = Vec::new();
+        for wrong in &self.run.trail.further_findings {
+            let Some(assertion) = &wrong.assertion else {
+                continue;
+            };
+            // A count or a size is wrong anyway if items were lost.
+            let follows_from_loss = assertion.may_follow_loss
+                && first_loss.is_some_and(|step| step <= assertion.step + STEPS_UNTIL_READ);
+            let is_reported = others
+                .iter()
+                .filter_map(|it| it.failure.as_ref())
+                .any(|failure| {
+                    failure.0.operation() == wrong.operation() && failure.0.has_place_of(wrong)
+                });
+            if !follows_from_loss && !is_reported && seen_topics.insert(&assertion.topic) {
+                findings.extend(self.finding_of_field(wrong));
+            }
+        }
+        findings
+    }
+
+    fn finding_of_field(&self, wrong: &finding::Finding) -> Option<Finding> {
+        let assertion = wrong.assertion.as_ref()?;
+        let failure = Failure::all_of(&Findings(vec![wrong.clone()])).pop()?;
+        // The report has the clause in its heading, so the detail leaves it out.
+        let mut uncited = wrong.clone();
+        let clause = uncited.clause.take().unwrap_or_default();
+        let detail = words::difference(&uncited);
+        Some(Finding {
+            whole: Some(self.program.clone()),
+            clause,
+            failure: Some(Arc::new(failure)),
+            step: Some(assertion.step),
+            ..Finding::new(wrong.tier()?, assertion.title.clone(), detail)
+        })
     }
 }
 
 impl Finding {
+    /// What identifies the wrong field, if the finding is about one.
     pub(super) fn topic(&self) -> Option<&str> {
         Some(&self.failure.as_ref()?.0.assertion.as_ref()?.topic)
     }
@@ -76,8 +77,6 @@ impl Finding {
 impl Summary {
     /// Whether a new finding ends the search. A wrong field does not, because it would keep lost data from being found.
     pub(crate) fn ends_search(&self) -> bool {
-        self.findings
-            .iter()
-            .any(|it| it.is_new && !it.is_of_field())
+        self.new_findings().any(|it| !it.is_of_field())
     }
 }

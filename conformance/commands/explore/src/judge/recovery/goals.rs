@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::run::recovery::Execution;
 
-/// The more important ones first.
+/// The kinds of goal, the more important ones first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Kind {
@@ -29,23 +29,26 @@ pub(crate) fn table(all: BTreeSet<Goal>, reached: &BTreeSet<Goal>) -> Table {
             Goal::SecondPage(_) | Goal::Order(_) | Goal::ReportedTime => Kind::Reads,
             Goal::Field(..) => Kind::Fields,
         };
-        table
-            .entry(kind)
-            .or_default()
-            .insert(goal.to_string(), reached.contains(&goal));
+        let of_kind = table.entry(kind).or_default();
+        of_kind.insert(goal.to_string(), reached.contains(&goal));
     }
     table
 }
 
 impl Execution {
-    /// The goals whose results it has read, or between whose request and result it has failed.
+    /// The goals whose results the program has read, or between whose request and result it has failed.
     pub(crate) fn reached_goals(&self) -> BTreeSet<Goal> {
-        let findings = self.run.failure.iter().flat_map(|it| &it.0);
-        let failed = Vec::from_iter(findings.filter_map(|it| it.step.index));
-        let goals = self.program.goals();
-        let reached = goals.filter(|(_, steps)| {
-            self.has_reached(*steps.end()) || failed.iter().any(|it| steps.contains(it))
-        });
-        reached.map(|it| it.0).collect()
+        let failed_steps: Vec<usize> = self
+            .all_findings()
+            .iter()
+            .filter_map(|it| it.step.index)
+            .collect();
+        let mut reached = BTreeSet::new();
+        for (goal, steps) in self.program.goals() {
+            if self.has_passed(*steps.end()) || failed_steps.iter().any(|it| steps.contains(it)) {
+                reached.insert(goal);
+            }
+        }
+        reached
     }
 }

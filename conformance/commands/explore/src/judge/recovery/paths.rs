@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use lookback_cases::finding::RecoveryPath as Path;
+use lookback_cases::finding::RecoveryPath;
 use lookback_cases::program::Action;
 use lookback_cases::tier::Tier;
 use lookback_gate::evidence::Coverage;
@@ -11,8 +11,9 @@ use lookback_traffic::recovery::situation::Pair;
 use lookback_traffic::recovery::{Feature, Step};
 use serde::{Deserialize, Serialize};
 
-use super::Summary;
-use super::findings::LIVE_TABLE;
+use super::failed_step::LIVE_TABLE;
+use super::{Finding, Summary};
+use crate::draw::Frozen;
 use crate::run::recovery::Execution;
 use crate::settings::Gate;
 
@@ -27,157 +28,199 @@ pub struct PathCounts {
 
 /// One recovery, or one read of a live table.
 pub(crate) struct Judged<'a> {
-    pub path: Option<Path>,
+    /// `None` for a live table.
+    pub path: Option<RecoveryPath>,
     origin: &'a Origin,
-    shown: Shown,
+    returned: Returned,
 }
 
 #[derive(Clone, Copy, PartialEq)]
-enum Shown {
-    Right,
-    Wrong,
+enum Returned {
+    RightItems,
+    WrongItems,
     Nothing,
 }
 
-impl Execution {
-    pub(super) fn has_reached(&self, step: usize) -> bool {
-        self.run.trail.has_passed(&format!("steps/{step}"))
-    }
+/// A pair of a situation and a path that a frozen program has begun.
+pub(crate) struct TriedPair {
+    pub pair: Pair,
+    /// Whether the program has got through it without a loss.
+    pub is_right: bool,
+}
 
-    /// What was judged, as far as the `gate` takes the program's findings. A recovery that may be empty proves nothing by passing.
+impl Execution {
+    /// The recoveries and reads that were judged, as far as the `gate` takes the program's findings.
     pub(crate) fn judged(&self, gate: &Gate) -> Vec<Judged<'_>> {
-        let findings = self.findings(gate);
-        let losses = Vec::from_iter(findings.iter().filter(|it| it.tier == Tier::Data));
-        let first_loss = losses.iter().find(|it| !it.is_of_live_table);
-        let last = first_loss
-            .filter(|_| !gate.judges_whole_programs && self.program.frozen().is_some())
-            .and_then(|it| it.step);
-        let origins = self.program.origins().enumerate();
-        let origins = origins.take(last.map_or(usize::MAX, |it| it + 1));
-        let differing = self.run.failure.iter().flat_map(|it| it.counted());
-        let differing = Vec::from_iter(
-            differing
-                .filter(|it| it.shows_wrong_items())
-                .map(|it| it.step.index),
-        );
-        let mut judged = Vec::<Judged<'_>>::new();
-        for ((step, origin), written) in origins.zip(&self.case.steps) {
-            let own = Vec::from_iter(losses.iter().filter(|it| it.step == Some(step)));
-            let mut culprits = BTreeMap::new();
-            for finding in own
-                .iter()
-                .filter(|it| it.path.is_some() || it.is_of_live_table)
-            {
-                culprits
-                    .entry(finding.path)
-                    .or_insert(finding.has_wrong_items);
+        let mut losses = self.findings(gate);
+        losses.retain(|it| it.tier == Tier::Data);
+        let ends_at_first_loss = !gate.judges_whole_programs && self.program.frozen().is_some();
+        let step_count = match losses.iter().find(|it| !it.is_of_live_table) {
+            Some(Finding {
+                step: Some(step), ..
+            }) if ends_at_first_loss => step + 1,
+            _ => usize::MAX,
+        };
+        let mut differences = self.counted_findings();
+        differences.retain(|it| it.shows_wrong_items());
+
+        let mut judged = Vec::new();
+        let steps = self.program.origins().zip(&self.case.steps).enumerate();
+        for (step, (origin, action)) in steps.take(step_count) {
+            let own_losses: Vec<&Finding> =
+                losses.iter().filter(|it| it.step == Some(step)).collect();
+            for (path, returned) in culprits(&own_losses) {
+                judged.push(Judged {
+                    path,
+                    origin,
+                    returned,
+                });
             }
-            judged.extend(culprits.into_iter().map(|(path, has_wrong_items)| Judged {
-                path,
-                origin,
-                shown: if has_wrong_items {
-                    Shown::Wrong
-                } else {
-                    Shown::Nothing
-                },
-            }));
-            // A path that has passed on what the live table showed is right, but another's loss says nothing.
-            let is_right = match origin.path {
-                Some(_) => origin.compares_items && own.iter().all(|it| it.is_of_live_table),
-                None => matches!(written, Action::Items(_)) && own.is_empty(),
-            };
             // A difference that is no finding, since it may be a consequence, leaves its step unjudged.
-            let is_dropped = own.is_empty() && differing.contains(&Some(step));
-            if is_right
-                && !is_dropped
-                && origin.first_read.is_none()
-                && !origin.may_be_empty
-                && self.has_reached(step)
+            let has_dropped_difference =
+                own_losses.is_empty() && differences.iter().any(|it| it.step.index == Some(step));
+            if !has_dropped_difference
+                && shows_right_items(origin, action, &own_losses)
+                && self.has_passed(step)
             {
                 judged.push(Judged {
                     path: origin.path,
                     origin,
-                    shown: Shown::Right,
+                    returned: Returned::RightItems,
                 });
             }
         }
         judged
     }
 
-    /// The pairs that the program has tried, each with whether it has got through without a loss.
-    pub(crate) fn pairs(&self) -> Vec<(Pair, bool)> {
+    /// The pairs that the program has tried. Only frozen programs have any.
+    pub(crate) fn tried_pairs(&self) -> Vec<TriedPair> {
         let Some(frozen) = self.program.frozen() else {
             return Vec::new();
         };
         let findings = self.findings(&Gate::default());
-        let loss = findings
+        let first_loss = findings
             .iter()
             .find(|it| it.tier == Tier::Data && !it.is_of_live_table);
-        let (origins, steps) = (frozen.script.origins(), frozen.program.steps());
-        let pairs = origins.iter().enumerate().filter_map(|(last, origin)| {
-            let mut crossed = steps.iter().enumerate().skip(origin.step);
-            let first = crossed.find_map(|(position, step)| match step {
-                Step::Crossed { steps, .. } if origin.pair.is_some() => {
-                    position.checked_sub(usize::from(*steps))
-                }
-                _ => None,
-            })?;
-            let first = origins.iter().position(|it| it.step >= first)?;
-            let is_right = self.has_reached(last) && loss.is_none_or(|it| it.step > Some(last));
-            Some((origin.pair.filter(|_| self.has_reached(first))?, is_right))
-        });
-        pairs.collect()
+        let mut tried = Vec::new();
+        // The last step of a pair names it.
+        for (last_step, origin) in frozen.script.origins().iter().enumerate() {
+            if let Some(pair) = origin.pair
+                && let Some(first_step) = first_step_of_pair(frozen, origin.step)
+                && self.has_passed(first_step)
+            {
+                let is_before_loss = first_loss.is_none_or(|it| it.step > Some(last_step));
+                let is_right = self.has_passed(last_step) && is_before_loss;
+                tried.push(TriedPair { pair, is_right });
+            }
+        }
+        tried
     }
 }
 
-fn name(path: Option<Path>) -> &'static str {
-    path.map_or(LIVE_TABLE, Path::display_name)
+/// What each path, or the live table, has returned that is blamed for a loss. Its first loss decides.
+fn culprits(losses: &[&Finding]) -> BTreeMap<Option<RecoveryPath>, Returned> {
+    let mut culprits = BTreeMap::new();
+    for loss in losses {
+        if loss.path.is_some() || loss.is_of_live_table {
+            let returned = if loss.has_wrong_items {
+                Returned::WrongItems
+            } else {
+                Returned::Nothing
+            };
+            culprits.entry(loss.path).or_insert(returned);
+        }
+    }
+    culprits
+}
+
+/// Whether a step with these `losses` shows that its path, or its live table, has returned the right items.
+fn shows_right_items(origin: &Origin, action: &Action, losses: &[&Finding]) -> bool {
+    // A further read of the same items is no further recovery, and one that may be empty proves nothing by passing.
+    if origin.first_read.is_some() || origin.may_be_empty {
+        return false;
+    }
+    match origin.path {
+        // A path is right even if it has only passed on the wrong items of the live table.
+        Some(_) => origin.compares_items && losses.iter().all(|it| it.is_of_live_table),
+        None => matches!(action, Action::Items(_)) && losses.is_empty(),
+    }
+}
+
+/// The step of the case at which the pair begins that contains the operation at `position`.
+fn first_step_of_pair(frozen: &Frozen, position: usize) -> Option<usize> {
+    // After each pair, `Step::Crossed` says how many operations it had.
+    let mut later = frozen.program.steps().iter().enumerate().skip(position);
+    let first_operation = later.find_map(|(end, operation)| match operation {
+        Step::Crossed { steps, .. } => end.checked_sub(usize::from(*steps)),
+        _ => None,
+    })?;
+    frozen
+        .script
+        .origins()
+        .iter()
+        .position(|it| it.step >= first_operation)
+}
+
+fn row_name(path: Option<RecoveryPath>) -> &'static str {
+    path.map_or(LIVE_TABLE, RecoveryPath::display_name)
+}
+
+fn needed_features(path: RecoveryPath) -> &'static [Feature] {
+    match path {
+        RecoveryPath::Backup => &[Feature::Backups],
+        RecoveryPath::SystemBackup => &[
+            Feature::Backups,
+            Feature::PointInTimeRecovery,
+            Feature::SystemBackups,
+        ],
+        RecoveryPath::PointInTime => &[Feature::PointInTimeRecovery],
+        // The probe of incremental exports is also left out for want of time, which says nothing about the service.
+        RecoveryPath::Export | RecoveryPath::Incremental => {
+            &[Feature::PointInTimeRecovery, Feature::Exports]
+        }
+        RecoveryPath::Import => &[Feature::Imports],
+    }
 }
 
 impl Summary {
     pub(crate) fn count(&mut self, judged: &Judged<'_>) {
-        let counts = self.paths.entry(name(judged.path).to_owned()).or_default();
-        match judged.shown {
-            Shown::Right => counts.right += 1,
-            Shown::Wrong => counts.wrong += 1,
-            Shown::Nothing => counts.no_data += 1,
+        let counts = self
+            .paths
+            .entry(row_name(judged.path).to_owned())
+            .or_default();
+        match judged.returned {
+            Returned::RightItems => counts.right += 1,
+            Returned::WrongItems => counts.wrong += 1,
+            Returned::Nothing => counts.no_data += 1,
         }
-        if judged.shown == Shown::Right && judged.path.is_some() {
-            *self
-                .verified
-                .entry(judged.origin.subject.clone())
-                .or_default() += 1;
+        if judged.returned == Returned::RightItems && judged.path.is_some() {
+            let subject = judged.origin.subject.clone();
+            *self.verified.entry(subject).or_default() += 1;
         }
     }
 
     /// The live table and each path, with their counts unless the service does not offer them. Empty if no program has run.
     #[doc(hidden)]
     pub fn table_of_paths(&self) -> Vec<(&'static str, Option<PathCounts>)> {
-        let lacks = |feature| {
-            let mut all = Feature::ALL.iter();
-            all.any(|(it, name)| *it == feature && self.left_out.contains_key(*name))
-        };
-        let paths = [None].into_iter().chain(Path::ALL.map(Some));
-        let rows = paths.filter(|_| !self.paths.is_empty()).map(|path| {
-            use Feature::*;
-            let needed: &[Feature] = match path {
-                None => &[],
-                Some(Path::Backup) => &[Backups],
-                Some(Path::SystemBackup) => &[Backups, PointInTimeRecovery, SystemBackups],
-                Some(Path::PointInTime) => &[PointInTimeRecovery],
-                Some(Path::Export) => &[PointInTimeRecovery, Exports],
-                // Its probe also lacks a clock that moves, or a long `--max-wait`.
-                Some(Path::Incremental) => &[PointInTimeRecovery, Exports],
-                Some(Path::Import) => &[Imports],
-            };
-            let counts = self.paths.get(name(path)).copied().unwrap_or_default();
-            let is_offered = match path.and_then(|it| self.coverage.get(&it)) {
-                Some(Coverage::Judged | Coverage::Missing { .. }) => true,
-                Some(Coverage::NotOffered) => false,
-                _ => !needed.iter().copied().any(lacks),
-            };
-            (name(path), is_offered.then_some(counts))
-        });
-        rows.collect()
+        if self.paths.is_empty() {
+            return Vec::new();
+        }
+        let counts = |name: &str| self.paths.get(name).copied().unwrap_or_default();
+        let mut rows = vec![(LIVE_TABLE, Some(counts(LIVE_TABLE)))];
+        for path in RecoveryPath::ALL {
+            let name = path.display_name();
+            rows.push((name, self.is_offered(path).then(|| counts(name))));
+        }
+        rows
+    }
+
+    fn is_offered(&self, path: RecoveryPath) -> bool {
+        match self.coverage.get(&path) {
+            Some(Coverage::Judged | Coverage::Missing { .. }) => true,
+            Some(Coverage::NotOffered) => false,
+            _ => !Feature::ALL.iter().any(|(feature, name)| {
+                needed_features(path).contains(feature) && self.left_out.contains_key(*name)
+            }),
+        }
     }
 }

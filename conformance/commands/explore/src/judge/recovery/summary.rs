@@ -1,20 +1,24 @@
 //! The results of the recovery programs and of the saved regression cases.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use lookback_cases::case::fault::Fault;
-use lookback_cases::finding::RecoveryPath;
+use lookback_cases::finding::{self, RecoveryPath};
+use lookback_cases::story;
 use lookback_cases::tier::Tier;
 use lookback_cases::verdict::trail::NotCompared;
 use lookback_gate::evidence::Coverage;
 use lookback_gate::story::Severity;
+use lookback_reproduce::Failure;
 use lookback_reproduce::replay::{Outcome, Replayed};
 use lookback_traffic::recovery::Program;
 use serde::{Deserialize, Serialize};
 
 use super::PathCounts;
 use crate::draw::Drawn;
+use crate::judge::items::results::Report;
 use crate::settings::Gate;
 
 /// A class of failures that differ from the expected behaviour in the same way.
@@ -42,19 +46,21 @@ pub struct Finding {
     /// The index of the failing step in the case of `program`, as it was before it was cut there.
     #[serde(skip)]
     pub(crate) step: Option<usize>,
+    /// Whether a live table is wrong, and no path.
     #[serde(skip)]
     pub(crate) is_of_live_table: bool,
     /// What a case that is made from its program must still show.
     #[serde(skip)]
-    pub(crate) failure: Option<Arc<lookback_reproduce::Failure>>,
+    pub(crate) failure: Option<Arc<Failure>>,
     /// The defect behind the wrong items, if it is known. `cause` keeps the words that expectations have recorded.
     #[serde(skip)]
     pub(crate) title: Option<String>,
+    /// Whether it has not come again when its case ran alone.
     #[serde(skip)]
     pub(crate) is_flaky: bool,
-    /// For a saved case: its file, and what it has found now.
+    /// Set if a saved case has shown it.
     #[serde(skip)]
-    pub(crate) replayed: Option<(String, Arc<lookback_cases::finding::Finding>)>,
+    pub(crate) replayed: Option<SavedFailure>,
     /// What the report shows in place of `cause`, for a saved case.
     #[serde(skip)]
     pub(crate) heading: Option<String>,
@@ -64,12 +70,28 @@ pub struct Finding {
     /// Whether the service returned wrong items rather than an error.
     #[serde(skip)]
     pub(crate) has_wrong_items: bool,
-    /// The fault that it needs, and its cause without the name of that.
+    /// Set if its program passes without its fault.
     #[serde(skip)]
-    pub(crate) fault: Option<(Fault, String)>,
-    /// The cause by the subject of its step, whoever is blamed. Expectations up to release 0.3.0 list that.
+    pub(crate) fault: Option<NeededFault>,
+    /// The cause as expectations up to release 0.3.0 list it: under the subject of its step, whoever is blamed.
     #[serde(skip)]
     pub(crate) former_cause: Option<String>,
+}
+
+/// How a saved case has failed in this run.
+#[derive(Clone, Debug)]
+pub(crate) struct SavedFailure {
+    /// The path of the case.
+    pub file: String,
+    pub finding: Arc<finding::Finding>,
+}
+
+/// The fault that a finding needs. A milder fault is smaller.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct NeededFault {
+    pub fault: Fault,
+    /// The cause of the finding, without the name of the fault.
+    pub plain_cause: String,
 }
 
 impl Finding {
@@ -81,21 +103,22 @@ impl Finding {
             .cause
             .split(|it: char| !it.is_ascii_alphanumeric())
             .filter(|word| (1..=word_bytes_max).contains(&word.len()));
-        Vec::from_iter(words.take(10)).join("-").to_lowercase()
+        words.take(10).collect::<Vec<_>>().join("-").to_lowercase()
     }
 
-    pub(crate) fn example(&self) -> Option<&lookback_cases::finding::Finding> {
-        (self.failure.as_ref().map(|it| &it.0)).or(self.replayed.as_ref().map(|it| &*it.1))
+    /// One occurrence, as the runner has seen it.
+    pub(crate) fn example(&self) -> Option<&finding::Finding> {
+        match &self.failure {
+            Some(failure) => Some(&failure.0),
+            None => Some(&self.replayed.as_ref()?.finding),
+        }
     }
 
     pub(crate) fn severity(&self) -> Severity {
-        match (
-            self.example().map(lookback_cases::story::severity),
-            self.tier,
-        ) {
-            (Some(Severity::Crash), _) => Severity::Crash,
-            (_, Tier::Data) => Severity::WrongItems,
-            (severity, _) => severity.unwrap_or_default(),
+        match self.example().map(story::severity) {
+            Some(Severity::Crash) => Severity::Crash,
+            _ if self.tier == Tier::Data => Severity::WrongItems,
+            severity => severity.unwrap_or_default(),
         }
     }
 
@@ -107,12 +130,35 @@ impl Finding {
         }
     }
 
-    /// What a clean stop breaks, a kill breaks too, and likewise for the faults of the network. The mildest fault says most.
+    /// Whether both are reported as one finding.
+    fn is_same_as(&self, other: &Self) -> bool {
+        self.cause == other.cause || self.differs_only_in_fault(other) || self.has_field_of(other)
+    }
+
+    /// What a clean stop breaks, a kill breaks too, and likewise for the faults of the network.
     fn differs_only_in_fault(&self, other: &Self) -> bool {
-        let both = self.fault.as_ref().zip(other.fault.as_ref());
-        both.is_some_and(|(one, other)| {
-            one.1 == other.1 && one.0.shutdown().is_some() == other.0.shutdown().is_some()
-        })
+        let (Some(own), Some(other)) = (&self.fault, &other.fault) else {
+            return false;
+        };
+        let is_restart = |needed: &NeededFault| needed.fault.shutdown().is_some();
+        own.plain_cause == other.plain_cause && is_restart(own) == is_restart(other)
+    }
+
+    /// Whether it is the better example of the same finding: it needs a milder fault, or else a shorter program.
+    fn is_simpler_than(&self, other: &Self) -> bool {
+        // A wrong field keeps the name of the first response that has shown it, unless that needed a fault.
+        if other.is_of_field() && other.cause != self.cause {
+            return self.fault.is_none() && other.fault.is_some();
+        }
+        (&self.fault, self.length()) < (&other.fault, other.length())
+    }
+
+    /// How far its program runs before it fails.
+    fn length(&self) -> Option<usize> {
+        self.program
+            .as_ref()
+            .map(|it| it.steps().len())
+            .or(self.step)
     }
 
     pub(crate) fn new(tier: Tier, cause: String, detail: String) -> Self {
@@ -147,13 +193,13 @@ impl Finding {
 pub struct Summary {
     /// The saved cases that were run.
     pub replayed: u64,
-    /// What has become of each, and then the causes that are new.
+    /// The outcome of each saved case, and then the causes that none of them stands for.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) saved_cases: Vec<Replayed>,
-    /// The causes of those that fail.
+    /// The causes of the saved cases that fail.
     #[serde(skip)]
     pub(crate) saved_causes: BTreeSet<String>,
-    /// Beside a baseline, those that have not run because nothing restarts the service.
+    /// Beside a baseline, the saved cases that have not run because nothing restarts the service.
     #[serde(skip)]
     pub(crate) lacked_restarts: Vec<String>,
     /// The saved cases that only record responses, and so cannot fail.
@@ -191,6 +237,7 @@ pub struct Summary {
     /// What the run should have tried at least once, and whether it has.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) goals: super::goals::Table,
+    /// The goals that programs have reached so far.
     #[serde(skip)]
     pub(crate) reached: BTreeSet<lookback_machine::Goal>,
     /// The features that were not tested because the service does not offer them, each with the reason.
@@ -218,72 +265,67 @@ pub struct Summary {
 }
 
 impl Summary {
-    /// Lists, after the saved cases, the causes that none of them stands for. `of_items` are those of item programs, each with its
-    /// heading.
-    pub(crate) fn note_new_causes(&mut self, of_items: impl Iterator<Item = (String, String)>) {
+    /// If saved cases were replayed, lists after them the new causes that none of them stands for.
+    pub(crate) fn note_new_causes(&mut self, items: &Report) {
         self.saved_cases.retain(|it| it.outcome != Outcome::New);
         if self.saved_cases.is_empty() {
             return;
         }
-        let own = self.findings.iter().filter(|it| it.is_new);
-        let all = own
-            .map(|it| (it.cause.clone(), it.cause.clone()))
-            .chain(of_items);
-        let new = all.filter(|(cause, _)| !self.saved_causes.contains(cause));
-        self.saved_cases.extend(new.map(|(_, name)| Replayed {
-            name,
-            outcome: Outcome::New,
-            cause: None,
-        }));
+        let mut names = Vec::new();
+        for finding in self.new_findings() {
+            if !self.saved_causes.contains(&finding.cause) {
+                names.push(finding.cause.clone());
+            }
+        }
+        for report in items.unjudged() {
+            if !self.saved_causes.contains(&report.cause.to_string()) {
+                names.push(report.cause.heading());
+            }
+        }
+        for name in names {
+            self.saved_cases.push(Replayed {
+                name,
+                outcome: Outcome::New,
+                cause: None,
+            });
+        }
     }
 
-    /// Adds a finding, or merges it into the one with the same cause, keeping the shorter program.
+    /// Adds a finding, or merges it into the one with the same cause, keeping the simpler example.
     pub(crate) fn add(&mut self, mut finding: Finding, gate: &Gate) {
         let fails = |cause: &String| gate.fails(finding.tier, cause);
         finding.is_new = fails(&finding.cause) && finding.former_cause.iter().all(fails);
-        let length = |it: &Finding| {
-            it.program
-                .as_ref()
-                .map(|program| program.steps().len())
-                .or(it.step)
-        };
-        let is_same = |it: &Finding| {
-            it.cause == finding.cause
-                || it.differs_only_in_fault(&finding)
-                || it.has_field_of(&finding)
-        };
-        // A wrong field keeps the name of the first response that has shown it.
-        let is_simpler = |it: &Finding| match it.is_of_field() && it.cause != finding.cause {
-            true => finding.fault.is_none() && it.fault.is_some(),
-            false => (&finding.fault, length(&finding)) < (&it.fault, length(it)),
-        };
-        match self.findings.iter_mut().find(|it| is_same(it)) {
-            Some(existing) if is_simpler(existing) => {
-                *existing = Finding {
-                    count: existing.count + 1,
-                    is_new: existing.is_new || finding.is_new,
-                    ..finding
-                }
-            }
+        match self.findings.iter_mut().find(|it| it.is_same_as(&finding)) {
             Some(existing) => {
-                existing.count += 1;
-                existing.is_new |= finding.is_new;
+                let count = existing.count + 1;
+                let is_new = existing.is_new || finding.is_new;
+                if finding.is_simpler_than(existing) {
+                    *existing = finding;
+                }
+                existing.count = count;
+                existing.is_new = is_new;
             }
             None => self.findings.push(finding),
         }
-        // A user who asks for faults looks for their findings first. Within a severity, wrong items come before errors, because they can go unnoticed in a user's tests.
+        // A user who asks for faults looks for their findings first. Within a severity, wrong items come before errors, because
+        // they can go unnoticed in a user's tests.
         self.findings.sort_by_key(|it| {
             (
                 it.fault.is_none(),
                 it.tier,
                 !it.has_wrong_items,
-                std::cmp::Reverse(it.count),
+                Reverse(it.count),
             )
         });
     }
 
+    /// The findings that fail the run.
+    pub(crate) fn new_findings(&self) -> impl Iterator<Item = &Finding> {
+        self.findings.iter().filter(|finding| finding.is_new)
+    }
+
     /// Whether any finding fails the run.
     pub fn has_new_findings(&self) -> bool {
-        self.findings.iter().any(|finding| finding.is_new)
+        self.new_findings().next().is_some()
     }
 }

@@ -30,6 +30,7 @@ const SIGNING_HEADERS: [&str; 5] = [
     "x-amz-target",
 ];
 
+/// One request of a case, and the attempts that the SDK has made to send it.
 struct Call {
     target: Arc<dyn Target>,
     request: Request,
@@ -104,31 +105,41 @@ struct SdkTarget {
 impl SdkTarget {
     /// The result of the SDK's call; `None` if the SDK cannot send this request, such as a malformed one of a saved case.
     async fn send(&self, request: &Request) -> Option<Result<RawAnswer, Unreachable>> {
-        let json = serde_json::from_slice(&request.body)
-            .ok()
-            .filter(|_| request.headers.is_empty())?;
+        if !request.headers.is_empty() {
+            return None;
+        }
+        let json = serde_json::from_slice(&request.body).ok()?;
         let sending = typed::call(&self.client, &request.operation, &json)?;
         let call = Arc::new(Call {
             target: Arc::clone(&self.inner),
             request: request.clone(),
             attempts: Mutex::default(),
         });
-        let error = CALL.scope(Arc::clone(&call), sending).await;
+        let parse_error = CALL.scope(Arc::clone(&call), sending).await;
         let mut attempts = call.attempts.lock().unwrap_or_else(PoisonError::into_inner);
-        let is_uncertain = |it: &Result<RawAnswer, _>| !it.as_ref().is_ok_and(|it| it.status < 500);
         let last = attempts.pop()?;
-        if let (Some(error), Ok(answer), false) = (error, &last, is_uncertain(&last)) {
+        if let Some(error) = parse_error
+            && let Ok(answer) = &last
+            && !is_uncertain(&last)
+        {
             let mut errors = self.check.0.lock().unwrap_or_else(PoisonError::into_inner);
             let body = String::from_utf8_lossy(&answer.body);
             errors
                 .entry(request.operation.clone())
                 .or_insert_with(|| format!("{error}: {body}"));
         }
+        if last.as_ref().is_ok_and(|answer| answer.status == 200) {
+            return Some(last);
+        }
         // A retry may be rejected because an earlier attempt took effect. The runner has to know of that attempt.
-        let has_succeeded = last.as_ref().is_ok_and(|it| it.status == 200);
         let uncertain = attempts.drain(..).find(is_uncertain);
-        Some(uncertain.filter(|_| !has_succeeded).unwrap_or(last))
+        Some(uncertain.unwrap_or(last))
     }
+}
+
+/// Whether an attempt may have taken effect without saying so.
+fn is_uncertain(attempt: &Result<RawAnswer, Unreachable>) -> bool {
+    !attempt.as_ref().is_ok_and(|answer| answer.status < 500)
 }
 
 impl lookback_client::wrapper::Wrapper for SdkTarget {

@@ -20,6 +20,7 @@ fn parse<T: FromJson>(json: &Value) -> Option<T> {
     T::from_json(json)
 }
 
+/// Implements [`FromJson`]. Each rule reads `Type, Type => |json| expression;`.
 macro_rules! from_json {
     ($($($type:ty),+ => |$json:ident| $value:expr;)*) => {$(from_json!(@each |$json| $value; $($type),+);)*};
     (@each |$json:ident| $value:expr; $($type:ty),+) => {$(
@@ -41,6 +42,8 @@ macro_rules! filled {
     };
 }
 
+/// Implements [`FromJson`] for structures. Each reads `Type { Member setter, Member setter }`.
+///
 /// `$finish` turns the result of `build` into an option: that result is fallible if the structure has required members.
 macro_rules! structures {
     ($finish:path: $($type:ident { $($members:tt)* })*) => {
@@ -130,6 +133,7 @@ structures! { Some:
 
 /// The SDK's call for a request, unless the tables lack a part of it. The call yields the SDK's error, if that is not an
 /// error of the service.
+#[allow(clippy::too_many_lines, reason = "it is one table")]
 pub(super) fn call(
     client: &Client,
     operation: &str,

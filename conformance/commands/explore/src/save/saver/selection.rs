@@ -12,94 +12,184 @@ use crate::save::{Drafts, Options};
 
 /// A new finding that has no shrunk case yet.
 #[derive(Clone, Copy)]
-pub(super) enum Open<'a> {
+pub(super) enum Candidate<'a> {
     /// Of a recovery program, or of a saved case.
     Recovery(&'a Finding),
     Items(&'a CauseReport),
 }
 
-impl Open<'_> {
+/// How important a candidate is. The smallest comes first.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Rank {
+    lacks_evidence: bool,
+    /// A user who asks for faults wants their findings before all others.
+    needs_no_fault: bool,
+    severity: Severity,
+}
+
+/// How long a candidate takes to shrink. Within a rank the cheapest comes first, so that a long case cannot use up its time.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Cost {
+    /// Of two twins the first gets the test, and that should not be one that waits for the period of an incremental export.
+    may_wait_long: bool,
+    failing_step: usize,
+}
+
+impl Candidate<'_> {
     pub fn cause(self) -> String {
         match self {
-            Self::Recovery(it) => it.cause.clone(),
-            Self::Items(it) => it.cause.to_string(),
+            Self::Recovery(finding) => finding.cause.clone(),
+            Self::Items(report) => report.cause.to_string(),
         }
     }
 
-    /// Whoever asks for faults gets their findings before all, and otherwise the worst come first.
-    pub fn rank(self) -> (bool, bool, Severity) {
+    pub fn is_recovery(self) -> bool {
+        matches!(self, Self::Recovery(_))
+    }
+
+    pub fn rank(self) -> Rank {
         match self {
-            Self::Recovery(it) => (false, it.fault.is_none(), it.severity()),
-            Self::Items(it) => (!it.has_evidence(), true, it.cause.severity()),
+            Self::Recovery(finding) => Rank {
+                lacks_evidence: false,
+                needs_no_fault: finding.fault.is_none(),
+                severity: finding.severity(),
+            },
+            Self::Items(report) => Rank {
+                lacks_evidence: !report.has_evidence(),
+                needs_no_fault: true,
+                severity: report.cause.severity(),
+            },
         }
     }
 
-    /// Within a rank, the cheapest come first. A short case must not wait for a long one that uses up the time, and of two twins the first gets the
-    /// test, which should not be one that waits for the period of an export.
-    pub fn cost(self) -> (bool, usize) {
+    pub fn cost(self) -> Cost {
         match self {
-            Self::Recovery(it) => {
-                let step = it.failure.as_ref().and_then(|it| it.0.step.index);
-                (
-                    it.path == Some(RecoveryPath::Incremental),
-                    step.unwrap_or(usize::MAX),
-                )
+            Self::Recovery(finding) => {
+                let step = finding.failure.as_ref().and_then(|it| it.0.step.index);
+                Cost {
+                    may_wait_long: finding.path == Some(RecoveryPath::Incremental),
+                    failing_step: step.unwrap_or(usize::MAX),
+                }
             }
-            Self::Items(_) => (true, usize::MAX),
+            Self::Items(_) => Cost {
+                may_wait_long: true,
+                failing_step: usize::MAX,
+            },
         }
     }
 
     pub fn fails_run(self) -> bool {
-        !matches!(self, Self::Items(it) if it.judged.is_some())
+        match self {
+            Self::Recovery(_) => true,
+            Self::Items(report) => report.judged.is_none(),
+        }
     }
 
-    pub fn is_documented(self) -> bool {
-        !matches!(self, Self::Items(it) if !it.has_evidence())
+    /// Whether a clause or a record says that the service is wrong. Recovery programs assert nothing else.
+    pub fn has_evidence(self) -> bool {
+        match self {
+            Self::Recovery(_) => true,
+            Self::Items(report) => report.has_evidence(),
+        }
     }
 }
 
-/// Those to shrink, and the others.
-pub(super) fn select<'a>(
-    options: &Options,
-    drafts: &Drafts,
-    run: &'a Exploration,
-) -> [Vec<Open<'a>>; 2] {
-    let (mut seen, unshrunk) = (BTreeSet::new(), drafts.unshrunk());
-    let mut is_open = |cause: String, has_program: bool| match drafts.name_of(&cause) {
-        Some(_) => unshrunk.contains(&cause) && seen.insert(cause),
-        None => has_program && seen.insert(cause),
-    };
-    // One defect often shows as missing, extra and changed items at once, and in each format, so start with one finding
-    // for each path. Other findings are told apart by the part of `cause` before the colon.
-    let mut kinds = BTreeSet::new();
-    let new = run.recovery.findings.iter().filter(|it| it.is_new);
-    let findings = new.filter(|it| is_open(it.cause.clone(), it.failure.is_some()));
-    let (first, later): (Vec<_>, Vec<_>) = findings.partition(|it| {
-        let cause = it.fault.as_ref().map_or(&it.cause, |it| &it.1);
-        let fault = it.fault.as_ref().map(|it| it.0);
-        kinds.insert((fault, it.path.ok_or(cause.split(':').next())))
-    });
-    let items = run.items.unjudged().chain(run.items.without_evidence());
-    let mut items = Vec::from_iter(items.map(Open::Items));
-    items.retain(|it| is_open(it.cause(), true));
-    items.sort_by_key(|it| it.rank());
-    // A run that has stopped at a difference of an item program saves that in any event.
-    let has_stopped = !(options.keeps_going || options.repeats_kinds);
-    let mut others = Vec::from_iter(items.extract_if(.., |_| has_stopped));
-    let stopping = (!others.is_empty()).then(|| others.remove(0));
-    let mut titles = BTreeSet::new();
-    let is_new = |it: &Open<'_>| matches!(it, Open::Items(it) if titles.insert(it.story().title));
-    let (new, repeated): (Vec<_>, Vec<_>) = items.into_iter().partition(is_new);
-    let mut selected = Vec::from_iter(first.into_iter().map(Open::Recovery).chain(new));
-    selected.sort_by_key(|it| it.rank());
-    let later = later.into_iter().map(Open::Recovery);
-    match options.repeats_kinds {
-        true => selected.extend(later),
-        false => others.extend(later),
+pub(super) struct Selection<'a> {
+    /// The candidates to shrink.
+    pub selected: Vec<Candidate<'a>>,
+    pub others: Vec<Candidate<'a>>,
+}
+
+impl<'a> Selection<'a> {
+    /// Selects up to `findings_max` candidates, and prefers those that differ from each other.
+    pub fn of(run: &'a Exploration, options: &Options, drafts: &Drafts) -> Self {
+        let (recovery, mut items) = candidates(run, drafts);
+        let (first_of_kind, further_of_kind) = split_by_kind(recovery);
+        items.sort_by_key(|it| Candidate::Items(it).rank());
+
+        // A run that has stopped at a difference of an item program saves that one in any event, and no other.
+        let has_stopped = !(options.keeps_going || options.repeats_kinds);
+        let mut stopping = None;
+        let mut others = Vec::new();
+        if has_stopped {
+            let mut all = items.drain(..).map(Candidate::Items);
+            stopping = all.next();
+            others.extend(all);
+        }
+        let mut titles = BTreeSet::new();
+        let (first_of_title, further_of_title): (Vec<_>, Vec<_>) = items
+            .into_iter()
+            .partition(|it| titles.insert(it.story().title));
+
+        let mut selected: Vec<Candidate<'a>> =
+            first_of_kind.into_iter().map(Candidate::Recovery).collect();
+        selected.extend(first_of_title.into_iter().map(Candidate::Items));
+        selected.sort_by_key(|it| it.rank());
+        let further_of_kind = further_of_kind.into_iter().map(Candidate::Recovery);
+        if options.repeats_kinds {
+            selected.extend(further_of_kind);
+        } else {
+            others.extend(further_of_kind);
+        }
+        selected.extend(further_of_title.into_iter().map(Candidate::Items));
+        selected.sort_by_key(|it| !it.has_evidence());
+
+        others.extend(selected.split_off(options.findings_max.min(selected.len())));
+        selected.extend(stopping);
+        Self { selected, others }
     }
-    selected.extend(repeated);
-    selected.sort_by_key(|it| !it.is_documented());
-    others.extend(selected.split_off(options.findings_max.min(selected.len())));
-    selected.extend(stopping);
-    [selected, others]
+}
+
+/// The new findings of recovery programs and of item programs that can be shrunk further, one for each cause.
+fn candidates<'a>(
+    run: &'a Exploration,
+    drafts: &Drafts,
+) -> (Vec<&'a Finding>, Vec<&'a CauseReport>) {
+    let unshrunk = drafts.unshrunk();
+    let mut seen_causes = BTreeSet::new();
+    let mut is_candidate = |cause: String, has_program: bool| {
+        let can_shrink = if drafts.has_case_for(&cause) {
+            unshrunk.contains(&cause)
+        } else {
+            has_program
+        };
+        can_shrink && seen_causes.insert(cause)
+    };
+    let recovery = run
+        .recovery
+        .new_findings()
+        .filter(|it| is_candidate(it.cause.clone(), it.failure.is_some()))
+        .collect();
+    let items = run
+        .items
+        .unjudged()
+        .chain(run.items.without_evidence())
+        .filter(|it| is_candidate(it.cause.to_string(), true))
+        .collect();
+    (recovery, items)
+}
+
+/// What findings that probably show one defect have in common.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Kind<'a> {
+    /// One defect of a path often shows as missing, extra and changed items at once, and in each format.
+    Path(RecoveryPath),
+    /// The part of the cause before its colon.
+    Subject(&'a str),
+}
+
+/// Returns the first finding of each kind and fault, and then the other findings.
+fn split_by_kind(findings: Vec<&Finding>) -> (Vec<&Finding>, Vec<&Finding>) {
+    let mut seen = BTreeSet::new();
+    findings.into_iter().partition(|&finding| {
+        let (fault, cause) = match &finding.fault {
+            Some(needed) => (Some(needed.fault), &needed.plain_cause),
+            None => (None, &finding.cause),
+        };
+        let kind = match finding.path {
+            Some(path) => Kind::Path(path),
+            None => Kind::Subject(cause.split(':').next().unwrap_or_default()),
+        };
+        seen.insert((fault, kind))
+    })
 }

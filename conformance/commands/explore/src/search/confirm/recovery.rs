@@ -1,4 +1,5 @@
-//! The case of a new finding, as it would be saved, runs on the model, and again on the service under the rules of `check`.
+//! Confirms the findings of a recovery program. The case of each, as it would be saved, runs on the model, and then again on the
+//! service under the rules of `check`.
 
 use std::collections::BTreeSet;
 
@@ -12,126 +13,152 @@ use lookback_reproduce::Failure;
 
 use crate::judge::recovery::Finding;
 use crate::run::Explorer;
-use crate::run::recovery::{Execution, Manner, explanation, model_failure};
+use crate::run::recovery::{Execution, RunOptions, explanation, model_failure};
 use crate::save::Entry;
+
+/// What is known about a failure after its case has run on the model and on the service.
+pub(crate) struct Examined {
+    pub difference: Difference,
+    /// What speaks against the failure, for the report if it does not count.
+    doubt: String,
+}
 
 impl Explorer {
     /// Gives the new findings of a program their rulings.
     pub(crate) async fn rule_on(&self, execution: &mut Execution) -> Result<(), TargetLost> {
-        let (gate, mut causes) = (&self.settings.gate, BTreeSet::new());
+        let gate = &self.settings.gate;
+        let mut seen_causes = BTreeSet::new();
         let mut findings = execution.findings(gate);
-        findings.retain(|it| {
-            let is_confirmed = self
-                .confirmed
-                .lock()
-                .is_ok_and(|all| all.contains(&it.cause));
-            gate.fails(it.tier, &it.cause) && !is_confirmed && causes.insert(it.cause.clone())
-        });
-        // On a real clock, their waits overlap.
-        let examined = findings
+        findings.retain(|it| gate.fails(it.tier, &it.cause) && !self.is_confirmed(&it.cause));
+        findings.retain(|it| seen_causes.insert(it.cause.clone()));
+        // The findings are examined at the same time, so that their waits overlap on a real clock.
+        let examinations = findings
             .iter()
             .map(|it| self.examine_finding(execution, it));
-        let examined = futures::future::try_join_all(examined).await?;
-        for (Finding { cause, .. }, (difference, why)) in findings.into_iter().zip(examined) {
+        let results = futures::future::try_join_all(examinations).await?;
+
+        for (Finding { cause, .. }, Examined { difference, doubt }) in
+            findings.into_iter().zip(results)
+        {
             let ruling = difference.rule(false);
-            if let (Ruling::Failure, Ok(mut confirmed)) = (ruling, self.confirmed.lock()) {
-                confirmed.insert(cause.clone());
+            match ruling {
+                Ruling::Failure => self.note_confirmed(&cause),
+                Ruling::FaultOfLookback => {
+                    let seed = self.settings.seed;
+                    execution.not_judged.get_or_insert(format!(
+                        "a defect of Lookback; please report it with the seed {seed}. The reference model fails this too: {doubt}"
+                    ));
+                }
+                Ruling::NotJudged => {
+                    execution
+                        .not_judged
+                        .get_or_insert(format!("{cause}: {doubt}"));
+                }
+                Ruling::FlakyFailure | Ruling::DiffersFromModel | Ruling::Correct => {}
             }
-            let reason = match ruling {
-                Ruling::FaultOfLookback => Some(format!(
-                    "a defect of Lookback; please report it with the seed {}. The reference model fails this too: {why}",
-                    self.settings.seed
-                )),
-                Ruling::NotJudged => Some(format!("{cause}: {why}")),
-                _ => None,
-            };
-            execution.not_judged = execution.not_judged.take().or(reason);
             execution.rulings.insert(cause, ruling);
         }
         Ok(())
+    }
+
+    fn is_confirmed(&self, cause: &str) -> bool {
+        self.confirmed
+            .lock()
+            .is_ok_and(|causes| causes.contains(cause))
+    }
+
+    fn note_confirmed(&self, cause: &str) {
+        if let Ok(mut causes) = self.confirmed.lock() {
+            causes.insert(cause.to_owned());
+        }
     }
 
     async fn examine_finding(
         &self,
         execution: &Execution,
         finding: &Finding,
-    ) -> Result<(Difference, String), TargetLost> {
+    ) -> Result<Examined, TargetLost> {
         let Some(entry) = Entry::of_finding(finding, "") else {
             return Ok(self.examine_on_model(&execution.case).await);
         };
-        let omitted = execution.wrong_writes_before(finding);
-        let is_sequel = !omitted.is_empty();
+        let wrong_writes = execution.wrong_writes_before(finding);
+        let follows_wrong_write = !wrong_writes.is_empty();
         // However late it is, a moved clock has to be ruled out.
         let may_run = !self.is_late() || self.instances.has_forced_clock();
-        let (mut difference, why) = Box::pin(self.examine(&entry, omitted, may_run)).await?;
-        if is_sequel && difference.repetition == Repetition::Passes {
-            difference.repetition = Repetition::Explained;
+        let mut examined = Box::pin(self.examine(&entry, wrong_writes, may_run)).await?;
+        if follows_wrong_write && examined.difference.repetition == Repetition::Passes {
+            examined.difference.repetition = Repetition::Explained;
         }
-        Ok((difference, why))
+        Ok(examined)
     }
 
-    async fn examine_on_model(&self, program: &Program) -> (Difference, String) {
-        let why = model_failure(program, self.instances.identities()).await;
-        let difference = Difference {
-            passes_on_model: why.is_none(),
-            ..Difference::default()
-        };
-        (difference, why.unwrap_or_default())
+    async fn examine_on_model(&self, program: &Program) -> Examined {
+        let why_failing = model_failure(program, self.instances.identities()).await;
+        Examined {
+            difference: Difference {
+                passes_on_model: why_failing.is_none(),
+                ..Difference::default()
+            },
+            doubt: why_failing.unwrap_or_default(),
+        }
     }
 
-    /// What is known about the failure of a case, and what speaks against it. The steps at `omitted` are not sent to the service.
+    /// Runs the case of an entry on the model. If it `may_run` on the service, runs it there too, without the steps at `omitted`.
     pub(crate) async fn examine(
         &self,
         entry: &Entry,
         omitted: Vec<String>,
         may_run: bool,
-    ) -> Result<(Difference, String), TargetLost> {
-        let programs = [entry.case.program()];
-        let (mut difference, why) = self.examine_on_model(&programs[0]).await;
+    ) -> Result<Examined, TargetLost> {
+        let mut examined = self.examine_on_model(&entry.program).await;
         // No clock and no earlier write excuses an outage.
         let is_outage = entry.failure.0.harm().is_some_and(Harm::is_outage);
-        if is_outage || !(difference.passes_on_model && may_run && self.settings.confirms) {
-            return Ok((difference, why));
-        }
-        difference.has_wrong_items = entry.found.tier == Tier::Data;
-        let manner = Manner {
-            omitted,
-            ..Manner::default()
-        };
-        let runs = self.run_cases_as(&programs, self.settings.wait_s_max, None, manner, |_| {});
-        let Some(run) = runs.await?.pop() else {
-            return Ok((difference, String::new()));
-        };
-        difference.repetition = repetition(&run, entry);
-        let is_cut_short = self.time_limit().has_given_up() && !run.trail.calls.is_complete;
-        if is_cut_short
-            && difference.repetition == Repetition::Unknown
-            && self.instances.has_forced_clock()
+        if is_outage || !examined.difference.passes_on_model || !may_run || !self.settings.confirms
         {
-            difference.repetition = Repetition::ClockInDoubt;
-            return Ok((difference, GIVEN_UP.to_owned()));
+            return Ok(examined);
         }
-        let why = match run.trail.clock_doubt {
-            Some(_) if run.failure.is_none() => explanation(&run),
-            _ => "it did not happen again when its case ran alone".to_owned(),
+        examined.difference.has_wrong_items = entry.found.tier == Tier::Data;
+        let options = RunOptions {
+            omitted,
+            ..RunOptions::as_in_check(self.settings.wait_s_max)
         };
-        Ok((difference, why))
+        let cases = std::slice::from_ref(&entry.program);
+        let Some(run) = self.run_cases_with(cases, options, |_| {}).await?.pop() else {
+            return Ok(examined);
+        };
+        let repetition = repetition(&run, entry);
+        // A second run that the time limit has cut short has not ruled out the moved clock.
+        let is_cut_short = self.time_limit().has_given_up() && !run.trail.calls.is_complete;
+        if is_cut_short && repetition == Repetition::Unknown && self.instances.has_forced_clock() {
+            examined.difference.repetition = Repetition::ClockInDoubt;
+            GIVEN_UP.clone_into(&mut examined.doubt);
+            return Ok(examined);
+        }
+        examined.difference.repetition = repetition;
+        examined.doubt = if run.trail.clock_doubt.is_some() && run.failure.is_none() {
+            explanation(&run)
+        } else {
+            "it did not happen again when its case ran alone".to_owned()
+        };
+        Ok(examined)
     }
 }
 
+/// What the second `run` of an entry's case shows.
 fn repetition(run: &CaseResult, entry: &Entry) -> Repetition {
+    let first = &entry.failure;
     // A wrong field has no step of its own, so its case ends with one that checks it.
-    let (failure, last) = (&entry.failure, entry.case.steps.len().checked_sub(1));
-    let step = if failure.0.assertion.is_some() {
-        last
+    let step = if first.0.assertion.is_some() {
+        entry.program.steps.len().checked_sub(1)
     } else {
-        failure.0.step.index
+        first.0.step.index
     };
     let mut failures = run.failure.iter().flat_map(Failure::all_of);
-    if failures.any(|it| it.0.step.index == step || it.is_like(failure)) {
+    if failures.any(|it| it.0.step.index == step || it.is_like(first)) {
         return Repetition::Fails;
     }
     match run.trail.clock_doubt {
+        // A run that has not come to its end has not passed.
         Some(Repetition::PassesOnAllClocks) | None if !run.trail.calls.is_complete => {
             Repetition::Unknown
         }
@@ -141,12 +168,16 @@ fn repetition(run: &CaseResult, entry: &Entry) -> Repetition {
 }
 
 impl Execution {
-    /// The positions of the earlier requests that had to be rejected, and were not.
+    /// The positions of the requests before a finding that had to be rejected, and were not.
     fn wrong_writes_before(&self, finding: &Finding) -> Vec<String> {
-        let all = self.run.failure.iter().flat_map(|it| it.counted());
-        let earlier = all.filter(|it| it.is_wrong_acceptance() && it.step.index < finding.step);
-        // The case of a field has other positions.
-        let earlier = earlier.filter(|_| !finding.is_of_field());
-        earlier.map(|it| it.step.position.clone()).collect()
+        // The case of a wrong field has other positions than the program.
+        if finding.is_of_field() {
+            return Vec::new();
+        }
+        self.counted_findings()
+            .into_iter()
+            .filter(|it| it.is_wrong_acceptance() && it.step.index < finding.step)
+            .map(|it| it.step.position.clone())
+            .collect()
     }
 }

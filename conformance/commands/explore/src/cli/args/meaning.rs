@@ -1,0 +1,213 @@
+//! What the options mean together: their defaults, their contradictions, and the settings of each stage of a run.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use lookback_cases::case::fault::Fault;
+use lookback_cases::run::{Shared, UnsupportedCapabilities};
+use lookback_command::CommandError;
+use lookback_reference::Settings;
+
+use super::{ExploreArgs, Focus, MODEL};
+use crate::judge::expectations::Expectations;
+use crate::save;
+use crate::settings;
+
+/// The times after the start at which the recovery programs, all programs, and the run end.
+pub(in crate::cli) struct TimeBudget {
+    pub for_recovery: Duration,
+    pub for_search: Duration,
+    pub whole: Duration,
+    /// How much longer the work may take that a verdict needs.
+    pub excess_max: Duration,
+}
+
+/// The share of `--minutes` that is kept for shrinking, and the share of the rest that recovery programs get beside item programs.
+const SHARE_OF_SHRINKING: f64 = 0.2;
+const SHARE_OF_RECOVERY: f64 = 0.75;
+/// The limit on all shrinking without `--minutes`, and the least that it gets with that option.
+const SHRINKING_MAX: Duration = Duration::from_secs(600);
+const SHRINKING_MIN: Duration = Duration::from_secs(60);
+/// Even a short run has this much time beyond `--minutes` to reach its verdict. On a real clock, that takes several waits of a minute.
+const EXCESS_MIN: Duration = Duration::from_secs(600);
+/// More than any run reaches.
+const STEPS_WITHOUT_LIMIT: u64 = 1 << 56;
+const DEFAULT_STEPS: u64 = 10_000;
+/// The default of `--max-wait` on AWS, where a restore may take hours.
+const AWS_WAIT_S_MAX: u64 = 7200;
+
+impl ExploreArgs {
+    /// Which kinds of programs to run. Fails if the options contradict each other.
+    pub(in crate::cli) fn focus(&self) -> Result<Focus, CommandError> {
+        let focus = self.focus.unwrap_or(if self.against != MODEL {
+            Focus::Items
+        } else if self.choices.is_some() || !self.faults().is_empty() {
+            Focus::Recovery
+        } else {
+            Focus::All
+        });
+        let problem = if focus != Focus::Items && self.against != MODEL {
+            "recovery programs are compared with the model; leave out --against, or add --focus items"
+        } else if self.choices.is_some() && (focus != Focus::Recovery || self.url().is_some()) {
+            "--choices is for recovery programs on the model or the reference server; leave it out"
+        } else if self.aws.aws && self.at.endpoint.as_deref() == Some(MODEL) {
+            "--aws cannot explore the model; leave out --endpoint"
+        } else if !self.faults().is_empty() && focus == Focus::Items {
+            "only recovery programs have faults; leave out --focus items, or --faults and --persistent"
+        } else if self.sdk && focus == Focus::Items {
+            "--sdk checks recovery programs; use --focus recovery"
+        } else if self.html.is_some() && self.baseline.name().is_none() {
+            "--html shows a comparison with a baseline; add --baseline-cmd, or use --junit or --json"
+        } else {
+            return Ok(focus);
+        };
+        Err(CommandError(problem.to_owned()))
+    }
+
+    fn faults(&self) -> Vec<Fault> {
+        let mut faults = Vec::new();
+        if self.persistent {
+            faults.push(Fault::CleanStop);
+            if !self.clean_stops {
+                faults.push(Fault::Kill);
+            }
+        }
+        if self.faults {
+            faults.extend(Fault::OF_NETWORK);
+        }
+        faults
+    }
+
+    /// Whether the run judges the service by itself, and not by another service, another build or an earlier run.
+    pub(in crate::cli) fn stands_alone(&self) -> bool {
+        self.against == MODEL && self.expectations.is_none() && self.baseline.name().is_none()
+    }
+
+    /// Which differences of item programs fail the run.
+    pub(in crate::cli) fn gate(&self, expectations: &Expectations) -> settings::Gate {
+        settings::Gate {
+            needs_evidence: self.stands_alone() && !self.strict,
+            ..expectations.gate(self.tier)
+        }
+    }
+
+    pub(in crate::cli) fn keeps_going(&self) -> bool {
+        self.keep_going || self.update_expectations || self.keeps_going_by_default()
+    }
+
+    /// A run with `--minutes` uses all its time. One with faults must not be kept from them by a failure that needs none.
+    fn keeps_going_by_default(&self) -> bool {
+        self.minutes.is_some() || !self.faults().is_empty()
+    }
+
+    pub(in crate::cli) fn item_steps(&self) -> u64 {
+        self.steps.unwrap_or(match self.minutes {
+            Some(_) => STEPS_WITHOUT_LIMIT,
+            None => DEFAULT_STEPS,
+        })
+    }
+
+    /// How the time of `--minutes` is divided.
+    pub(in crate::cli) fn budget_of_time(&self) -> Option<TimeBudget> {
+        let whole = Duration::from_secs_f64(self.minutes? * 60.0);
+        let for_search = match self.save_options().findings_max {
+            0 => whole,
+            _ => whole.mul_f64(1.0 - SHARE_OF_SHRINKING),
+        };
+        let for_recovery = match self.focus() {
+            Ok(Focus::All) => for_search.mul_f64(SHARE_OF_RECOVERY),
+            _ => for_search,
+        };
+        Some(TimeBudget {
+            for_recovery,
+            for_search,
+            whole,
+            excess_max: whole.max(EXCESS_MIN),
+        })
+    }
+
+    /// Which findings are minimised and saved as cases, and where.
+    pub(in crate::cli) fn save_options(&self) -> save::Options {
+        let findings_max = self.shrink.unwrap_or(if self.regressions.is_some() {
+            8
+        } else if self.keeps_going_by_default() || self.baseline.name().is_some() {
+            3
+        } else {
+            usize::from(!self.keep_going)
+        });
+        save::Options {
+            folder: self.regressions.clone().or_else(|| self.traces.clone()),
+            spares_corpus: self.corpus.is_none(),
+            target: self.target.clone(),
+            findings_max,
+            // With `--shrink`, several findings may be saved for one kind of backup, restore or export.
+            repeats_kinds: self.shrink.is_some(),
+            keeps_going: self.keep_going || self.keeps_going_by_default(),
+            tries_max: self.shrink_tries,
+            duration_max: Some(self.minutes.map_or(SHRINKING_MAX, |it| {
+                Duration::from_secs_f64(it * 60.0).max(SHRINKING_MIN)
+            })),
+            ..save::Options::default()
+        }
+    }
+
+    /// The settings that the reference model gets when it is the service under test. They decide undocumented behaviour.
+    pub(in crate::cli) fn model_settings(&self, seed: u64) -> Settings {
+        Settings {
+            choices: self
+                .choices
+                .map(|mode| mode.choices(seed))
+                .unwrap_or_default(),
+            ..Settings::default()
+        }
+    }
+
+    pub(in crate::cli) fn unsupported(&self) -> Result<UnsupportedCapabilities, CommandError> {
+        UnsupportedCapabilities::declare(&self.lacks, &[])
+            .map_err(|error| CommandError(format!("--lacks: {error}")))
+    }
+
+    /// The settings of the recovery programs. `prefix` starts the names of the resources that they create.
+    pub(in crate::cli) fn recovery_settings(
+        &self,
+        seed: u64,
+        has_movable_clock: bool,
+        prefix: Option<&str>,
+    ) -> Result<settings::Settings, CommandError> {
+        let unsupported = self.unsupported()?;
+        // Recovery programs get a tenth of the steps if item programs run too, and by default on a real clock.
+        // With faults they get a third, because restarts take time.
+        let divisor = match (self.focus()?, self.steps, has_movable_clock) {
+            (_, None, true) if !self.faults().is_empty() => 3,
+            (Focus::All, ..) | (_, None, false) => 10,
+            _ => 1,
+        };
+        let defaults = settings::Settings::default();
+        let default_wait_s_max = if self.aws.aws {
+            AWS_WAIT_S_MAX
+        } else {
+            defaults.wait_s_max
+        };
+        let mut settings = settings::Settings {
+            seed,
+            steps: self.item_steps().div_ceil(divisor),
+            shard: self.shard,
+            jobs: self.jobs.map_or(defaults.jobs, usize::from),
+            keeps_going: self.keeps_going(),
+            wait_s_max: self.max_wait.unwrap_or(default_wait_s_max),
+            faults: self.faults(),
+            is_billed: self.aws.aws,
+            confirms: self.stands_alone() && !self.aws.aws,
+            ..defaults
+        };
+        settings.programs.has_small_data = self.small_data;
+        // The state that all programs of the run share.
+        let shared =
+            Shared::with_unsupported(unsupported).beside_baseline(self.baseline.name().is_some());
+        settings.shared = Arc::new(match prefix {
+            Some(prefix) => shared.with_prefix(prefix),
+            None => shared,
+        });
+        Ok(settings)
+    }
+}

@@ -1,0 +1,103 @@
+//! `lookback explore --aws`, which explores real DynamoDB once the user has accepted the estimated cost.
+
+use std::sync::Arc;
+
+use lookback_cases::aws::cost::Estimate;
+use lookback_cases::aws::plan;
+use lookback_cases::case::Case;
+use lookback_cases::run::Options;
+use lookback_command::CommandError;
+use lookback_service::aws::confirm_cost;
+use lookback_service::connection::At;
+use lookback_service::setup::TargetSetup;
+
+use super::args::{Focus, MODEL};
+use super::services::Service;
+use super::{Inputs, Session};
+use crate::judge::recovery::Summary;
+use crate::report::corpus;
+use crate::run::{Explorer, TargetFactory};
+use crate::search::items::explore_shard;
+use crate::settings::CampaignControl;
+
+impl Session<'_> {
+    /// Checks that the user accepts the cost, runs, and deletes all resources.
+    pub(super) async fn explore_aws(&mut self, inputs: Inputs) -> Result<u8, CommandError> {
+        let args = self.args;
+        let mut connection = args.at.clone();
+        connection
+            .resolve_defaults(true, args.aws.profile_name.as_deref())
+            .await?;
+        let estimate = self.estimate(inputs.seed, &inputs.saved_cases);
+        confirm_cost(&args.aws, args.budget, &connection.region, estimate).await?;
+        let service = Service::open(None, connection, args, inputs.seed).await?;
+        self.explore_and_clean_up(service, inputs).await
+    }
+
+    /// Runs the same programs on a reference model that prices each call. Returns a description of the run, and its cost.
+    async fn estimate(
+        &self,
+        seed: u64,
+        saved_cases: &[Case],
+    ) -> Result<(String, Estimate), CommandError> {
+        let args = self.args;
+        let estimate = Estimate::default();
+        let metered = metered_model(estimate.clone());
+
+        let mut settings = args.recovery_settings(seed, false, None)?;
+        settings.keeps_going = true;
+        settings.is_guided = args.expectations.is_none();
+        settings.estimate = Some(estimate.clone());
+        let explorer = Explorer::new(metered.factory.clone(), settings);
+        let mut summary = Summary::default();
+        explorer.replay(saved_cases, &mut summary).await;
+        if args.focus()? != Focus::Items {
+            explorer.explore(&mut summary).await;
+        }
+        if args.focus()? != Focus::Recovery {
+            self.estimate_item_programs(&metered, seed, &estimate)
+                .await?;
+        }
+        Ok((format!("an exploration with --seed {seed}"), estimate))
+    }
+
+    async fn estimate_item_programs(
+        &self,
+        metered: &Service,
+        seed: u64,
+        estimate: &Estimate,
+    ) -> Result<(), CommandError> {
+        let args = self.args;
+        let at = At {
+            endpoint: Some(MODEL.to_owned()),
+            ..At::default()
+        };
+        let reference = Service::reference(at, &metered.prefix).await?;
+        let (_, matchers) = corpus::load(&self.corpus_source, args.target.as_deref())?;
+        let (pair, mut plan) = self.plan_item_programs(metered, &reference, matchers, seed)?;
+        plan.keeps_going = true;
+        let control = CampaignControl {
+            closes_gaps: args.expectations.is_none(),
+            ..CampaignControl::default()
+        };
+        explore_shard(&pair, &plan, args.shard, &control).await;
+        estimate.end_batch(plan.jobs);
+        Ok(())
+    }
+}
+
+/// A reference model that adds the price of each call to `estimate`.
+fn metered_model(estimate: Estimate) -> Service {
+    let factory: TargetFactory = Arc::new(move || plan::metered_model(&estimate));
+    let mut setup = TargetSetup::on_target(factory());
+    // As on AWS, its item programs have no waits.
+    setup.description.movable_clock = false;
+    Service {
+        setup,
+        factory,
+        name: MODEL.to_owned(),
+        prefix: Options::new().prefix,
+        owned: None,
+        table_watch: None,
+    }
+}

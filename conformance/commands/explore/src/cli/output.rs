@@ -1,0 +1,119 @@
+//! Prints the report of a run without a baseline, and writes the files that its options name.
+
+use lookback_command::{CommandError, EXIT_ERROR, columns, print};
+use lookback_gate::outcome::FAILED;
+use lookback_service::aws::{Location, MODEL_IS_SUSPECT};
+
+use super::Session;
+use super::saved::Failures;
+use crate::judge::exploration::Exploration;
+use crate::report::corpus;
+use crate::save::{Saver, clauses};
+
+impl Session<'_> {
+    /// Prints what has run, and writes the files. This precedes shrinking, which may take minutes. `location` is set on AWS.
+    pub(super) fn report(
+        &mut self,
+        run: &mut Exploration,
+        location: Option<&Location>,
+    ) -> Result<(), CommandError> {
+        let args = self.args;
+        let is_complete =
+            !run.items.interrupted && run.items.lost.is_none() && run.recovery.lost.is_none();
+        if args.update_expectations && is_complete {
+            self.update_expectations(run)?;
+        }
+        self.gate.set_unseen(self.expectations.unseen(run));
+        run.add_to(&mut self.gate);
+        let has_ended_early = run.exit_status() == EXIT_ERROR || run.items.interrupted;
+        if run.against_baseline.is_none() && !has_ended_early {
+            self.gate
+                .set_last_lines(run.evidence().last_lines(columns()));
+        }
+
+        let opening = run.opening(args.verbose.then_some(&self.known));
+        print(&((self.table_of_paths)(&run.recovery) + &opening));
+        if let Some(path) = &args.json {
+            lookback_command::write(path, &Location::add_to_json(location, run.json()))?;
+        }
+        // The counts of an interrupted run replace those in the corpus only if its report is passed explicitly with `--report`.
+        if args.update
+            && run.items.programs > 0
+            && (!run.items.interrupted || args.report.is_some())
+        {
+            corpus::update(
+                &self.corpus_source,
+                &mut self.known,
+                &run.items,
+                &args.target_version,
+            )?;
+        }
+        Ok(())
+    }
+
+    /// Has the gate write the new expectations, and judges the run by them.
+    fn update_expectations(&mut self, run: &mut Exploration) -> Result<(), CommandError> {
+        let updated = self.expectations.updated(run);
+        self.gate.set_update(updated.text(), updated.cause_count());
+        let (_, matchers) = corpus::load(&self.corpus_source, self.args.target.as_deref())?;
+        run.classify(&matchers.with_gate(updated.gate(self.args.tier)));
+        Ok(())
+    }
+
+    /// Prints the failures, the verdict, and the notes below it.
+    pub(super) fn conclude(
+        &self,
+        run: &Exploration,
+        failures: Failures,
+        saver: Option<&Saver<'_>>,
+        location: Option<&Location>,
+    ) -> Result<(), CommandError> {
+        let corpus = clauses(&self.corpus_source)?;
+        let mut text = failures.text(self.args, &corpus, saver, &run.items.command);
+        text += &run.closing();
+        if run.recovery.programs > 0 {
+            text += &self.notes_on_expectations();
+        }
+        if let Some(location) = location {
+            if run.exit_status() == FAILED {
+                text += &format!(
+                    "{MODEL_IS_SUSPECT}\nThe check command of a saved case writes a recording; please send us that with the case.\n"
+                );
+            }
+            text += &format!("ran in {location}\n");
+        }
+        print(&text);
+        Ok(())
+    }
+
+    /// Says what the recovery programs have left out because of `--expectations`.
+    fn notes_on_expectations(&self) -> String {
+        let args = self.args;
+        let expectations = &self.expectations;
+        let mut notes = String::new();
+        if expectations.predates_whole_programs() && !args.update_expectations {
+            let omitted = if expectations.predates_situations() {
+                "situations"
+            } else if expectations.predates_every_state() {
+                "the states before and after situations"
+            } else {
+                "the steps after an expected loss of data"
+            };
+            notes += &format!(
+                "{omitted} were left out, because the expectations were written without them: run once with --update-expectations\n"
+            );
+        }
+        if args.expectations.is_some() && args.report.is_none() {
+            notes += "note: --expectations runs simpler recovery programs, which find fewer defects; \
+                to run the full ones in CI, compare with your main branch by --baseline-cmd\n";
+        }
+        if notes.is_empty()
+            && expectations.gate(args.tier).omits_probes
+            && !args.update_expectations
+        {
+            notes += "what the tests of features find was left out, because the expectations were written without it: \
+                run once with --update-expectations\n";
+        }
+        notes
+    }
+}

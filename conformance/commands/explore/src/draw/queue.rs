@@ -1,0 +1,272 @@
+//! Holds the programs of the state machine until they can start.
+//!
+//! On a movable clock, a program waits for the probes of its own features only, so a probe that waits for a real timer does not
+//! hold up all programs. On a real clock, quick probes of all features have ended before the queue is made.
+//!
+//! A program depends on the results of the probes and on the [goals](super::goals) that others have reached, but not on the order
+//! in which they end. The first program of each fault needs no feature, and precedes the probes.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use lookback_machine::{Feature, Goal, Group, Plan};
+
+use super::goals::Goals;
+use super::{Numbered, Planned};
+use crate::settings::Settings;
+
+/// One in this many programs still uses the features that are broken, because they may have a second defect.
+const BROKEN_INTERVAL: u64 = 6;
+/// The position of the first such program. It is neither sparse nor a burst.
+const FIRST_WITH_BROKEN: u64 = 4;
+/// How many programs may wait for a probe.
+const WAITING_MAX: usize = 256;
+/// How many programs with a time to live may run at once. Each may hold its process for a minute without using it.
+const EXPIRING_MAX: usize = 5;
+/// A service that has none of these has no recovery.
+const BASIC_FEATURES: [Feature; 3] = [Feature::Backups, Feature::PointInTime, Feature::Imports];
+
+/// What a probe has shown of its feature.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Support {
+    Works,
+    Broken,
+    Missing,
+}
+
+#[derive(Clone, Copy, Default, PartialEq)]
+enum Clock {
+    #[default]
+    Movable,
+    /// A program may wait for this long in all.
+    Real { wait_s_max: u64 },
+}
+
+#[derive(Default)]
+pub(crate) struct Queue {
+    clock: Clock,
+    /// The probes that have not started, by their numbers.
+    probes: BTreeMap<u64, Feature>,
+    /// The random programs that have not started, by their numbers.
+    plans: BTreeMap<u64, Plan>,
+    /// The features whose probes have ended.
+    support: BTreeMap<Feature, Support>,
+    /// The numbers of the running programs that wait for items to expire.
+    expiring: BTreeSet<u64>,
+    /// The paths that get their probes even if a feature that they need is missing.
+    open_paths: BTreeSet<Feature>,
+    has_faults: bool,
+    goals: Goals,
+    /// Whether programs start and end in batches, so that none needs to wait for another of its group.
+    is_batched: bool,
+}
+
+impl Queue {
+    pub fn on_movable_clock(settings: &Settings, is_batched: bool) -> Self {
+        Self {
+            probes: (0..).zip(Feature::all()).collect(),
+            has_faults: !settings.faults.is_empty(),
+            is_batched,
+            ..Self::default()
+        }
+    }
+
+    /// The probes of the `open_paths`, and the quick probes that have failed, run again with the time that any program has.
+    pub fn on_real_clock(
+        settings: &Settings,
+        support: BTreeMap<Feature, Support>,
+        open_paths: BTreeSet<Feature>,
+        is_batched: bool,
+    ) -> Self {
+        let mut repeated: Vec<Feature> = open_paths.into_iter().collect();
+        for (feature, shown) in &support {
+            if *shown == Support::Broken && !feature.is_path() {
+                repeated.push(*feature);
+            }
+        }
+        // Higher numbers belong to the random programs.
+        repeated.truncate(Feature::all().count());
+        Self {
+            clock: Clock::Real {
+                wait_s_max: settings.wait_s_max,
+            },
+            probes: (0..).zip(repeated).collect(),
+            support,
+            has_faults: !settings.faults.is_empty(),
+            is_batched,
+            ..Self::default()
+        }
+    }
+
+    /// Whether random programs are worth running. With faults they test a service even if it has no recovery.
+    pub fn has_recovery(&self) -> bool {
+        let is_offered = |feature: Feature| self.is_tested(feature) && !self.is_missing(feature);
+        self.has_faults || BASIC_FEATURES.into_iter().any(is_offered)
+    }
+
+    pub fn is_missing(&self, feature: Feature) -> bool {
+        self.support.get(&feature) == Some(&Support::Missing)
+    }
+
+    fn works(&self, feature: Feature) -> bool {
+        self.support.get(&feature) == Some(&Support::Works)
+    }
+
+    fn is_tested(&self, feature: Feature) -> bool {
+        self.support.contains_key(&feature)
+    }
+
+    /// How many features wait for the result of their probes.
+    pub fn untested_count(&self) -> usize {
+        match self.clock {
+            Clock::Movable => Feature::all().count().saturating_sub(self.support.len()),
+            Clock::Real { .. } => 0,
+        }
+    }
+
+    /// Takes note of the result of a probe. `open_paths` are the paths that still have to be judged.
+    pub fn note_probe(
+        &mut self,
+        feature: Feature,
+        support: Support,
+        open_paths: BTreeSet<Feature>,
+    ) {
+        // On a real clock, the quick probes have settled what the programs use.
+        if self.clock == Clock::Movable {
+            self.support.insert(feature, support);
+        }
+        self.open_paths = open_paths;
+    }
+
+    /// Takes note that the program with this number has ended, and of the goals that it has reached.
+    pub fn note_end(&mut self, number: u64, reached: &BTreeSet<Goal>) {
+        self.expiring.remove(&number);
+        self.goals.note_end(number, reached);
+    }
+
+    /// The plan of the random program with this number.
+    pub(super) fn plan(&self, settings: &Settings, number: u64) -> Plan {
+        let turn = number - Feature::all().count() as u64;
+        let plan = Plan::of_turn(
+            settings.seed,
+            turn,
+            settings.programs.has_small_data,
+            &settings.faults,
+        );
+        match self.clock {
+            Clock::Movable => plan,
+            Clock::Real { wait_s_max } => plan.on_real_clock(wait_s_max),
+        }
+    }
+
+    pub(super) fn add(&mut self, number: u64, plan: Plan) {
+        self.plans.insert(number, plan);
+    }
+
+    pub(super) fn is_full(&self) -> bool {
+        self.plans.len() >= WAITING_MAX
+    }
+
+    pub(super) fn drop_all_but_paths(&mut self) {
+        self.plans.clear();
+        self.probes.retain(|_, feature| feature.is_path());
+    }
+
+    /// The lowest number in the queue.
+    pub(super) fn first_waiting(&self) -> Option<u64> {
+        self.probes.keys().chain(self.plans.keys()).next().copied()
+    }
+
+    /// Takes a program that can start: the first program of a fault, or else a probe, or else any random program.
+    pub(super) fn next_ready(&mut self) -> Option<Numbered> {
+        self.next_random(Plan::is_first)
+            .or_else(|| match self.clock {
+                Clock::Movable => self.next_probe(),
+                Clock::Real { wait_s_max } => self.next_repeated_probe(wait_s_max),
+            })
+            .or_else(|| self.next_random(|_| true))
+    }
+
+    fn next_probe(&mut self) -> Option<Numbered> {
+        let has_backups = self.works(Feature::Backups);
+        loop {
+            let (&number, &feature) = self
+                .probes
+                .iter()
+                .find(|(_, feature)| self.can_probe(**feature))?;
+            self.probes.remove(&number);
+            let lacks_basis = feature.needs().iter().any(|it| self.is_missing(*it));
+            if lacks_basis && !self.open_paths.contains(&feature) {
+                self.support.insert(feature, Support::Missing);
+                continue;
+            }
+            let planned = Planned::probe(feature, move || feature.script(has_backups));
+            return Some(Numbered { number, planned });
+        }
+    }
+
+    /// Whether the probes have ended that decide if a feature's probe is needed, and what it looks like.
+    fn can_probe(&self, feature: Feature) -> bool {
+        let is_due = BASIC_FEATURES.contains(&feature)
+            || self.open_paths.contains(&feature)
+            || (self.has_recovery() && self.is_tested(Feature::Backups));
+        is_due && feature.needs().iter().all(|it| self.is_tested(*it))
+    }
+
+    /// The next probe that runs a second time on a real clock.
+    fn next_repeated_probe(&mut self, wait_s_max: u64) -> Option<Numbered> {
+        let (number, feature) = self.probes.pop_first()?;
+        if feature.is_path() {
+            let mut shortcuts = vec![Feature::NoLag, Feature::RecentRestores];
+            shortcuts.retain(|it| self.works(*it));
+            let draw = move || feature.script_within(wait_s_max, shortcuts.clone());
+            let planned = Planned::probe(feature, draw);
+            return Some(Numbered { number, planned });
+        }
+        if !self.has_recovery() {
+            return None;
+        }
+        // The feature already counts as broken. Its probe runs as an ordinary program, to report the defect.
+        let planned = Planned::of_machine(move || feature.quick_script(), 0);
+        Some(Numbered { number, planned })
+    }
+
+    /// Takes the first random program that is wanted and can start.
+    fn next_random(&mut self, is_wanted: fn(&Plan) -> bool) -> Option<Numbered> {
+        if !self.has_recovery() {
+            return None;
+        }
+        let number = self.first_ready_plan(is_wanted)?;
+        let mut plan = self.plans.remove(&number)?;
+        let uses_broken = plan.number() % BROKEN_INTERVAL == FIRST_WITH_BROKEN;
+        plan.features
+            .retain(|feature| match self.support.get(feature) {
+                Some(Support::Works) => true,
+                // Faults cause retries, which are what client tokens are for, so such a run always tests them.
+                Some(Support::Broken) if self.has_faults && *feature == Feature::Tokens => true,
+                Some(Support::Broken) => uses_broken,
+                Some(Support::Missing) | None => false,
+            });
+        if plan.features.contains(&Feature::TimeToLive) && self.clock == Clock::Movable {
+            self.expiring.insert(number);
+        }
+        let planned = self.goals.draw(number, plan);
+        Some(Numbered { number, planned })
+    }
+
+    fn first_ready_plan(&self, is_wanted: fn(&Plan) -> bool) -> Option<u64> {
+        let may_wait_for_expiry = self.expiring.len() < EXPIRING_MAX;
+        // A group is busy if one of its programs is running, or is earlier in the queue.
+        let mut busy_groups: BTreeSet<Group> = self.goals.busy_groups();
+        for (number, plan) in &self.plans {
+            let is_first_of_group = plan.group().is_none_or(|it| busy_groups.insert(it));
+            if (is_first_of_group || self.is_batched)
+                && is_wanted(plan)
+                && plan.features.iter().all(|it| self.is_tested(*it))
+                && (may_wait_for_expiry || !plan.features.contains(&Feature::TimeToLive))
+            {
+                return Some(*number);
+            }
+        }
+        None
+    }
+}

@@ -1,0 +1,64 @@
+//! The calls that are made beside the steps of an item program, and what kind of call a step is.
+
+use lookback_cases::json::Json as _;
+use lookback_protocol::wire::Operation;
+use lookback_traffic::program::{Body, ProgramStep, Reading};
+use serde_json::{Value, json};
+
+use crate::run::side::operation_of;
+
+/// A step that no wait precedes, and whose whole response is compared.
+fn plain_step(operation: Operation, body: Value) -> ProgramStep {
+    ProgramStep {
+        gap_s: 0,
+        operation: operation.name().to_owned(),
+        body: Body::Json(body),
+        reading: Reading::Whole,
+    }
+}
+
+/// The step that creates one of the tables of a program.
+pub(crate) fn creation(table: &Value) -> ProgramStep {
+    plain_step(Operation::CreateTable, table.clone())
+}
+
+/// GetItem requests for the items that a step updates. They attribute a wrongly stored item to the step that wrote it.
+pub(crate) fn read_backs(step: &ProgramStep) -> Vec<ProgramStep> {
+    let Body::Json(body) = &step.body else {
+        return Vec::new();
+    };
+    let updates: Vec<&Value> = match operation_of(step) {
+        Some(Operation::UpdateItem) => vec![body],
+        Some(Operation::TransactWriteItems) => {
+            let actions = body.list("TransactItems").iter();
+            actions.filter_map(|action| action.get("Update")).collect()
+        }
+        _ => Vec::new(),
+    };
+    let reads = updates.into_iter().filter_map(|update| {
+        let read = json!({
+            "TableName": update.get("TableName")?,
+            "Key": update.get("Key")?,
+            "ConsistentRead": true,
+        });
+        Some(plain_step(Operation::GetItem, read))
+    });
+    reads.collect()
+}
+
+/// Whether a step may change an item or a table.
+pub(crate) fn is_write(step: &ProgramStep) -> bool {
+    let reads_items = matches!(
+        operation_of(step),
+        Some(
+            Operation::GetItem
+                | Operation::Query
+                | Operation::Scan
+                | Operation::BatchGetItem
+                | Operation::TransactGetItems
+        )
+    );
+    let reads_metadata =
+        step.operation.starts_with("Describe") || step.operation.starts_with("List");
+    !reads_items && !reads_metadata
+}

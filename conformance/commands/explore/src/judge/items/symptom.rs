@@ -1,0 +1,76 @@
+//! Says in plain words what a [`Cause`] means, and how it ranks among the failures of a report.
+
+use lookback_cases::tier::Tier;
+use lookback_gate::story::Severity;
+
+use super::difference::{Cause, Kind};
+use super::normalise::INDEX_ORDER;
+
+impl Cause {
+    /// What reports call the cause, such as "Query returns wrong items".
+    pub(crate) fn heading(&self) -> String {
+        format!("{} {}", self.operation, self.symptom())
+    }
+
+    /// What is wrong, in words that follow the name of the operation.
+    pub(crate) fn symptom(&self) -> String {
+        let symptom = match self.kind {
+            Kind::Accepted if self.is_of_condition() => "ignores a condition that is false",
+            Kind::Accepted => "accepts an invalid request",
+            Kind::Refused if self.is_of_condition() => "fails a condition that is true",
+            Kind::Refused => "rejects a valid request",
+            Kind::Error => "returns a wrong error",
+            Kind::Message => "returns another error message",
+            Kind::Unanswered => "gets no response",
+            Kind::Body if self.is_of_stored_item() => "stores a wrong item",
+            Kind::Body => return self.symptom_in_body(),
+        };
+        symptom.to_owned()
+    }
+
+    fn symptom_in_body(&self) -> String {
+        let mut names = self.at.split('/').skip(1).filter(|it| *it != "*");
+        let outermost = match names.next() {
+            Some("Item" | "Items" | "Responses" | "Count") => {
+                return "returns wrong items".to_owned();
+            }
+            Some(INDEX_ORDER) => return "returns items in a wrong order".to_owned(),
+            // Only the way in which a number is written has no path.
+            None => return "writes a number in another form".to_owned(),
+            Some(name) => name,
+        };
+        // In a path, `..` stands for the names of attributes.
+        let field = names
+            .take_while(|it| *it != "..")
+            .last()
+            .unwrap_or(outermost);
+        if self.at.contains("/../") {
+            format!("returns wrong {field}")
+        } else if self.found == "nothing" {
+            format!("returns no {field}")
+        } else if self.expected == "nothing" {
+            format!("returns an extra {field}")
+        } else {
+            format!("returns a wrong {field}")
+        }
+    }
+
+    /// Whether either service says that the condition of the request is false.
+    fn is_of_condition(&self) -> bool {
+        [&self.expected, &self.found]
+            .iter()
+            .any(|it| it.starts_with("ConditionalCheckFailed"))
+    }
+
+    pub(crate) fn severity(&self) -> Severity {
+        match self.kind {
+            // A condition decides whether an item is written.
+            Kind::Accepted | Kind::Refused if self.is_of_condition() => Severity::WrongItems,
+            _ if self.tier() == Tier::Data => Severity::WrongItems,
+            Kind::Unanswered => Severity::Crash,
+            Kind::Refused => Severity::Rejection,
+            Kind::Accepted => Severity::Acceptance,
+            _ => Severity::Field,
+        }
+    }
+}

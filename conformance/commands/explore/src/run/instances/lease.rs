@@ -1,0 +1,133 @@
+//! The use of one process by one program, and what that program's requests show about it.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use futures::future::BoxFuture;
+use lookback_client::wrapper::Wrapper;
+use lookback_client::{RawAnswer, Request, Target, Unreachable};
+use lookback_launch::started::Instance;
+
+use super::{Instances, lock};
+use crate::run::TargetFactory;
+
+/// A program that has sent nothing for this long waits for a real timer, and leaves its core to another.
+const SILENCE_MIN: Duration = Duration::from_millis(400);
+
+/// A process that is lent to one program at a time.
+#[derive(Clone)]
+pub(super) enum Process {
+    /// The service at an endpoint, which Lookback has not started.
+    Foreign,
+    Started(Arc<Instance>),
+}
+
+impl Process {
+    pub fn started(&self) -> Option<&Arc<Instance>> {
+        match self {
+            Self::Foreign => None,
+            Self::Started(instance) => Some(instance),
+        }
+    }
+}
+
+/// Whether the program of a lease keeps a core busy.
+#[derive(Default)]
+pub(super) struct Activity {
+    /// `None` while the program awaits a response, or the start of its process.
+    silent_since: Mutex<Option<Instant>>,
+}
+
+impl Activity {
+    pub fn is_working(&self) -> bool {
+        lock(&self.silent_since).is_none_or(|it| it.elapsed() < SILENCE_MIN)
+    }
+}
+
+/// The right to use a process. Dropping the lease makes the process idle again.
+pub(crate) struct Lease<'a> {
+    pub(super) owner: &'a Instances,
+    pub(super) activity: Arc<Activity>,
+    /// `None` if all programs share the first process, or if the process of this lease has yet to be started.
+    pub(super) process: Option<Process>,
+}
+
+impl Lease<'_> {
+    /// The process that this lease has to itself, if Lookback has started it.
+    pub(super) fn own_instance(&self) -> Option<Arc<Instance>> {
+        self.process.as_ref()?.started().cloned()
+    }
+
+    /// The process, whether shared or not, if Lookback has started it.
+    pub fn instance(&self) -> Option<Arc<Instance>> {
+        self.own_instance()
+            .or_else(|| self.owner.first_instance.clone())
+    }
+
+    /// Has the process replaced, so that no later case inherits what a restart has done to its store.
+    pub fn note_damage(&self) {
+        if let Some(instance) = self.own_instance() {
+            self.owner.state().damaged.push(Arc::downgrade(&instance));
+        }
+    }
+
+    /// Creates targets that send their requests to the process.
+    pub fn factory(&self) -> TargetFactory {
+        let unwatched: TargetFactory = match self.own_instance() {
+            Some(instance) => Arc::new(move || instance.clone()),
+            None => self.owner.first.clone(),
+        };
+        let activity = self.activity.clone();
+        let request_count = self.owner.request_count.clone();
+        Arc::new(move || {
+            Arc::new(Watched {
+                target: unwatched(),
+                activity: activity.clone(),
+                request_count: request_count.clone(),
+            })
+        })
+    }
+}
+
+impl Drop for Lease<'_> {
+    fn drop(&mut self) {
+        let mut state = self.owner.state();
+        // A lease of a shared process is not listed.
+        let Some(position) = state
+            .lent
+            .iter()
+            .position(|it| Arc::ptr_eq(it, &self.activity))
+        else {
+            return;
+        };
+        state.lent.remove(position);
+        state.idle.extend(self.process.take());
+        self.owner.returned.notify_one();
+    }
+}
+
+/// A target that counts its requests, and notes when the last one has ended.
+struct Watched {
+    target: Arc<dyn Target>,
+    activity: Arc<Activity>,
+    request_count: Arc<AtomicU64>,
+}
+
+impl Wrapper for Watched {
+    fn inner(&self) -> &dyn Target {
+        &*self.target
+    }
+
+    fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
+        Box::pin(async move {
+            self.request_count.fetch_add(1, Ordering::Relaxed);
+            *lock(&self.activity.silent_since) = None;
+            let answer = self.inner().call(request).await;
+            *lock(&self.activity.silent_since) = Some(Instant::now());
+            answer
+        })
+    }
+}
+
+lookback_client::target_from_wrapper!(Watched);

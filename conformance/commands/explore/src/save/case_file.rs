@@ -1,0 +1,82 @@
+//! Reads and removes the files of saved cases, and tells whether somebody else has changed them.
+
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+
+use lookback_cases::case::Case;
+use lookback_cases::case::found::FOUND;
+use lookback_cases::json::Json as _;
+use lookback_command::CommandError;
+use lookback_reproduce::Reproduction;
+use serde_json::{Value, json};
+
+/// The file of a case, with what this run has last seen in it.
+#[derive(Clone, Debug)]
+pub(crate) struct CaseFile {
+    pub path: PathBuf,
+    pub content: Value,
+}
+
+impl CaseFile {
+    /// `None` if the file is gone, or is no JSON.
+    pub fn read(path: PathBuf) -> Option<Self> {
+        if !path.is_file() {
+            return None;
+        }
+        let text = lookback_command::read(&path).ok()?;
+        let content = text.parse().ok()?;
+        Some(Self { path, content })
+    }
+
+    /// Whether neither the user nor another run has changed the file since this run saw it.
+    pub fn is_untouched(&self) -> bool {
+        Self::read(self.path.clone()).is_some_and(|it| it.content == self.content)
+    }
+
+    /// Whether the file has a shrunk case that makes the same calls as `reproduction`.
+    pub fn has_calls_of(&self, reproduction: &Reproduction) -> bool {
+        let is_shrunk = self.content.at("/found/shrunk") == true;
+        let calls = reproduction.calls();
+        is_shrunk
+            && calls
+                .fields("")
+                .all(|(name, value)| self.content.at(name) == value)
+    }
+}
+
+/// The regular files with this extension, sorted. A folder that cannot be read has none.
+pub(super) fn files_in(folder: &Path, extension: &str) -> Vec<PathBuf> {
+    let Ok(entries) = folder.read_dir() else {
+        return Vec::new();
+    };
+    let mut paths: Vec<PathBuf> = entries
+        .filter_map(Result::ok)
+        .map(|entry| entry.path())
+        .filter(|path| path.extension() == Some(extension.as_ref()) && path.is_file())
+        .collect();
+    paths.sort();
+    paths
+}
+
+/// Removes a file. It is no error if another run has done so first.
+pub(super) fn remove(path: &Path) -> Result<(), CommandError> {
+    match std::fs::remove_file(path) {
+        Err(why) if why.kind() != ErrorKind::NotFound => Err(CommandError(format!(
+            "cannot remove {}: {why}; remove it yourself",
+            path.display()
+        ))),
+        _ => Ok(()),
+    }
+}
+
+/// Whether a run has saved this case, and nobody has edited it since. A change of its layout does not count.
+pub(crate) fn is_as_saved(case: &Case) -> bool {
+    let saved_crc = case.found().and_then(|it| it.case_crc);
+    saved_crc == Some(case_crc(&case.source))
+}
+
+/// The checksum of a case file without the field `found`, in which that checksum is stored.
+pub(super) fn case_crc(file: &Value) -> u32 {
+    let fields: Vec<_> = file.fields("").filter(|(name, _)| *name != FOUND).collect();
+    crc32fast::hash(json!(fields).to_string().as_bytes())
+}

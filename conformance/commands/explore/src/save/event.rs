@@ -1,0 +1,91 @@
+//! What a [`Saver`](super::Saver) reports about each finding.
+
+use std::path::Path;
+
+use lookback_reproduce::Reproduction;
+
+use super::drafts::Stored;
+use crate::judge::items::difference::Cause;
+
+/// What became of one finding.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub enum Event<'a> {
+    /// Its program was shrunk and saved as a case.
+    #[non_exhaustive]
+    Saved {
+        /// The description of the difference.
+        cause: &'a str,
+        /// The file of the case.
+        path: &'a Path,
+        /// The number of steps of the case, apart from waits.
+        steps: usize,
+        /// What it has shrunk to, and the file of its test.
+        #[doc(hidden)]
+        test: Option<(&'a Reproduction, &'a Path)>,
+        /// Whether later runs replay it.
+        is_regression: bool,
+    },
+    /// It has shrunk to the calls of the case in this file, which now stands for it too.
+    #[non_exhaustive]
+    Merged { cause: &'a str, path: &'a Path },
+    /// Its case is saved without a test, because the case in the file `twin` seems to show the same defect and has one.
+    #[non_exhaustive]
+    #[doc(hidden)]
+    Twin {
+        cause: &'a str,
+        path: &'a Path,
+        twin: &'a Path,
+    },
+    /// Its shrinking has met another defect, which is saved as a case.
+    #[non_exhaustive]
+    #[doc(hidden)]
+    Other { cause: &'a str, path: &'a Path },
+    /// Its case is saved without a test.
+    #[non_exhaustive]
+    NotShrunk {
+        cause: &'a str,
+        path: &'a Path,
+        why: &'a str,
+    },
+    /// Its item program did not show the difference again, so nothing was saved.
+    #[non_exhaustive]
+    NotReproduced {
+        cause: &'a Cause,
+        /// The number of the program.
+        program: u64,
+    },
+}
+
+impl<'a> Event<'a> {
+    /// The event for a finding that has `shrunk`, and has then been `stored`.
+    pub(super) fn of_stored(
+        cause: &'a str,
+        stored: &'a Stored,
+        shrunk: &'a Reproduction,
+        is_regression: bool,
+    ) -> Self {
+        match stored {
+            Stored::Own(paths) => match &paths.test {
+                Some(test) => Self::Saved {
+                    cause,
+                    path: &paths.case,
+                    steps: shrunk.call_count(),
+                    test: Some((shrunk, test)),
+                    is_regression,
+                },
+                None => Self::NotShrunk {
+                    cause,
+                    path: &paths.case,
+                    why: shrunk.why_no_test(),
+                },
+            },
+            Stored::Twin { case, twin } => Self::Twin {
+                cause,
+                path: case,
+                twin,
+            },
+            Stored::Merged { case } => Self::Merged { cause, path: case },
+        }
+    }
+}

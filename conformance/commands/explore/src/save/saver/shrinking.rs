@@ -1,0 +1,190 @@
+//! Shrinks one finding on the service that has shown it.
+
+use lookback_cases::corpus::Corpus;
+use lookback_cases::program::Program;
+use lookback_cases::run::CaseResult;
+use lookback_gate::confirmation::Repetition;
+use lookback_reproduce::{NotReproduced, Reproduction, reproduce};
+
+use super::selection::Candidate;
+use crate::judge::items::Pair;
+use crate::judge::items::results::CauseReport;
+use crate::run::Explorer;
+use crate::run::recovery::model_failure;
+use crate::save::{Drafts, Entry, Progress};
+use crate::settings::Plan;
+use crate::shrink::assertion::Gaps;
+use crate::shrink::{Shrunk, shrink, shrink_until};
+
+/// What has come of shrinking a finding.
+pub(super) enum Shrinking<'a> {
+    Done {
+        entry: Box<Entry>,
+        shrunk: Box<Reproduction>,
+    },
+    Failed {
+        entry: Box<Entry>,
+        why: NotReproduced,
+        /// Whether the whole case still shows a defect of the service.
+        still_fails: bool,
+    },
+    /// No case can assert this difference, such as one from the service of `--against`. Its case only records the responses.
+    Observed(Box<Shrunk>),
+    /// The item program has not shown its difference again.
+    Vanished(&'a CauseReport),
+}
+
+pub(super) struct Shrinker<'s> {
+    /// Runs recovery programs.
+    pub explorer: &'s Explorer,
+    /// Runs item programs.
+    pub pair: &'s Pair,
+    /// Draws item programs again.
+    pub plan: &'s Plan,
+    pub corpus: &'s Corpus,
+    pub drafts: &'s Drafts,
+    /// The name of the service, for the names of files.
+    pub target: &'s str,
+    pub progress: &'s Progress,
+    /// Whether the time is up, or the run was interrupted.
+    pub stops: &'s (dyn Fn() -> bool + Sync),
+}
+
+impl Shrinker<'_> {
+    /// `None` if the finding has no case to shrink.
+    pub async fn shrink<'a>(
+        &self,
+        candidate: Candidate<'a>,
+        tries_max: u32,
+    ) -> Option<Shrinking<'a>> {
+        let draft = self.drafts.entry(&candidate.cause());
+        let entry = match (candidate, draft) {
+            (Candidate::Recovery(_), Some(draft)) if draft.is_replayed => draft,
+            // The search may have found a shorter program since it saved the draft.
+            (Candidate::Recovery(finding), draft) => Entry {
+                file: draft.and_then(|it| it.file),
+                ..Entry::of_finding(finding, &self.drafts.command)?
+            },
+            (Candidate::Items(_), Some(draft)) => draft,
+            (Candidate::Items(report), None) => {
+                return self.shrink_item_program(report, tries_max).await;
+            }
+        };
+        self.shrink_entry(candidate, entry, tries_max).await
+    }
+
+    /// Shrinks the difference of an item program that has no draft.
+    async fn shrink_item_program<'a>(
+        &self,
+        report: &'a CauseReport,
+        tries_max: u32,
+    ) -> Option<Shrinking<'a>> {
+        let (number, _) = report.first();
+        let Some(whole) = shrink(self.pair, self.plan, number, &report.cause, 0).await else {
+            return Some(Shrinking::Vanished(report));
+        };
+        let entry = Entry::of_difference(
+            self.pair,
+            &whole,
+            self.target,
+            &self.drafts.command,
+            Gaps::Kept,
+        );
+        if let Some(entry) = entry.await {
+            return self
+                .shrink_entry(Candidate::Items(report), entry, tries_max)
+                .await;
+        }
+        let shrunk = shrink_until(
+            self.pair,
+            self.plan,
+            number,
+            &report.cause,
+            tries_max,
+            self.stops,
+        );
+        Some(match shrunk.await {
+            Some(shrunk) => Shrinking::Observed(Box::new(shrunk)),
+            None => Shrinking::Vanished(report),
+        })
+    }
+
+    async fn shrink_entry<'a>(
+        &self,
+        candidate: Candidate<'_>,
+        entry: Entry,
+        tries_max: u32,
+    ) -> Option<Shrinking<'a>> {
+        let case = entry.to_case()?;
+        let entry = Box::new(entry);
+        let note_progress = |tries, steps| self.progress.note(tries, steps);
+        let limits = self.explorer.limits(tries_max, self.stops, &note_progress);
+        let service = |program| self.run(candidate, program);
+        let result = match Box::pin(reproduce(&case, &entry.failure, limits, service)).await {
+            Ok(shrunk)
+                if candidate.is_recovery() && self.accuses_wrongly(&entry, &shrunk).await =>
+            {
+                Shrinking::Failed {
+                    entry,
+                    why: NotReproduced::ByService,
+                    still_fails: true,
+                }
+            }
+            Ok(shrunk) => Shrinking::Done {
+                entry,
+                shrunk: Box::new(shrunk),
+            },
+            Err(why) => {
+                let still_fails = self.still_fails(candidate, &entry, &why).await;
+                Shrinking::Failed {
+                    entry,
+                    why,
+                    still_fails,
+                }
+            }
+        };
+        Some(result)
+    }
+
+    async fn run(&self, candidate: Candidate<'_>, program: Program) -> Option<CaseResult> {
+        match candidate {
+            Candidate::Recovery(_) => self.explorer.run_case(program).await,
+            Candidate::Items(_) => self.pair.run_case(&program).await,
+        }
+    }
+
+    /// Whether the whole case of an entry that could not be shrunk is still a regression. In doubt, it is.
+    async fn still_fails(
+        &self,
+        candidate: Candidate<'_>,
+        entry: &Entry,
+        why: &NotReproduced,
+    ) -> bool {
+        if matches!(why, NotReproduced::ByModel) {
+            let identities = self.explorer.instances.identities();
+            if model_failure(&entry.program, identities).await.is_some() {
+                return false;
+            }
+        }
+        if entry.is_replayed || (self.stops)() {
+            return true;
+        }
+        let result = self.run(candidate, entry.program.clone()).await;
+        result.is_none_or(|it| it.failure.is_some())
+    }
+
+    /// Whether a correct service could fail the shrunk case. The shrinker cannot tell: it trusts a moved clock, and asks only the
+    /// exact model.
+    async fn accuses_wrongly(&self, entry: &Entry, shrunk: &Reproduction) -> bool {
+        let mut entry = entry.clone();
+        entry.replace_case(shrunk, self.corpus, "");
+        let may_run = self.explorer.instances.has_forced_clock();
+        let Ok(examined) = Box::pin(self.explorer.examine(&entry, Vec::new(), may_run)).await
+        else {
+            return false;
+        };
+        // One pass does not acquit the service, because the shrinker has measured how often the case fails.
+        let difference = examined.difference;
+        difference.repetition != Repetition::Passes && !difference.rule(false).is_failure()
+    }
+}
