@@ -35,7 +35,7 @@ is missing, or nothing was judged. Other commands: see their help.";
 const USAGE: &str = "lookback [OPTIONS]
        lookback <COMMAND>";
 
-/// Checks that a service keeps DynamoDB's promises: backups are right to a minute and survive their table, SYSTEM backups last 35 days, rate limits hold, point-in-time restores and exports are exact
+/// Checks that a service keeps DynamoDB's promises: backups are right to a minute and survive their table, SYSTEM backups last 35 days, rate limits hold, restores are right to a second and exports to a minute
 #[derive(Debug, Parser)]
 #[command(name = "lookback", version, after_help = EXAMPLES, args_conflicts_with_subcommands = true)]
 #[command(max_term_width = 110)]

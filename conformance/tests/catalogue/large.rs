@@ -3,5 +3,5 @@
 mod run;
 
 fn main() {
-    run::on_the_model(lookback_conformance::case::Case::has_bulk_data);
+    run::on_the_model(run::is_large);
 }

@@ -3,5 +3,5 @@
 mod run;
 
 fn main() {
-    run::on_the_model(|case| !case.has_bulk_data());
+    run::on_the_model(|case| !run::is_large(case));
 }

@@ -18,6 +18,11 @@ use lookback_conformance::run::{Options, Verdict, run_case};
 use lookback_conformance::target::model::Model;
 use lookback_reference::Settings;
 
+/// Whether a case has many or large items.
+pub fn is_large(case: &Case) -> bool {
+    case.has_bulk_data() || case.id.contains("/ordinary-history")
+}
+
 pub fn on_the_model(is_chosen: fn(&Case) -> bool) {
     let arguments = Arguments::from_args();
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../corpus");

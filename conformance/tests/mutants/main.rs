@@ -14,6 +14,7 @@
 //! - [`fields`]: `explore` names each wrong field of a recovery's responses and files;
 //! - [`events`]: each event of a story about survival can fail it;
 //! - [`gate`]: what expectations make of a mutant; [`baseline`]: what a comparison of two builds makes of several;
+//! - [`kept`]: the defects that must break a row of `check --profile promises`, and the habits that must not;
 //! - [`quick_profile`]: the defects that `check --profile quick` must catch on any emulator;
 //! - [`smoke`]: computes the cases of `check --profile smoke` from the mutants;
 //! - [`written`]: the pytest file of a mutant fails on it, and passes without it;
@@ -60,6 +61,7 @@ mod item_reads;
 mod item_values;
 mod item_writes;
 mod json;
+mod kept;
 mod legacy;
 mod lifecycle;
 mod list_backups;
@@ -150,7 +152,9 @@ fn main() {
     let smoke: &'static SmokeProfile = Box::leak(Box::new(SmokeProfile::read(&source).unwrap()));
     // Cases with generated data are slow, and have mutants of their own.
     let generated_data_cases = whole_corpus.part(Case::has_generated_data).cases;
-    let corpus = whole_corpus.part(|case| !case.has_generated_data());
+    // So have those with the ordinary history.
+    let corpus = whole_corpus
+        .part(|case| !case.has_generated_data() && !case.id.contains("/ordinary-history"));
     // Leaked, because the tests need `'static` references.
     let corpus: &'static Corpus = Box::leak(Box::new(corpus));
     let mutants: &'static [Mutant] = mutants().leak();
@@ -183,6 +187,7 @@ fn main() {
     ];
     trials.extend(quick_profile::trials(mutants, corpus));
     trials.extend(promises::trials(corpus));
+    trials.extend(kept::trials(mutants));
     trials.push(written::proof(mutants, corpus));
     trials.push(paging::trial(mutants, corpus));
     trials.extend(blame::trials());

@@ -258,7 +258,14 @@ fn prove(mutants: &[Mutant], corpus: &Corpus) {
     drop(std::fs::remove_dir_all(&folder));
     std::fs::create_dir_all(folder.join("whole")).unwrap();
     let is_plain = |it: &&Case| {
-        ["", "all"].contains(&wanted) && !it.kind().is_fixed() && it.unspecified.is_none()
+        // A pytest file cannot send calls at a set rate.
+        let sends_load = ["$rates", "$burst"]
+            .iter()
+            .any(|call| it.program().has_call(call));
+        ["", "all"].contains(&wanted)
+            && !it.kind().is_fixed()
+            && it.unspecified.is_none()
+            && !sends_load
     };
     for case in corpus.cases.iter().filter(is_plain).chain(&own_cases()) {
         let name = format!("whole/test_{}.py", case.id.replace(['/', '-'], "_"));

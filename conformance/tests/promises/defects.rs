@@ -1,6 +1,6 @@
 //! The sides from which each promise can be broken.
 
-use crate::content::{self, backup_with_edited_items, source_table_arn};
+use crate::content::{self, source_table_arn};
 use crate::hooks::modified_target::{gunzip, gzip};
 use crate::prelude::*;
 
@@ -16,27 +16,6 @@ pub fn of_the_minute() -> Vec<Mutant> {
     let mut mutants = content::mutants();
     mutants.retain(|it| names.contains(&it.name));
     mutants.extend([
-        mutant("backup-misses-deletions", "").handles(|model, call| {
-            let table = call.table_name();
-            match call.operation() {
-                "DeleteItem" => {
-                    let before = model.items(table);
-                    let reply = model.forward(&call);
-                    let after = model.items(table);
-                    for item in before.into_iter().filter(|it| !after.contains(it)) {
-                        model.append_remembered(table, item);
-                    }
-                    reply
-                }
-                "CreateBackup" if table.ends_with("music") => {
-                    let deleted = model.recall(table).list("");
-                    backup_with_edited_items(model, &call, |items| {
-                        *items = json!([items.list(""), deleted].concat());
-                    })
-                }
-                _ => model.forward(&call),
-            }
-        }),
         mutant("backup-from-before-an-index-is-rejected", "").handles(|model, call| {
             if call.has("GlobalSecondaryIndexUpdates") {
                 model.remember("has changed an index", true);
@@ -125,44 +104,39 @@ pub fn of_system_backups() -> Vec<Mutant> {
             .on("DeleteTable")
             .handles(|model, call| {
                 for item in model.items(call.table_name()) {
-                    let key =
-                        json!({ "TableName": call.table_name(), "Key": { "pk": item["pk"] } });
-                    model.call("DeleteItem", key);
+                    let schema = model.describe_table(call.table_name()).list("/KeySchema");
+                    let key = content::key_of(&item, &schema);
+                    model.call(
+                        "DeleteItem",
+                        json!({ "TableName": call.table_name(), "Key": key }),
+                    );
                 }
                 model.forward(&call)
             }),
+        mutant("it-stays-listed", "")
+            .on("ListBackups")
+            .edits_response(|model, call, body| {
+                let name = format!("listed {}", call.body);
+                match body["BackupSummaries"] == json!([]) && !model.recall(&name).is_null() {
+                    true => *body = model.recall(&name),
+                    false => model.remember(name, body.clone()),
+                }
+            }),
+        mutant("its-days-count-from-the-creation-of-its-table", "").handles(|model, call| {
+            if call.is("CreateTable") {
+                model.remember_first("created", json!(model.now_s()));
+            }
+            let created_s = model.recall("created").as_f64().unwrap_or(f64::INFINITY);
+            match is_system_backup(model, &call) && model.now_s() > created_s + 35.0 * DAY_S {
+                true => Reply::error("BackupNotFoundException", "Backup not found"),
+                false => model.forward(&call),
+            }
+        }),
         goes_after("it-goes-after-a-week", 7.0),
         goes_after("it-goes-half-a-day-early", 34.5),
         stays_for("it-stays-a-day-and-a-half-longer", 36.5),
         stays_for("it-stays-for-ever", f64::INFINITY),
     ]
-}
-
-pub fn of_rates() -> Vec<Mutant> {
-    let limits = [
-        ("CreateBackup", 25),
-        ("DeleteBackup", 5),
-        ("DescribeBackup", 5),
-        ("ListBackups", 3),
-        (RESTORE_FROM_BACKUP, 5),
-        ("DescribeContinuousBackups", 5),
-    ];
-    let limited = |(operation, calls_max)| {
-        mutant(operation, "")
-            .on(operation)
-            .handles(move |model, call| {
-                let now_s = model.now_s();
-                let mut times = model.recall("times").list("");
-                times.retain(|it| it.as_f64() > Some(now_s - 1.0));
-                if times.len() >= calls_max {
-                    return Reply::error("ThrottlingException", "Rate exceeded");
-                }
-                times.push(json!(now_s));
-                model.remember("times", times);
-                model.forward(&call)
-            })
-    };
-    limits.map(limited).into()
 }
 
 /// Moves the time in a `field` of the request, but not out of the window of recovery.
@@ -179,11 +153,26 @@ fn shifted(name: &'static str, field: &'static str, by_s: f64) -> Mutant {
     })
 }
 
+/// Takes the present instead of a time that is outside the window.
+fn accepts(name: &'static str, field: &'static str, error: &'static str) -> Mutant {
+    let mutant = mutant(name, "").on_error(error);
+    mutant.handles(move |model, call| model.forward(&call.with(field, model.now_s() - 1.0)))
+}
+
 pub fn of_recovery() -> Vec<Mutant> {
     vec![
         shifted("the-time-is-ignored", "RestoreDateTime", 100.0 * DAY_S),
         shifted("it-is-over-a-second-late", "RestoreDateTime", 1.25),
         shifted("it-is-six-seconds-early", "RestoreDateTime", -6.0),
+        accepts(
+            "a-time-before-the-window-is-accepted",
+            "RestoreDateTime",
+            "InvalidRestoreTimeException",
+        ),
+        mutant("recovery-need-not-be-on", "")
+            .on(RESTORE_TO_TIME)
+            .on_error("PointInTimeRecoveryUnavailableException")
+            .returns(json!({})),
         mutant("the-window-has-34-days", "")
             .with_members("RestoreDateTime")
             .when(|model, call| {
@@ -210,7 +199,7 @@ pub fn of_exports() -> Vec<Mutant> {
             -62.0,
         ),
         shifted("an-earlier-time-is-over-a-minute-late", "ExportTime", 62.0),
-        mutant("the-present-is-over-a-minute-early", "")
+        mutant("the-present-is-over-a-minute-early", "EXPORT-FULL-009")
             .on(EXPORT)
             .without_members("ExportTime")
             .handles(|model, call| model.forward(&call.with("ExportTime", model.now_s() - 62.0))),
@@ -238,6 +227,11 @@ pub fn of_exports() -> Vec<Mutant> {
             }
             reply
         }),
+        accepts(
+            "an-export-before-the-window-is-accepted",
+            "ExportTime",
+            "InvalidExportTimeException",
+        ),
         without_first_line("an-item-is-lost"),
     ]
 }

@@ -40,7 +40,7 @@ def table_names(server: Server) -> list[str]:
 def promises(shell: Shell, plan: Part, run: Part) -> None:
     """The page gives the cost of the plan."""
     shell.serve_as_aws("eu-west-1", clock="real")
-    shell.run(plan, 2, "estimate: $0.01", " minutes and ", f"add {ACCEPT}")
+    shell.run(plan, 2, "estimate: $0.02", " minutes and ", f"add {ACCEPT}")
     shell.run(run, 2, "is above --budget 0", options="--budget 0")
 
 

@@ -26,6 +26,47 @@ fn legal_choices_keep_every_promise() {
             output.out
         );
         assert_eq!(output.status, Some(0));
+        let lines = Vec::from_iter(output.out.lines());
+        assert!(lines.len() <= 15, "{}", output.out);
+        assert!(
+            output.out.contains("kept: enforces the limits"),
+            "{}",
+            output.out
+        );
+        assert!(
+            output
+                .out
+                .contains("with a recovery period of 7 days, a SYSTEM backup is to expire after")
+        );
+        let last = lines.last().unwrap();
+        assert!(
+            last.starts_with("next ") && last.ends_with(" --profile smoke"),
+            "{last}"
+        );
+    }
+}
+
+/// The case waits for over two minutes, which only the profile allows on a real clock.
+#[test]
+fn the_printed_command_has_the_settings_of_the_profile() {
+    let folder = tempfile::tempdir().unwrap();
+    let line =
+        "check --profile promises --in-process --filter changes-a-minute-after --json r.json";
+    run_to_end(program().current_dir(&folder).args(line.split(' ')));
+    let report = std::fs::read_to_string(folder.path().join("r.json")).unwrap();
+    let report: Value = report.parse().unwrap();
+    let repeat = report["cases"][0]["repeat"].as_str().unwrap();
+    let end = "--in-process --profile promises --case consistency/changes-a-minute-after-are-out";
+    assert!(repeat.ends_with(end), "{repeat}");
+}
+
+#[test]
+fn the_help_and_the_readme_do_not_call_exports_exact() {
+    for text in [
+        lookback(&["--help"]).out.as_str(),
+        include_str!("../../../../README.md"),
+    ] {
+        assert!(!text.contains("are exact") && !text.contains("at one instant"));
     }
 }
 
@@ -106,7 +147,7 @@ fn the_readme_calls_nothing_kept_that_the_whole_catalogue_breaks_with_wrong_data
         );
         for promise in Promise::all()
             .iter()
-            .filter(|it| row(&it.text)[column] == "kept")
+            .filter(|it| row(&it.text)[column].starts_with("kept"))
         {
             assert_eq!(
                 breaks(promise).map(|it| &it.id),

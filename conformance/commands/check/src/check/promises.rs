@@ -1,7 +1,7 @@
 //! DynamoDB's promises, and the cases of `--profile promises`.
 //!
-//! The cases are a sample. Each is there for a defect that no other case of its promise shows, on a movable clock or on a real
-//! one; `conformance/tests/promises` has those defects.
+//! Each promise with a recovery path takes the ordinary history through it, once as fast as a real clock allows and once over weeks.
+//! Short cases come before those, because they tell a failure best. `conformance/tests/promises` has the defects that they must show.
 
 use std::sync::LazyLock;
 
@@ -19,6 +19,8 @@ pub struct Promise {
     pub clauses: Vec<String>,
     /// The path whose items it is about. The rate limits have none.
     pub path: Option<RecoveryPath>,
+    /// The id of a promise whose defects show in the cases of this one too, and do not break it.
+    pub rests_on: Option<String>,
     /// Its cases, the plainest first.
     pub sample: Vec<Sampled>,
 }
@@ -33,6 +35,23 @@ pub struct Sampled {
     /// Whether the promise can be called kept if the service does not offer what the case needs, or the run has no time for it.
     #[serde(default)]
     pub is_optional: bool,
+    /// What a failure of the case means, unless its step or its wrong items say that.
+    pub otherwise: Option<String>,
+    /// When its failures occur, such as `after 34 days`. That is said only if all earlier cases have passed.
+    pub when: Option<String>,
+    /// Set if the case only asks which of two lawful things the service does.
+    pub asks: Option<Question>,
+}
+
+/// The words for each verdict of a case that leaves a choice.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Question {
+    pub pass: String,
+    pub unspecified: String,
+    /// Whether they are the reason of a promise that is kept, and not a line of their own.
+    #[serde(default)]
+    pub is_reason: bool,
 }
 
 impl Promise {
@@ -47,6 +66,12 @@ impl Promise {
             file.map_or_else(|_| Vec::new(), |it: File| it.promises)
         });
         &ALL
+    }
+
+    /// The promise that this one [rests on](Self::rests_on).
+    pub fn base(&self) -> Option<&'static Self> {
+        let id = self.rests_on.as_ref()?;
+        Self::all().iter().find(|it| it.id == *id)
     }
 
     /// Whether the case with this id belongs to the sample of some promise.
@@ -68,6 +93,7 @@ mod tests {
             for clause in &promise.clauses {
                 assert!(corpus.clauses.contains_key(clause), "{clause}");
             }
+            assert_eq!(promise.base().map(|it| &it.id), promise.rests_on.as_ref());
             assert!(promise.sample.iter().any(|it| !it.is_optional));
             for Sampled { case: id, .. } in &promise.sample {
                 let case = corpus.cases.iter().find(|it| it.id == *id).expect(id);

@@ -164,7 +164,7 @@ pub struct CheckArgs {
     #[arg(long, value_name = "NAME", value_delimiter = ',', help_heading = CASES)]
     pub lacks: Vec<String>,
     /// The longest real wait of a case, in seconds; a movable clock skips waits, but not work that the service is still doing
-    /// [default: 90; 7200 with --aws, 1800 with --resume too; with --profile promises 180, with quick, gate or smoke 61, and with those 15 for a response that shows no progress]
+    /// [default: 90; 7200 with --aws, 1800 with --resume too; with --profile promises 200, with quick, gate or smoke 61, and with those 15 for a response that shows no progress]
     #[arg(long, value_name = "S", value_parser = seconds, help_heading = CASES)]
     pub max_wait: Option<Seconds>,
     /// Spread cases that wait longer than --max-wait over several runs: FILE keeps their state, and the same command, run

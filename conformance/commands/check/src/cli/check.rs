@@ -146,6 +146,10 @@ impl<'a> Check<'a> {
             });
         }
         let mut cases = selection.apply(&corpus.cases)?;
+        if selection.is_of_promises {
+            // A short case tells a failure best.
+            cases.sort_by_key(|case| case.steps.len());
+        }
         let is_excluded = |id: &&String| cases.iter().all(|case| case.id != **id);
         for id in selection.ids.iter().filter(is_excluded) {
             print_diagnostic(&format!(
@@ -415,10 +419,14 @@ impl<'a> Check<'a> {
             Some(problem) => outcome.and(EXIT_ERROR, &problem),
             None => outcome,
         };
-        let outcome = output::with_throttles(
-            outcome,
-            results.options.shared.throttles() + throttles_on_aws,
-        );
+        // The row of the rate limits says what the throttles mean.
+        let outcome = match self.output.answers_promises {
+            true => outcome,
+            false => output::with_throttles(
+                outcome,
+                results.options.shared.throttles() + throttles_on_aws,
+            ),
+        };
 
         let ids = report.cases.iter().map(|it| it.id.as_str());
         if self

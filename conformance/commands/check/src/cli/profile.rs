@@ -15,8 +15,8 @@ const QUICK_WAITS_S: f64 = 61.0;
 /// The quick profile's time limit for polling a status, in seconds.
 const QUICK_POLLS_S: f64 = 15.0;
 
-/// The longest total wait of a case in the profile of the promises, in seconds: a minute on either side of a backup, and some.
-const PROMISES_WAITS_S: f64 = 180.0;
+/// The longest total wait of a case in the profile of the promises, in seconds: a minute before and after one backup, a minute before the next, and some.
+const PROMISES_WAITS_S: f64 = 200.0;
 
 /// The set of cases to run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]

@@ -117,6 +117,11 @@ impl Script {
     }
 
     fn call(&mut self, step: &CallStep) {
+        if ["$rates", "$burst"].contains(&step.call.as_str()) {
+            return self.print_note(
+                "Lookback now sends calls at a set rate, which this script cannot do.",
+            );
+        }
         let caller = request::caller_prefix(step.caller);
         if step.call == "ExportTableToPointInTime" {
             self.export_caller = step.caller;

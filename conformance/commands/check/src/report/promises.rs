@@ -9,7 +9,8 @@
 //! | was stopped by another defect or a time-out | not judged, which gives status 3 |
 //! | that is not optional needs what the test setup lacks, such as a movable clock | not judged |
 //!
-//! Otherwise the promise is kept, and its row names the optional cases that were left out.
+//! Otherwise the promise is kept, and its row names the optional cases that were left out. Of several cases with the same answer, the
+//! plainest gives the reason.
 
 mod breach;
 mod formats;
@@ -21,15 +22,19 @@ use serde::Serialize;
 
 use super::causes::most_important;
 use super::{Judged, JudgedCase, Outcome};
+use crate::case::{Case, Need};
 use crate::check::{Promise, Sampled};
 use crate::corpus::Corpus;
-use crate::finding::{Finding, Findings, Place, Tier, Verdict};
+use crate::finding::{Finding, Findings, Verdict};
 use crate::verdict::reason::{Absence, Prerequisite, ReasonKind};
 use crate::words;
+use breach::Reason;
 pub use formats::{MARKS, junit_tests, markdown, section, text};
 
 /// The name of the profile.
 pub const PROFILE: &str = "promises";
+/// No `--max-wait` is suggested for a case that waits longer, in seconds.
+const REAL_WAIT_S_MAX: f64 = 3600.0;
 
 /// What a run has shown of a promise.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, JsonSchema)]
@@ -65,7 +70,7 @@ pub struct Row {
     pub clauses: &'static [String],
     /// What the run has shown.
     pub answer: Answer,
-    /// How it is broken, or why it is not judged.
+    /// How it is broken, why it is not judged or not offered, or in which way it is kept.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
     /// The id of the case that has broken it, or that another defect or a time-out has stopped.
@@ -74,15 +79,20 @@ pub struct Row {
     /// What was not tested of a promise that is kept.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub left_out: Vec<&'static str>,
+    /// What the service has done where the promise leaves it a choice.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub seen: Vec<&'static str>,
 }
 
 /// What one case shows of its promise. Of several, the first variant here decides.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Shown {
-    Broken(String),
-    NotOffered,
+    Broken(Reason),
+    NotOffered(String),
     Stopped(String),
     LeftOut(String),
+    /// A longer `--max-wait` would judge it.
+    Hurried(String),
     Kept,
 }
 
@@ -90,11 +100,19 @@ impl Shown {
     fn rank(&self) -> u8 {
         match self {
             Self::Broken(_) => 0,
-            Self::NotOffered => 1,
+            Self::NotOffered(_) => 1,
             Self::Stopped(_) => 2,
             Self::LeftOut(_) => 3,
-            Self::Kept => 4,
+            Self::Hurried(_) => 4,
+            Self::Kept => 5,
         }
+    }
+
+    fn has_not_run(&self) -> bool {
+        matches!(
+            self,
+            Self::NotOffered(_) | Self::LeftOut(_) | Self::Hurried(_)
+        )
     }
 }
 
@@ -105,21 +123,56 @@ pub fn rows(corpus: &Corpus, report: &Judged) -> Vec<Row> {
 }
 
 fn row(corpus: &Corpus, report: &Judged, promise: &'static Promise) -> Row {
-    let (left_out, counted): (Vec<_>, Vec<_>) = (promise.sample.iter())
-        .map(|it| (it, shown(corpus, report, promise, it)))
-        .partition(|(case, shown)| {
-            case.is_optional && matches!(shown, Shown::NotOffered | Shown::LeftOut(_))
+    let (mut counted, mut left_out) = (Vec::new(), Vec::new());
+    for sampled in &promise.sample {
+        match shown(corpus, report, promise, sampled) {
+            shown if sampled.is_optional && shown.has_not_run() => left_out.push(&*sampled.about),
+            Shown::Broken(mut how)
+                if let Some(when) = &sampled.when
+                    && counted.iter().all(|(_, it)| *it == Shown::Kept) =>
+            {
+                how.words = format!("{when}, {}", how.words);
+                counted.push((sampled, Shown::Broken(how)));
+            }
+            shown => counted.push((sampled, shown)),
+        }
+    }
+    let choices = |is_reason: bool| {
+        let choices = promise.sample.iter().filter_map(|sampled| {
+            let question = sampled
+                .asks
+                .as_ref()
+                .filter(|it| it.is_reason == is_reason)?;
+            match run_of(report, sampled)?.verdict {
+                Verdict::Pass => Some(question.pass.as_str()),
+                Verdict::Unspecified => Some(question.unspecified.as_str()),
+                _ => None,
+            }
         });
+        Vec::from_iter(choices)
+    };
+    // A short case may only count its wrong items, where the ordinary history says what they have in common.
+    let cause = counted.iter().find_map(|(sampled, shown)| match shown {
+        Shown::Broken(how) if !how.is_count && sampled.when.is_none() => Some(how.words.clone()),
+        _ => None,
+    });
     let deciding = counted.into_iter().min_by_key(|(_, shown)| shown.rank());
     let (answer, reason, case) = match deciding {
-        Some((it, Shown::Broken(how))) => (Answer::Broken, Some(how), Some(&*it.case)),
+        Some((it, Shown::Broken(how))) => {
+            let words = cause.filter(|_| how.is_count).unwrap_or(how.words);
+            (Answer::Broken, Some(words), Some(&*it.case))
+        }
         Some((it, Shown::Stopped(why))) => (Answer::NotJudged, Some(why), Some(&*it.case)),
-        Some((_, Shown::LeftOut(why))) => (Answer::NotJudged, Some(why), None),
-        Some((_, Shown::NotOffered)) => (Answer::NotOffered, None, None),
-        Some((_, Shown::Kept)) => (Answer::Kept, None, None),
+        Some((_, Shown::LeftOut(why) | Shown::Hurried(why))) => {
+            (Answer::NotJudged, Some(why), None)
+        }
+        Some((_, Shown::NotOffered(why))) => (Answer::NotOffered, Some(why), None),
+        Some((_, Shown::Kept)) => (Answer::Kept, choices(true).pop().map(str::to_owned), None),
         None => (Answer::NotJudged, None, None),
     };
-    let left_out = left_out.into_iter().map(|(it, _)| &*it.about);
+    if answer != Answer::Kept {
+        left_out.clear();
+    }
     Row {
         id: &promise.id,
         text: &promise.text,
@@ -127,8 +180,13 @@ fn row(corpus: &Corpus, report: &Judged, promise: &'static Promise) -> Row {
         answer,
         reason,
         case,
-        left_out: left_out.filter(|_| answer == Answer::Kept).collect(),
+        left_out,
+        seen: choices(false),
     }
+}
+
+fn run_of<'r>(report: &'r Judged, sampled: &Sampled) -> Option<&'r JudgedCase> {
+    report.cases.iter().find(|it| it.id == sampled.case)
 }
 
 /// Takes "kept" from the rate limits, after throttles that other clients of the service may have caused.
@@ -144,34 +202,37 @@ pub fn doubt_rates(rows: &mut [Row]) {
 }
 
 fn shown(corpus: &Corpus, report: &Judged, promise: &Promise, sampled: &Sampled) -> Shown {
-    let run = report.cases.iter().find(|it| it.id == sampled.case);
     let case = corpus.cases.iter().find(|it| it.id == sampled.case);
-    let Some((run, case)) = run.zip(case) else {
+    let Some((run, case)) = run_of(report, sampled).zip(case) else {
         return Shown::LeftOut(format!("nothing has tested {}", sampled.about));
     };
     let findings = run.findings();
-    if let Some(how) = breach::of(promise, case, &findings) {
+    let breaches = breach::of(promise, case, &findings);
+    let base_cases = promise.base().into_iter().flat_map(|it| &it.sample);
+    let base_runs = base_cases.filter_map(|it| run_of(report, it));
+    let known = Vec::from_iter(base_runs.flat_map(JudgedCase::findings));
+    let is_new = |breach: &&&Finding| !known.iter().any(|it| breach::are_alike(breach, it));
+    if let Some(breach) = breaches.iter().find(is_new) {
+        let how = breach::reason(promise, sampled, case, breach);
         return match run.is_weak() {
-            true => Shown::Stopped(format!("{how}, which may be allowed")),
+            true => Shown::Stopped(format!("{}, which may be allowed", how.words)),
             false => Shown::Broken(how),
         };
+    }
+    if !breaches.is_empty() {
+        return Shown::Stopped("any backup has the defect of the first row".to_owned());
     }
     let ending = run.failure.as_ref().and_then(Findings::ending);
     match ending.unwrap_or((run.verdict, run.reason.as_deref().unwrap_or_default())) {
         (Verdict::Pass, _) => Shown::Kept,
-        (Verdict::Fail, _) if findings.iter().all(|it| is_harmless(it)) => Shown::Kept,
+        // The case has made every check that applies to the choice of this service.
+        (Verdict::Unspecified, _) => Shown::Kept,
+        (Verdict::Unsupported, _) if sampled.asks.is_some() => Shown::LeftOut(String::new()),
+        (Verdict::Fail, _) if findings.iter().all(|it| breach::is_harmless(it)) => Shown::Kept,
         (Verdict::Fail, _) => Shown::Stopped(other_defect(run, &findings)),
         (Verdict::Pending, _) => Shown::LeftOut("a later run with --resume finishes it".to_owned()),
-        (verdict, reason) => without_verdict(verdict, reason, report.target.name == "aws"),
+        (verdict, reason) => without_verdict(case, verdict, reason, report.target.name == "aws"),
     }
-}
-
-/// Whether a request was rightly rejected, only with another error or message. A case goes on past that.
-fn is_harmless(finding: &Finding) -> bool {
-    let has_other_error = finding.is_wrong_status_or_error()
-        && finding.got.reply().is_some_and(|it| it.status == 400)
-        && !finding.is_wrong_rejection();
-    has_other_error || finding.place == Place::Message || finding.tier() == Some(Tier::Wording)
 }
 
 fn other_defect(run: &JudgedCase, findings: &[&Finding]) -> String {
@@ -184,13 +245,22 @@ fn other_defect(run: &JudgedCase, findings: &[&Finding]) -> String {
     }
 }
 
-fn without_verdict(verdict: Verdict, reason: &str, is_aws: bool) -> Shown {
+fn without_verdict(case: &Case, verdict: Verdict, reason: &str, is_aws: bool) -> Shown {
     let left_out = |why: &str| Shown::LeftOut(why.to_owned());
     match (Absence::parse(reason), ReasonKind::parse(reason)) {
         _ if verdict == Verdict::Indeterminate => Shown::Stopped(words::plain_names(reason)),
-        (Some(Absence::Declared | Absence::Refused(_)), _) => Shown::NotOffered,
+        (Some(Absence::Declared), _) => Shown::NotOffered("declared by --lacks".to_owned()),
+        (Some(Absence::Refused(operation)), _) => Shown::NotOffered(format!("no {operation}")),
         (Some(Absence::Buckets), _) | (_, ReasonKind::Missing(Prerequisite::S3)) => {
             left_out("needs S3 (--s3-endpoint)")
+        }
+        (_, ReasonKind::Missing(Prerequisite::MovableClock))
+            if case.waits_s() <= REAL_WAIT_S_MAX && !case.needs.contains(&Need::MovableClock) =>
+        {
+            let wait_s = case.waits_s().ceil();
+            Shown::Hurried(format!(
+                "needs --max-wait {wait_s}, or a clock that can be moved"
+            ))
         }
         (_, ReasonKind::Missing(Prerequisite::MovableClock)) => left_out(match is_aws {
             true => "takes 35 days (--resume)",

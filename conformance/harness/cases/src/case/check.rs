@@ -155,7 +155,7 @@ impl Checker<'_> {
     }
 
     fn call(&mut self, step: &CallStep) {
-        if step.call != generated::WRITE {
+        if ![generated::WRITE, generated::RATES, generated::BURST].contains(&step.call.as_str()) {
             self.at("call").operation(&step.call);
         }
         self.at("expect").expectation(step.expect.as_ref());

@@ -37,6 +37,7 @@ pub(super) fn expand(
         return expressions::expand(&kind, fields);
     }
     let Some(listed) = fields.remove(DATASETS_FIELD) else {
+        generated::history::expand(&mut file)?;
         return Ok(vec![(String::new(), file)]);
     };
     let Some(listed) = listed.as_array().filter(|list| !list.is_empty()) else {

@@ -2,6 +2,8 @@
 //!
 //! The `data` fields hold a dataset as untyped JSON, because it may be a variable that is bound only when the step runs.
 
+pub(crate) mod history;
+
 use std::num::NonZeroU16;
 
 use lookback_traffic::dataset::{Activity, Dataset, Index};
@@ -15,6 +17,10 @@ use crate::program::Action;
 
 /// The pseudo-operation that, as the `call` of a step, sends a dataset's next batch of writes.
 pub const WRITE: &str = "$write";
+/// The pseudo-operation that sends every documented rate in full.
+pub const RATES: &str = "$rates";
+/// The pseudo-operation that exceeds a documented rate.
+pub const BURST: &str = "$burst";
 pub(super) const HELP: &str = "see `Generated data` in docs/cases.md";
 
 /// The input of `$write`.

@@ -60,6 +60,13 @@ pub struct CallStep {
     /// - `"keeps": [{"DescribeTable": {...}}]`, reads whose responses have to stay the same;
     /// - `"load": {"PutItem": TABLE}`, or `TransactWriteItems`, which fills an empty table until the service stops. Afterwards
     ///   acknowledged writes have to be there, transactions whole, and indexes right.
+    ///
+    /// Or `$history`, which sends the `round` 0, 1, 2 or 3 of an ordinary application's writes to `table`. The field
+    /// `"$history": "table"` stands for the definition of that table, and `"are": [{"$history": ROUND}]` for its items. With
+    /// `"small table"`, the items take less than a page.
+    ///
+    /// Or `$rates`, which calls each backup operation at its documented rate for the `TableName` and its `BackupArn`, and fails on
+    /// a throttle. `$burst` exceeds the rate of ListBackups for the `TableName`, and is unspecified without a throttle.
     pub call: String,
     /// The body, DynamoDB JSON 1.0.
     #[serde(rename = "in", default = "empty_object")]

@@ -11,6 +11,7 @@ use serde_json::Value;
 
 use super::wrong::Compared;
 use crate::case::ExportStep;
+use crate::case::generated::history;
 use crate::finding::{Blamed, Finding, Insight, Mismatch, Place, Read, RecoveryPath};
 use crate::json::Json;
 use crate::program::{Action, Program};
@@ -79,6 +80,11 @@ pub fn of_fixed_scenario(
             wrongs.filter(|(it, blamed)| it.mismatch == mismatch && Some(*blamed) == leading);
         Vec::from_iter(wrongs.map(|(it, _)| it.key.clone()))
     };
+    let wrongs = compared.wrongs.iter().zip(blames);
+    let wrongs = Vec::from_iter(wrongs.filter(|it| Some(it.1) == leading).map(|it| it.0));
+    if let Some(cause) = history::common_cause(list?, &wrongs) {
+        return Some(Insight::Generated(cause));
+    }
     let [missing, changed, extra] =
         &[Mismatch::Missing, Mismatch::Changed, Mismatch::Extra].map(keys);
     let explanation = explain(

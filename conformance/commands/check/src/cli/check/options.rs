@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use lookback_command::{CommandError, counted};
-use lookback_reference::Settings;
+use lookback_reference::{Settings, Throttling};
 use lookback_reference_server::ChoiceMode;
 use lookback_service::aws::Location;
 use lookback_service::setup::{Named, TargetSetup, model_settings};
@@ -15,6 +15,7 @@ use crate::aws::plan::estimate_cases;
 use crate::case::{Case, Need};
 use crate::check::{ExpectationFile, ExpectationFileError, Selection};
 use crate::cli::args::CheckArgs;
+use crate::cli::profile::Name;
 use crate::corpus::{Corpus, Source};
 use crate::expectations::Policy;
 use crate::expectations::standing::Rules;
@@ -88,6 +89,7 @@ impl CheckArgs {
             gates_on_level: self.gate_on_level,
             has_promises: selection.is_of_promises,
             answers_promises: self.answers_promises(selection),
+            stricter_command: super::rerun::stricter_command(self),
             has_expectations: self.expectations.is_some() || self.target.is_some(),
             location: self.aws.aws.then(|| Location::new(&self.at.region, "")),
             json: self.json.clone(),
@@ -192,10 +194,15 @@ impl CheckArgs {
     }
 
     pub(super) fn model_settings(&self) -> Settings {
-        model_settings(
+        let mut settings = model_settings(
             self.choices.unwrap_or(ChoiceMode::Exact),
             self.seed.unwrap_or(0),
-        )
+        );
+        // Without its limits, the model would keep the promise about rates for nothing.
+        if self.profile() == Name::Promises {
+            settings.throttling = Throttling::Documented;
+        }
+        settings
     }
 
     /// How verdicts are compared with the expected ones. `setup` is absent if the target was not contacted.

@@ -38,6 +38,8 @@ pub struct Output {
     pub has_promises: bool,
     /// Whether those rows decide the exit status.
     pub answers_promises: bool,
+    /// The command that is next in strictness after those rows.
+    pub stricter_command: String,
     /// Whether the verdicts are compared with an expectation file.
     pub has_expectations: bool,
     /// Set with `--aws`.
@@ -111,7 +113,13 @@ impl Output {
         if self.has_promises {
             let is_all = self.answers_promises && !self.verbose && !self.names_cases;
             let outcome = is_all.then_some(outcome);
-            print_verbatim(&promises::text(&self.located(report), outcome, columns()));
+            let next = &self.stricter_command;
+            print_verbatim(&promises::text(
+                &self.located(report),
+                outcome,
+                next,
+                columns(),
+            ));
             if is_all {
                 return;
             }

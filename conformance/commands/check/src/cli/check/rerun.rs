@@ -8,11 +8,30 @@ use lookback_service::connection::REGION;
 
 use super::case_files::CaseFile;
 use crate::cli::args::CheckArgs;
+use crate::cli::profile::Name;
 use crate::report::Report;
 use crate::tier::Tier;
 
 /// The command line that reruns a case, without the option that selects the case.
 pub fn command(args: &CheckArgs) -> String {
+    match args.profile() {
+        // Its cases wait longer than a case may by default, and its model has rate limits.
+        Name::Promises => with_profile(args, args.profile_name()),
+        Name::Smoke | Name::Gate | Name::Quick | Name::Full => without_profile(args),
+    }
+}
+
+/// The command line of the profile that is next in strictness after the promises.
+pub fn stricter_command(args: &CheckArgs) -> String {
+    // On AWS it costs more, and nobody has accepted that yet.
+    with_profile(args, "smoke").replace(" --i-accept-costs", "")
+}
+
+fn with_profile(args: &CheckArgs, name: &str) -> String {
+    format!("{} --profile {name}", without_profile(args))
+}
+
+fn without_profile(args: &CheckArgs) -> String {
     let mut arguments = vec![program(), "check".to_owned()];
     arguments.extend(args.against.option());
     let mut option = |name: &str, value: Option<String>| {
@@ -75,7 +94,7 @@ pub fn whole_command(args: &CheckArgs) -> String {
             .iter()
             .map(move |it| format!(" --{name} {}", quote(it)))
     });
-    command(args) + &String::from_iter(options)
+    without_profile(args) + &String::from_iter(options)
 }
 
 /// For cases loaded from the user's files, makes the rerun command pass `--case-file`, which also

@@ -1,91 +1,173 @@
 //! Which findings of a case break its promise, and how to say that in a few words.
 //!
-//! A case also creates tables, writes items and polls jobs, and a defect there says nothing about the promise. Only three kinds
-//! of finding do: items that are blamed on the promise's path, a throttle below a documented rate, and a backup that is there or
-//! missing against the rule after its table's deletion.
+//! Any failure of a promise's own case breaks it, with three exceptions:
+//!
+//! - the live table explains it, or it is of a call that only prepares the table;
+//! - a request was rightly rejected, only with another error or message;
+//! - a case of the promise that it [rests on](Promise::rests_on) has the same failure. A backup that is wrong while its table exists
+//!   says nothing about the deletion of that table.
 
-use crate::case::{Case, Quantity, Step};
-use crate::check::Promise;
-use crate::finding::{Finding, Got, Insight, Kind, Place, RecoveryPath, Tier};
+use crate::case::{Case, Step};
+use crate::check::{Promise, Sampled};
+use crate::finding::{Blamed, Finding, Insight, Kind, Place, RecoveryPath, StepId, StepKind, Tier};
 use crate::words;
 
-/// The operations that show whether a backup exists.
-const LOOKUPS: [&str; 3] = ["DescribeBackup", "ListBackups", "RestoreTableFromBackup"];
-const DAY_S: f64 = 86_400.0;
-/// A wait of this many days is what its case is about. Shorter ones only let something settle.
-const DAYS_SAID_MIN: u64 = 30;
+/// The start of a step's `note` that says what a failure of that step means for the promise.
+const OTHERWISE: &str = "Otherwise ";
 
-/// How the `findings` of a case break its promise, if they do.
-pub fn of(promise: &Promise, case: &Case, findings: &[&Finding]) -> Option<String> {
-    findings.iter().find_map(|finding| {
-        let Some(path) = promise.path else {
-            return throttle(finding);
-        };
-        let before = case.steps.get(..finding.step.index?)?;
-        let how = wrong_lookup(finding, before).or_else(|| wrong_items(finding, path, findings))?;
-        Some(match (waited_s(before) / DAY_S) as u64 {
-            days @ DAYS_SAID_MIN.. => format!("after {days} days, {how}"),
-            _ => how,
-        })
-    })
+/// The findings that break the promise of their case, the one that tells most first.
+pub fn of<'f>(promise: &Promise, case: &Case, findings: &[&'f Finding]) -> Vec<&'f Finding> {
+    let mut breaches = findings.to_vec();
+    breaches.retain(|it| !is_harmless(it) && is_own(promise, case, it));
+    // An index is compared with the entries of the right items, which a copy of a wrong table cannot have.
+    if findings
+        .iter()
+        .any(|it| it.blamed.is_live_table() && it.shows_wrong_items() && !is_of_index(it))
+    {
+        breaches.retain(|it| !(is_of_index(it) && it.shows_wrong_items()));
+    }
+    breaches.sort_by_key(|it| (rank(it), it.step.index));
+    breaches
 }
 
-fn waited_s(steps: &[Step]) -> f64 {
-    let waits = steps.iter().map(|step| match step {
-        Step::Wait(wait) if let Quantity::Number(seconds) = wait.wait_s => seconds,
-        _ => 0.0,
-    });
-    waits.sum()
+/// Whether a request was rightly rejected, only with another error or message. A case goes on past that.
+pub fn is_harmless(finding: &Finding) -> bool {
+    let has_other_error = finding.is_wrong_status_or_error()
+        && finding.got.reply().is_some_and(|it| it.status == 400)
+        && !finding.is_wrong_rejection();
+    has_other_error || finding.place == Place::Message || finding.tier() == Some(Tier::Wording)
 }
 
-fn throttle(finding: &Finding) -> Option<String> {
+/// Whether two cases have found the same. Messages are left out, because they name tables.
+pub fn are_alike(one: &Finding, other: &Finding) -> bool {
+    let is_same_result = match (one.got.reply(), other.got.reply()) {
+        (Some(one), Some(other)) => one.status == other.status && one.error == other.error,
+        _ => one.wanted == other.wanted && one.got == other.got,
+    };
+    one.operation() == other.operation() && is_same_result
+}
+
+fn is_own(promise: &Promise, case: &Case, finding: &Finding) -> bool {
+    let is_check = finding.early_end_verdict().is_none() && finding.kind != Kind::NotCompared;
+    match finding.blamed {
+        _ if !is_check || finding.is_broken_relation() => false,
+        Blamed::Path(path) => promise.path == Some(path),
+        Blamed::Step => {
+            operations(promise.path).contains(&finding.operation())
+                || meaning(case, finding).is_some()
+        }
+        Blamed::LiveTable | Blamed::MisansweredWrite | Blamed::Unjudged => false,
+    }
+}
+
+/// The operations of a path, or else those that have a rate limit.
+fn operations(path: Option<RecoveryPath>) -> &'static [&'static str] {
+    match path {
+        Some(RecoveryPath::Backup) => &[
+            "CreateBackup",
+            "DescribeBackup",
+            "ListBackups",
+            "DeleteBackup",
+            "RestoreTableFromBackup",
+        ],
+        Some(RecoveryPath::SystemBackup) => {
+            &["DescribeBackup", "ListBackups", "RestoreTableFromBackup"]
+        }
+        Some(RecoveryPath::PointInTime) => {
+            &["UpdateContinuousBackups", "RestoreTableToPointInTime"]
+        }
+        Some(RecoveryPath::Export | RecoveryPath::Incremental) => {
+            &["ExportTableToPointInTime", "DescribeExport", "export"]
+        }
+        Some(RecoveryPath::Import) => &["ImportTable", "DescribeImport"],
+        None => &[
+            "CreateBackup",
+            "DescribeBackup",
+            "ListBackups",
+            "DeleteBackup",
+            "RestoreTableFromBackup",
+            "DescribeContinuousBackups",
+        ],
+    }
+}
+
+fn is_of_index(finding: &Finding) -> bool {
+    finding.step.kind == StepKind::Items { reads_index: true }
+}
+
+/// Wrong items come first, then a rejection, and then the items that it has cost.
+fn rank(finding: &Finding) -> u8 {
+    match finding.kind {
+        _ if finding.shows_wrong_items() && !is_of_index(finding) => 0,
+        Kind::NotReturned => 2,
+        _ if is_of_index(finding) || finding.is_wrong_rejection() => 1,
+        _ => 3,
+    }
+}
+
+/// What the note of a finding's step says about it.
+fn meaning<'c>(case: &'c Case, finding: &Finding) -> Option<&'c str> {
+    let note = match case.steps.get(finding.step.index?)? {
+        Step::Call(step) => &step.note,
+        Step::Items(step) => &step.note,
+        Step::Pages(step) => &step.note,
+        Step::Export(step) => &step.note,
+        _ => return None,
+    };
+    note.as_deref()?.strip_prefix(OTHERWISE)
+}
+
+/// How a finding breaks a promise.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Reason {
+    pub words: String,
+    /// Whether they say no more than how many items are wrong.
+    pub is_count: bool,
+}
+
+/// How a finding breaks the promise that its case is `sampled` for.
+pub fn reason(promise: &Promise, sampled: &Sampled, case: &Case, finding: &Finding) -> Reason {
     let operation = finding.operation();
-    (finding.place == Place::Rate).then(|| format!("{operation} is throttled below its limit"))
-}
-
-fn wrong_lookup(finding: &Finding, before: &[Step]) -> Option<String> {
-    let operation = finding.operation();
-    let deletes = |step: &Step| matches!(step, Step::Call(it) if it.call == "DeleteTable");
-    if !LOOKUPS.contains(&operation) || !before.iter().any(deletes) {
-        return None;
-    }
-    // A listing with too many backups may only ignore its filter.
-    let is_empty = matches!(&finding.got, Got::Value(it) if it.json == "[]");
-    let is_about_list = matches!(finding.pointer(), Some("" | "/BackupSummaries"));
-    match &finding.got {
-        _ if is_empty && is_about_list => Some(format!("{operation} shows no such backup")),
-        _ if finding.is_wrong_acceptance() => Some(format!("{operation} still finds it")),
-        _ => rejection(finding),
-    }
-}
-
-fn rejection(finding: &Finding) -> Option<String> {
-    let reply = finding
-        .got
-        .reply()
-        .filter(|_| finding.is_wrong_rejection())?;
-    let error = reply.error.clone().unwrap_or_else(|| words::outcome(reply));
-    Some(format!("{} fails with {error}", finding.operation()))
-}
-
-fn wrong_items(finding: &Finding, path: RecoveryPath, all: &[&Finding]) -> Option<String> {
-    if finding.recovery_path() != Some(path) || finding.tier() != Some(Tier::Data) {
-        return None;
-    }
-    let copy = match path {
-        RecoveryPath::Export => "the export",
+    let copy = match promise.path {
+        Some(RecoveryPath::Export) => "the export",
         _ => "the restored table",
     };
-    Some(match &finding.kind {
-        _ if finding.insight == Some(Insight::NoDataFile) => format!("{copy} has no data file"),
-        Kind::NotReturned => {
-            let explained = all.iter().find(|it| words::names_cause(it));
-            explained
-                .and_then(|it| words::insight(it))
-                .or_else(|| all.iter().find_map(|it| rejection(it)))
-                .unwrap_or_else(|| words::got_alone(finding))
+    let meaning = meaning(case, finding);
+    let mut is_count = false;
+    let words = match (&finding.insight, finding.got.reply()) {
+        _ if finding.place == Place::Rate => throttle(finding),
+        (Some(Insight::NoDataFile), _) => format!("{copy} has no data file"),
+        (Some(Insight::UnreadableFile(_) | Insight::UnreadableManifest(_)), _) => {
+            format!("a file of {copy} cannot be read")
         }
-        _ if let Some(how) = lookback_cases::story::wrong_items(finding) => format!("{copy} {how}"),
-        _ => words::cause(finding),
-    })
+        (Some(Insight::ChangedSource(operation)), _) => format!("{operation} changes a live table"),
+        (_, Some(_)) if is_of_index(finding) => format!("{copy} lacks an index"),
+        _ if is_of_index(finding) => format!("an index of {copy} is wrong"),
+        (_, Some(reply)) if finding.is_wrong_rejection() => {
+            let error = reply.error.clone().unwrap_or_else(|| words::outcome(reply));
+            format!("{operation} fails with {error}")
+        }
+        _ if finding.kind == Kind::NotReturned => words::got_alone(finding),
+        _ if let Some(meaning) = meaning => meaning.to_owned(),
+        (Some(Insight::Generated(cause)), _) => cause.clone(),
+        _ if finding.is_wrong_acceptance() => format!("{operation} still finds it"),
+        _ if let Some(words) = &sampled.otherwise => words.clone(),
+        _ if let Some(how) = lookback_cases::story::wrong_items(finding) => {
+            is_count = true;
+            format!("{copy} {how}")
+        }
+        _ => lookback_cases::story::title(finding),
+    };
+    Reason { words, is_count }
+}
+
+fn throttle(finding: &Finding) -> String {
+    let operation = finding.operation();
+    if finding.step.position == StepId::BESIDE_OTHER_OPERATIONS {
+        return format!("{operation} shares its limit with other operations");
+    }
+    match lookback_client::pace::per_second(operation) {
+        Some(rate) => format!("{operation} is throttled below {rate} calls a second"),
+        None => format!("{operation} is throttled below its limit"),
+    }
 }

@@ -23,6 +23,21 @@ impl Row {
         }
     }
 
+    /// Its cell in a table. A reason may have the name of an error, which the service has chosen.
+    fn in_markdown(&self) -> String {
+        let mut cell = String::new();
+        for character in sanitised(&self.in_words()).replace('\n', " ").chars() {
+            if "\\|`*_[]<>&".contains(character) {
+                cell.push('\\');
+            }
+            cell.push(character);
+        }
+        match self.answer {
+            Answer::Broken => cell.replacen("broken", "**broken**", 1),
+            _ => cell,
+        }
+    }
+
     /// The command that shows its failure.
     fn repeat<'a>(&self, report: &'a Judged) -> Option<&'a str> {
         let case = report.cases.iter().find(|it| Some(&*it.id) == self.case)?;
@@ -34,8 +49,14 @@ fn name(report: &Judged) -> String {
     title(&report.target.name, &report.target.versions)
 }
 
-/// The report for a terminal. It ends with the `outcome`, unless a report of the cases follows.
-pub fn text(report: &Judged, outcome: Option<&Outcome>, columns: Option<usize>) -> String {
+/// The report for a terminal. Unless a report of the cases follows, it ends with the `outcome`, and after a pass with the command
+/// `next`, which is stricter.
+pub fn text(
+    report: &Judged,
+    outcome: Option<&Outcome>,
+    next: &str,
+    columns: Option<usize>,
+) -> String {
     let rows = &report.promises;
     let width = rows.iter().map(|it| it.text.len()).max().unwrap_or(0);
     let mut table = Lines::new(2, width + 1, columns.map(|it| it.max(COLUMNS_MIN)));
@@ -45,6 +66,9 @@ pub fn text(report: &Judged, outcome: Option<&Outcome>, columns: Option<usize>) 
     let mut foot = Lines::new(0, 9, columns);
     let left_out = Vec::from_iter(rows.iter().flat_map(|it| it.left_out.clone()));
     foot.line("left out", &left_out.join("; "));
+    for seen in rows.iter().flat_map(|it| &it.seen) {
+        foot.line("seen", seen);
+    }
     if let Some(outcome) = outcome {
         let mut label = "details";
         for command in rows.iter().filter_map(|it| it.repeat(report)) {
@@ -53,6 +77,9 @@ pub fn text(report: &Judged, outcome: Option<&Outcome>, columns: Option<usize>) 
         let cases = counted(report.cases.len(), "case");
         let sample = format!("a sample of {cases}, {:.1} s", report.took_s);
         foot.line("result", &format!("{} ({sample})", outcome.text));
+        if outcome.status == 0 && report.figures.pending == 0 {
+            foot.command("next", next);
+        }
     }
     let clock = match report.target.movable_clock {
         true => "with a clock that Lookback moves",
@@ -81,6 +108,7 @@ pub fn section(report: &Judged) -> Markup {
                             None => (row.in_words()),
                         }
                         @if !row.left_out.is_empty() { "; left out: " (row.left_out.join("; ")) }
+                        @for seen in &row.seen { "; " (seen) }
                     }
                 }
             }
@@ -115,9 +143,9 @@ pub fn markdown(reports: &[Judged]) -> String {
     };
     let mut table = line("promise", &name) + &line("---", &|_| "---".to_owned());
     for (index, promise) in crate::check::Promise::all().iter().enumerate() {
-        table += &line(&promise.text, &|report| match report.promises.get(index) {
-            Some(row) if row.answer == Answer::Broken => "**broken**".to_owned(),
-            row => row.map_or("", |it| it.answer.word()).to_owned(),
+        table += &line(&promise.text, &|report| {
+            let cell = report.promises.get(index).map(Row::in_markdown);
+            cell.unwrap_or_default()
         });
     }
     table

@@ -52,7 +52,9 @@ impl Meanwhile {
         // A restart before the call would break the connection of a write.
         let is_restarted = env.instance.is_some_and(|it| it.is_persistent());
         let is_lacking = |it| env.options.shared.lacks.reason_not_to_send(it).is_some();
-        if is_restarted || env.journal.is_replay() || writes.iter().any(is_lacking) {
+        // Calls at the same time would exceed the rate that a paced run keeps to.
+        let is_paced = env.shared().is_paced(&env.program.id);
+        if is_restarted || is_paced || env.journal.is_replay() || writes.iter().any(is_lacking) {
             writes.clear();
         }
         self.planned = writes;

@@ -6,6 +6,7 @@
 use lookback_traffic::dataset::{Expected, Index, Scalar, Schema, Write};
 use serde_json::{Value, json};
 
+use crate::case::generated::history::is_history_id;
 use crate::json::Json;
 use crate::judge::agreement::key_names;
 use crate::program::{Action, Program, flattened};
@@ -139,7 +140,7 @@ fn can_run_without(program: &Program, kind: &IndexKind) -> bool {
             // The index may be the reason why a request is invalid.
             || [kind.field, "AttributeDefinitions", "ValidationException"].iter().any(|it| checked.contains(it))
     };
-    (program.kind.is_data_case() || program.has_generated_data())
+    (program.kind.is_data_case() || is_history_id(&program.id) || program.has_generated_data())
         && steps.iter().any(compares_table)
         && !steps.iter().any(depends_on_index)
 }

@@ -8,6 +8,8 @@
 //! `--aws`. If the first clause says that a job uses no capacity, a throttled read or write, or any
 //! ProvisionedThroughputExceededException, fails the call at once. Such a case has to stay within its table's capacity.
 
+pub(crate) mod load;
+
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -70,6 +72,11 @@ impl Shared {
         lock(&self.throttled_cases).has_excused
     }
 
+    /// Whether this is the second run of a throttled case.
+    pub(crate) fn is_paced(&self, id: &str) -> bool {
+        lock(&self.throttled_cases).paced.contains(id)
+    }
+
     pub(crate) fn is_throttled(&self, id: &str) -> bool {
         lock(&self.throttled_cases).suspects.contains(id)
     }
@@ -106,8 +113,7 @@ fn is_exclusive(target: &Description) -> bool {
 impl Pacer {
     /// Starts to pace calls if this is the second run of a throttled case.
     pub(crate) fn begin(&mut self, env: Env<'_>) {
-        let programs = lock(&env.options.shared.throttled_cases);
-        let is_paced = programs.paced.contains(&env.program.id);
+        let is_paced = env.shared().is_paced(&env.program.id);
         self.0 = env.journal.flag("is_paced", is_paced).then_some(None);
     }
 

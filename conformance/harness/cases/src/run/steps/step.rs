@@ -28,6 +28,7 @@ use crate::run::observe::control::before_step;
 use crate::run::observe::detour::past_write;
 use crate::run::observe::faults::run_restart;
 use crate::run::observe::session::Session;
+use crate::run::observe::throttling::load::{is_load, run_load};
 use crate::sync::lock;
 use crate::transcript::evidence::Evidence;
 use crate::transcript::writes::writes_items;
@@ -104,6 +105,7 @@ pub fn run_steps<'s>(
 
 async fn run_step(session: &mut Session<'_>, step: &Action) -> Result<(), Stop> {
     match step {
+        Action::Call(step) if is_load(step) => Box::pin(run_load(session, step)).await,
         Action::Call(step) => run_call_past_invariant_failure(session, step).await,
         Action::Round(step) => run_write(session, step).await,
         Action::Restart(step) => Box::pin(run_restart(session, step)).await,

@@ -1,0 +1,111 @@
+//! Says in a few words what the wrong items of a copy have in common, by comparing them with the rounds of the history.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use super::rounds::{
+    self, Key, LARGE_COUNT, LAST_ROUND, Write, is_large, items_after, key_of, typed_values,
+};
+use crate::finding::Mismatch;
+use crate::judge::wrong::Wrong;
+use crate::pattern::item::are_equal;
+
+/// The cause of the `wrongs` of a step that expects these items. `None` if those are not the history's, or there is no one cause.
+pub(crate) fn common_cause(expected: &[Value], wrongs: &[&Wrong]) -> Option<String> {
+    // Any other case is told apart without building the history.
+    expected.first().and_then(key_of)?;
+    let is_expected = |round: &usize| {
+        let items = items_after(*round).into_iter().flatten();
+        let small = expected
+            .iter()
+            .filter(|it| !key_of(it).is_some_and(|it| is_large(&it)));
+        items
+            .filter(|(key, _)| !is_large(key))
+            .map(|(_, item)| item)
+            .eq(small)
+    };
+    let round = (0..=LAST_ROUND).find(is_expected)?;
+    let keys: Vec<Key> = wrongs
+        .iter()
+        .map(|it| key_of(&it.key))
+        .collect::<Option<_>>()?;
+    let are_all = |mismatch| wrongs.iter().all(|it| it.mismatch == mismatch);
+    if are_all(Mismatch::Missing) && wrongs.len() == expected.len() {
+        return Some("it is empty".to_owned());
+    }
+    if are_all(Mismatch::Repeated) {
+        return Some("it has items twice".to_owned());
+    }
+    let fate = if are_all(Mismatch::Missing) {
+        "lost"
+    } else {
+        "wrong"
+    };
+    if let Some(values) = kinds_of_value(&keys) {
+        return Some(format!("{values} are {fate}"));
+    }
+    // A copy that ends after one page has some of the large items.
+    let large_count = keys.iter().filter(|it| is_large(it)).count();
+    let is_cut = are_all(Mismatch::Missing) && (1..LARGE_COUNT).contains(&large_count);
+    if is_cut || large_count == keys.len() {
+        return Some(format!("items of a table of over 1 MB are {fate}"));
+    }
+    let last_writes: Vec<&Write> = keys.iter().filter_map(|it| last_write(it, round)).collect();
+    let are_all_written = last_writes.len() == keys.len();
+    if are_all_written && last_writes.iter().all(|it| it.error.is_some()) {
+        return Some("rejected writes are in it".to_owned());
+    }
+    let is_as_after = |rounds: std::ops::Range<usize>, key: &Key, wrong: &Wrong| {
+        let mut states = rounds.filter_map(items_after);
+        states.any(|items| are_equal(items.get(key), wrong.found.items().first()))
+    };
+    let pairs = || keys.iter().zip(wrongs);
+    let is_late = pairs().all(|(key, wrong)| is_as_after(round + 1..LAST_ROUND + 1, key, wrong));
+    if is_late && !are_all(Mismatch::Missing) {
+        return Some("later writes are in it".to_owned());
+    }
+    if are_all_written && are_all(Mismatch::Extra) {
+        return Some("deleted items return".to_owned());
+    }
+    let operations = BTreeSet::from_iter(last_writes.iter().map(|it| it.operation));
+    let is_early = |(key, wrong): (&Key, &&Wrong)| {
+        wrong.mismatch == Mismatch::Missing || is_as_after(0..round, key, wrong)
+    };
+    match Vec::from_iter(operations)[..] {
+        _ if !are_all_written => None,
+        // Batches wrote these, but a copy is more likely to lose some of them for their number.
+        [_] if keys.iter().all(|it| it.0 == "many") => None,
+        [operation] => Some(format!("what {operation} wrote is {fate}")),
+        _ => pairs()
+            .all(is_early)
+            .then(|| "earlier writes are missing".to_owned()),
+    }
+}
+
+/// The one or two types of value that all these items hold. Lists and maps have the other types inside them.
+fn kinds_of_value(keys: &[Key]) -> Option<String> {
+    let all = typed_values().map(|(name, _)| name);
+    let is_typed = |key: &Key| key.0 == "all types" || all.contains(&key.0.as_str());
+    if !keys.iter().all(is_typed) {
+        return None;
+    }
+    let mut kinds = Vec::from_iter(
+        all.into_iter()
+            .filter(|name| keys.iter().any(|it| it.0 == *name)),
+    );
+    let is_document = |name: &&str| ["lists", "maps"].contains(name);
+    if !kinds.iter().all(is_document) {
+        kinds.retain(|it| !is_document(it));
+    }
+    Some(match kinds.len() {
+        1 | 2 => kinds.join(" and "),
+        _ => "values of several types".to_owned(),
+    })
+}
+
+/// The last request that has named an item, up to the end of a round.
+fn last_write(key: &Key, round: usize) -> Option<&'static Write> {
+    let writes = rounds::all().get(..=round)?.iter().flatten();
+    writes.rev().find(|it| it.keys.contains(key))
+}

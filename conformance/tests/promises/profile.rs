@@ -1,0 +1,153 @@
+//! Runs the cases of `--profile promises` on a model with a defect, and returns the rows.
+
+use std::sync::{Arc, LazyLock};
+
+use lookback_conformance::case::Need;
+use lookback_conformance::corpus::{Corpus, Source};
+use lookback_conformance::expectations::Policy;
+use lookback_conformance::expectations::standing::Rules;
+use lookback_conformance::run::{CaseResult, Options, judge_many};
+use lookback_conformance::target::Target;
+use lookback_conformance::target::model::Model as ModelTarget;
+use lookback_conformance::tier::Tier;
+use lookback_runner::check::Promise;
+use lookback_runner::report::promises::{Answer, Row};
+use lookback_runner::report::{Judged, RunInfo, TargetReport};
+
+use crate::hooks::modified_target::ModifiedTarget;
+use crate::model;
+use crate::mutant::{Layer, Mutant};
+
+/// The positions of the rows.
+pub const MINUTE: usize = 0;
+pub const SURVIVAL: usize = 1;
+pub const SYSTEM_BACKUP: usize = 2;
+pub const RATES: usize = 3;
+pub const RECOVERY: usize = 4;
+pub const EXPORTS: usize = 5;
+
+/// Cases of the paths that no promise is about.
+pub const INCREMENTAL_CASE: &str = "export-incr/update";
+pub const IMPORT_CASE: &str = "import/last-line-without-a-line-feed";
+
+pub static CORPUS: LazyLock<Corpus> = LazyLock::new(|| {
+    let is_used =
+        |id: &str| Promise::is_sampled(id) || [INCREMENTAL_CASE, IMPORT_CASE].contains(&id);
+    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../corpus");
+    Corpus::load_selected(&Source::Folder(folder.into()), &is_used).unwrap()
+});
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Clock {
+    Movable,
+    /// Waits are simulated, but count towards the profile's time limit.
+    Real,
+}
+
+/// Something that makes a new service for each case.
+pub trait Subject {
+    fn start(&self) -> ModifiedTarget;
+}
+
+impl Subject for Mutant {
+    fn start(&self) -> ModifiedTarget {
+        let behaviour = match &self.layer {
+            Layer::Model(behaviour) => behaviour.clone(),
+            _ => model::unmodified(),
+        };
+        let model = ModelTarget::with(Box::new(model::mutated_backend(&behaviour)));
+        let mut target = ModifiedTarget::new(Arc::new(model));
+        match &self.layer {
+            Layer::ExportFiles(edit) => target.edit_objects = Some(Arc::clone(edit)),
+            Layer::ImportSources(edit) => target.edit_upload = *edit,
+            Layer::Model(_) | Layer::Http(_) => {}
+        }
+        target
+    }
+}
+
+impl<F: Fn() -> ModifiedTarget> Subject for F {
+    fn start(&self) -> ModifiedTarget {
+        self()
+    }
+}
+
+pub fn options() -> Options {
+    Options {
+        prefix: "mutant".to_owned(),
+        wait_s_max: 200.0,
+        ..Options::new()
+    }
+}
+
+pub fn run(subject: &dyn Subject, ids: &[&str], clock: Clock) -> Vec<CaseResult> {
+    run_with(subject, ids, clock, &options())
+}
+
+pub fn run_with(
+    subject: &dyn Subject,
+    ids: &[&str],
+    clock: Clock,
+    options: &Options,
+) -> Vec<CaseResult> {
+    let target = || {
+        let mut target = subject.start();
+        if clock == Clock::Real {
+            target.description.movable_clock = false;
+            target.description.lacks = [Need::MovableClock].into();
+        }
+        Arc::new(target) as Arc<dyn Target>
+    };
+    let cases = Vec::from_iter(CORPUS.cases.iter().filter(|it| ids.contains(&&*it.id)));
+    assert_eq!(cases.len(), ids.len(), "{ids:?}");
+    let mut runtime = tokio::runtime::Builder::new_current_thread();
+    let runtime = runtime.enable_time().start_paused(true).build().unwrap();
+    let results = judge_many(target, &cases, 1, options, |_| {});
+    runtime.block_on(results).unwrap()
+}
+
+pub fn report(runs: &[CaseResult]) -> Judged {
+    let info = RunInfo {
+        target: TargetReport {
+            name: "mutant".to_owned(),
+            url: None,
+            versions: Vec::new(),
+            movable_clock: true,
+        },
+        profile: "promises".to_owned(),
+        took_s: 0.0,
+        repeat: "lookback check".to_owned(),
+    };
+    let policy = Policy::new(&CORPUS, &Rules::default(), Tier::Wording);
+    Judged::of_results(&CORPUS, runs, &policy, info)
+}
+
+pub fn rows(runs: &[CaseResult]) -> Vec<Row> {
+    report(runs).with_promises(&CORPUS).promises
+}
+
+/// The ids of the cases of these rows.
+pub fn sample(rows: impl IntoIterator<Item = usize>) -> Vec<&'static str> {
+    let cases = rows.into_iter().flat_map(|it| &Promise::all()[it].sample);
+    cases.map(|it| &*it.case).collect()
+}
+
+/// One row, from its cases up to the first that breaks it. The promise that it rests on is left out.
+pub fn row(subject: &dyn Subject, index: usize, clock: Clock) -> Row {
+    let mut runs = Vec::new();
+    for id in sample([index]) {
+        runs.extend(run(subject, &[id], clock));
+        if runs.last().unwrap().failure.is_some() && rows(&runs)[index].answer == Answer::Broken {
+            break;
+        }
+    }
+    rows(&runs).remove(index)
+}
+
+/// The cell of a row.
+pub fn cell(row: &Row) -> String {
+    match &row.reason {
+        Some(reason) => format!("{}: {reason}", row.answer.word()),
+        None => row.answer.word().to_owned(),
+    }
+}
