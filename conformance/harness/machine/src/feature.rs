@@ -1,4 +1,7 @@
-//! What a service may lack, and a program may do without.
+//! The optional features of DynamoDB that a service may lack. `explore` tests which ones the service supports (see `probes`), and generated
+//! programs use only those.
+//!
+//! A recovery *path* is a way to get items back, such as a backup, a point-in-time restore or an export.
 
 use crate::{Known, Path};
 
@@ -48,7 +51,7 @@ pub(crate) struct Row {
     pub feature: Feature,
     /// Its name in reports.
     name: &'static str,
-    /// How many of 100 sparse programs use it. Those have a random subset of the features.
+    /// The percentage of sparse programs that use the feature. A sparse program uses a random subset of the features.
     pub sparse_percent: u64,
 }
 
@@ -60,7 +63,7 @@ const fn row(feature: Feature, name: &'static str, sparse_percent: u64) -> Row {
     }
 }
 
-/// The features of programs on any clock, each after those that it needs.
+/// The features that apply on any clock. Each is listed after the features that it depends on.
 #[rustfmt::skip]
 pub(crate) const FEATURES: [Row; 33] = [
     row(Feature::Backups,            "backups",                                  90),

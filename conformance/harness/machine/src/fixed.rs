@@ -1,6 +1,10 @@
 //! The fixed scenarios of the catalogue, each for several recovery paths.
 //!
 //! The catalogue has their steps as data, in `corpus/stories/`. An edit here, or anywhere in this crate, does not change those.
+//!
+//! `examples/write.rs` writes them out.
+//!
+//! A recovery *path* is a way to get items back, such as a backup, a point-in-time restore or an export.
 
 use crate::draw::{expiry, large_text};
 use crate::machine::Purpose;
@@ -11,6 +15,9 @@ use crate::sample::{TABLE, import, item, kept_by, key, object, put, with_expiry}
 use crate::state::State;
 use crate::state::expiry::EXPIRES;
 use crate::{Feature, Item, Machine, Path, Script};
+
+/// An expiry time about 11 days ahead, so that no item expires during the scenario.
+const DISTANT_EXPIRY_S: i64 = 1_000_000;
 
 struct Scenario {
     name: &'static str,
@@ -102,11 +109,11 @@ fn large_texts(path: Path) -> Vec<Operation> {
     operations
 }
 
-/// The time to live is turned off after a path has kept the table. That must not cost the path an item.
+/// Turns time to live off after a backup or a point in time has captured the table. The restore must still have every item.
 fn time_to_live_off(path: Path) -> Vec<Operation> {
     let toggle = Operation::Configure(TABLE, Setting::ToggleTimeToLive(EXPIRES));
     let while_on = [
-        Operation::define_expiry(1_000_000),
+        Operation::define_expiry(DISTANT_EXPIRY_S),
         toggle.clone(),
         put(with_expiry(&item("a", "first"))),
         put(item("b", "first")),

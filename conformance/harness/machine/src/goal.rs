@@ -3,6 +3,10 @@
 //! Three lists are kept by hand: the operations that have goals (`operations`), their [`REFUSALS`], and the fields that programs
 //! never send (`fields`). The goals follow from those, from the faults that fit each operation, and from the API model. `reached`
 //! finds the goals of a program in its steps.
+//!
+//! `draw` aims programs at goals, and `explore` tracks which ones a run has reached.
+//!
+//! A *refusal* is a request that is made invalid on purpose, and must be rejected. Its *obstacle* is the reason.
 
 pub(crate) mod fields;
 mod operations;
@@ -36,7 +40,8 @@ pub enum Goal {
     Field(Api, String),
 }
 
-/// The goals that share programs. A program has only one kind of fault, so that a finding can name it.
+/// A set of goals that one program can aim at together. A program injects only one kind of fault, so that a failure can be attributed to
+/// it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Group {
     During(Fault),
@@ -91,7 +96,7 @@ impl Group {
 
 /// Whether a fault can hit some request of an operation.
 fn can_hit(fault: Fault, operation: Api) -> bool {
-    // A write ends too soon to be interrupted, but the service can be stopped under a load of them.
+    // A single write is too short to interrupt, but the service can be stopped during a continuous stream of writes.
     let is_load = matches!(operation, Api::PutItem | Api::TransactWriteItems);
     if is_load && fault.shutdown().is_some() {
         return true;
@@ -151,8 +156,8 @@ impl Goal {
         matches!(self, Self::Field(own, _) if *own == operation)
     }
 
-    /// Whether its program may not wait after it. That holds for the disconnect of a transaction: its first copy is still on its
-    /// way, and any wait could outlast the token that makes the copy harmless.
+    /// Whether the program must not wait after this goal. After a disconnect, the original TransactWriteItems request may still arrive. A
+    /// wait could outlast its idempotency token, and the service would then apply it twice.
     pub(crate) fn must_be_last(&self) -> bool {
         *self == Self::During(Fault::Disconnect, Api::TransactWriteItems)
     }

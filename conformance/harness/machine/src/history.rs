@@ -2,6 +2,9 @@
 //!
 //! All times here are lower bounds, and so are their differences: a slow service only moves two steps further apart. A write that is
 //! far enough from a read by these times is therefore far enough from it on any service.
+//!
+//! Each table of the expected state has a `History`. The *candidates* of a key are the items that it may hold, where `None` means no item.
+//! There are several if the outcome is uncertain, as after racing writes.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -19,7 +22,7 @@ pub(crate) struct History {
 #[derive(Clone)]
 struct Timeline {
     key: Rc<Item>,
-    /// Oldest first. The first is no write, but says that the key began without an item.
+    /// Oldest first. The first entry is a placeholder for the initial state, in which the key has no item.
     versions: Vec<Version>,
 }
 

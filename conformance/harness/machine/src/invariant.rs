@@ -2,6 +2,11 @@
 //!
 //! It follows from the state alone, so no list of operations can forget what an event might have damaged. Every table and every
 //! backup is checked. Instants and the files of exports pile up, so each check takes the latest and a sample of the others.
+//!
+//! `Operation::Check` runs it.
+//!
+//! - An *instant* is a time that the program saves, in order to restore or export it later.
+//! - The *period* of an incremental export is the time between two instants.
 
 mod instants;
 mod past;
@@ -25,7 +30,7 @@ impl Machine {
         self.check_changed_settings();
         self.check_live_tables();
         for name in self.state.table_names() {
-            // A table that has been in few states has few to lose, so it gets an instant for about each third.
+            // Check about one instant for every three distinct states that the table has been in.
             let count_max = (self.state.recoverable_state_count(name) + 1) / 3;
             self.check_past(rng, name, instant_count.min(count_max));
         }
@@ -37,7 +42,7 @@ impl Machine {
         // This comes after the new exports, which may have damaged the files of earlier ones.
         self.read_earlier_exports(rng, instant_count);
         if has_past && self.state.can_wait(BAND_S) {
-            // The next check can begin a period here.
+            // Save an instant at which the next check can start the period of an incremental export.
             self.save_instant();
             self.wait(BAND_S);
         }
@@ -86,7 +91,7 @@ impl Machine {
         });
     }
 
-    /// Reads the files of a sample of all exports but the latest again.
+    /// Rereads the files of up to `count` randomly chosen exports, other than the latest.
     fn read_earlier_exports(&mut self, rng: &mut SeededRng, count: usize) {
         let earlier: Vec<Number> = (0..self.state.exports.len().saturating_sub(1)).collect();
         for number in rng.sample(earlier, count) {

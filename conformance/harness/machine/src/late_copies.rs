@@ -2,6 +2,8 @@
 //!
 //! After a disconnect, the client sends its request again, and the first copy may still arrive at any later time. A call therefore
 //! keeps that fault only if the rest of its program does nothing that such a late copy could spoil.
+//!
+//! A *disconnect* is an injected fault that drops the connection during a request. `Machine::into_script` calls this module.
 
 use lookback_cases::case::fault::Fault;
 use lookback_cases::json::Json;
@@ -10,7 +12,7 @@ use lookback_cases::program::{Action, Call};
 
 use crate::Api;
 
-/// The token of an export or an import lasts 8 hours. Waits may take this much of them, which leaves the rest to polls.
+/// The limit on the total of later waits. The token of an export or an import lasts 8 hours, and the rest is left for polling.
 const JOB_TOKEN_WAITS_S_MAX: f64 = 3600.0;
 
 pub(crate) fn remove_harmful_disconnects(mut steps: &mut [Action]) {

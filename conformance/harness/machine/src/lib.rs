@@ -26,6 +26,13 @@
 //!
 //! `proptest-state-machine` does not fit: it applies and shrinks one transition at a time against a synchronous system, whereas
 //! a whole case has to exist before it is sent to two builds, and shrinking works on the calls of any case.
+//!
+//! `explore` is the main caller. The modules share these terms:
+//!
+//! - A *program* is the list of steps of one test case. To *draw* one is to generate it at random.
+//! - The *runner*, in `lookback_cases`, executes a program against a service.
+//! - An *instant* is a time that the program saves, in order to restore or export it later.
+//! - A recovery *path* is a way to get items back, such as a backup, a point-in-time restore or an export.
 
 #![doc(hidden)]
 #![warn(
@@ -91,7 +98,7 @@ type Item = serde_json::Map<String, serde_json::Value>;
 
 /// Unwraps what a precondition or an invariant has shown to exist.
 trait Known<T> {
-    /// Panics with the name of `what` is missing.
+    /// Returns the value. If there is none, panics with a message that names `what`.
     fn known(self, what: &str) -> T;
 }
 

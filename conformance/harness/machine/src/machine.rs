@@ -1,4 +1,10 @@
 //! The machine itself: the expected state after some operations, and the program that performs them.
+//!
+//! `draw`, `fixed` and `probes` each feed operations to a `Machine`, and take the finished script from it.
+//!
+//! - The *origin* of a step says which operation generated it, and what it checks.
+//! - A *probe* is a short program that tests whether a service supports a feature.
+//! - A recovery *path* is a way to get items back, such as a backup, a point-in-time restore or an export.
 
 use lookback_cases::program::{Action, Call, Program};
 
@@ -32,7 +38,7 @@ pub(crate) struct Machine {
     pub origins: Vec<Origin>,
     /// What the next steps check. Each new step gets a copy.
     pub origin: Origin,
-    /// The fault that waits for a request that it fits.
+    /// A fault to inject into the next request that it applies to.
     pub planned_fault: Option<PlannedFault>,
     /// Varies the reads that operations add by themselves.
     pub seed: u64,
@@ -76,7 +82,8 @@ impl Machine {
         self.state.has(feature)
     }
 
-    /// Waits for what is in the way of an operation, and then performs it if the state allows that. Returns whether it did.
+    /// Waits for anything that blocks the operation, such as a running job, and then performs it if its precondition holds. Returns whether
+    /// it was performed.
     pub fn attempt(&mut self, operation: &Operation) -> bool {
         self.clear_way_for(operation);
         if !precondition::allows(&self.state, operation) {
@@ -117,7 +124,7 @@ impl Machine {
         }
     }
 
-    /// A copy to try something on, or to return to. It lacks the steps so far, which would be costly to copy.
+    /// A copy for a trial run or a rollback. It omits the steps generated so far, which would be costly to copy.
     pub fn copy_without_steps(&mut self) -> Self {
         let steps = std::mem::take(&mut self.program.steps);
         let origins = std::mem::take(&mut self.origins);
@@ -127,7 +134,7 @@ impl Machine {
         copy
     }
 
-    /// Says what the next steps check, and by which clause. The clause is empty if they demand nothing.
+    /// Sets the subject and the clause (the id of a DynamoDB rule) of the following steps. The clause is empty if they assert nothing.
     pub fn about(&mut self, subject: &str, clause: &'static str) {
         self.origin = Origin {
             operation: self.origin.operation,
@@ -137,7 +144,7 @@ impl Machine {
         };
     }
 
-    /// Like [`Self::about`], for steps without which no item comes back on a recovery path.
+    /// Like [`Self::about`], for steps that must succeed for any item to be recovered on `path`.
     pub fn about_path(&mut self, path: Path, subject: &str, clause: &'static str) {
         self.about(subject, clause);
         self.origin.path = Some(path);

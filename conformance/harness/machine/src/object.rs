@@ -1,4 +1,5 @@
-//! The objects that imports read: how their items are written, and what a table gets from them.
+//! The S3 objects that imports read: how their items are serialised, and which items a table must have after importing them.
+//! `draw::uploads` and `sample` create them.
 
 use std::collections::BTreeSet;
 
@@ -72,7 +73,7 @@ impl Encoding {
     }
 }
 
-/// The choices that a writer has within an encoding, and that no import is told about.
+/// Variations in how a file is written that an import must handle without being told.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Layout {
     pub reverses_columns: bool,
@@ -103,7 +104,7 @@ impl Object {
         }
     }
 
-    /// Its items as a table with this definition gets them.
+    /// The items that a table with this definition must have after importing the object.
     pub fn imported(&self, definition: &Definition) -> Vec<Item> {
         if self.encoding.format != Format::Csv {
             return self.items.clone();

@@ -1,4 +1,8 @@
 //! What a fixed or a random program can do. `precondition` says when each operation is possible, and `apply` performs it.
+//!
+//! - An *instant* is a time that the program saves, in order to restore or export it later.
+//! - The *period* of an incremental export is the time between two instants.
+//! - A *copy* is a table that was made by a restore or an import.
 
 use lookback_cases::case::fault::{Fault, Load};
 use lookback_cases::case::step::OtherCaller;
@@ -28,7 +32,7 @@ pub(crate) enum Operation {
     },
     DeleteTable(Name),
     Configure(Name, Setting),
-    /// A table of the same name comes and goes in another region or account.
+    /// Creates and deletes a table of the same name in another region or account.
     Namesake(Name, OtherCaller),
 
     Write(Write),
@@ -70,17 +74,17 @@ pub(crate) enum Operation {
     FailExport(Export),
     /// A first attempt at an import, which has to fail because it names a missing bucket.
     FailImport(Import),
-    /// Exports a table to a missing bucket, and accepts whatever the service makes of that.
+    /// Exports a table to a missing bucket. Any outcome is accepted.
     StrayExport(Name),
     Restart(Restart),
 
-    /// Waits for so many seconds.
+    /// Waits for this number of seconds.
     Wait(i64),
     /// Waits until the latest restorable time has reached the present.
     AwaitRestorable,
     /// Saves the present as the next instant.
     SaveInstant,
-    /// Waits until exactly so many seconds after the instant `from`, and saves that time as the next instant, for one table only.
+    /// Waits until exactly `seconds` after the instant `from`, and saves that time as the next instant, for one table only.
     SaveInstantAfter {
         table: Name,
         from: Number,
@@ -116,13 +120,13 @@ pub(crate) enum Operation {
         table: Name,
         page_size: Option<usize>,
     },
-    /// Checks the part of the invariant that is about the past of one table, with so many earlier instants.
+    /// Checks the restores and exports of one table, with `instant_count` earlier instants.
     CheckPast {
         table: Name,
         seed: u64,
         instant_count: usize,
     },
-    /// Checks the invariant, with up to so many earlier instants of each table.
+    /// Checks the invariant, with up to `instant_count` earlier instants of each table.
     Check {
         seed: u64,
         instant_count: usize,
@@ -173,7 +177,7 @@ impl Operation {
         }
     }
 
-    /// An instant with no write for so long on either side.
+    /// Saves an instant with no write for `margin_s` on either side.
     pub fn quiet_instant(margin_s: i64) -> [Self; 3] {
         [
             Self::Wait(margin_s),

@@ -1,8 +1,18 @@
 //! The optional fields of new tables, restores, exports and imports. None of them changes an item.
+//!
+//! `draw::options` chooses them at random, and `apply` puts them into requests.
+//!
+//! *Maxima* are the OnDemandThroughput limits of a table or an index.
 
 use serde_json::{Value, json};
 
-/// The quota of a table. Maxima lie just below it, so that no request of a program is throttled.
+/// The distance between the offsets of consecutive indexes. It exceeds every `Options::offset`.
+const OFFSET_STEP_PER_INDEX: u64 = 10;
+
+/// The write maximum is this much below the read maximum, so that a test notices if a service swaps them.
+const WRITE_UNITS_GAP: u64 = 1_000;
+
+/// The per-table quota of request units. Maxima are set just below it, so that no request of a program is throttled.
 const REQUEST_UNITS_MAX: u64 = 40_000;
 
 /// Each request uses those options that it has a field for.
@@ -91,7 +101,7 @@ impl Options {
 
     /// The argument of [`maxima`] for the global index at this position. It differs from those of the table and its other indexes.
     pub fn maxima_offset_of_index(self, position: usize) -> u64 {
-        10 * (position as u64 + 1) + self.offset
+        OFFSET_STEP_PER_INDEX * (position as u64 + 1) + self.offset
     }
 }
 
@@ -111,5 +121,5 @@ impl Encryption {
 /// An OnDemandThroughput. The numbers for different `offset`s below 1,000 are all different.
 pub(crate) fn maxima(offset: u64) -> Value {
     let units = REQUEST_UNITS_MAX - offset;
-    json!({ "MaxReadRequestUnits": units, "MaxWriteRequestUnits": units - 1_000 })
+    json!({ "MaxReadRequestUnits": units, "MaxWriteRequestUnits": units - WRITE_UNITS_GAP })
 }

@@ -1,7 +1,10 @@
-//! Whether the state allows an operation: whether it is certain what a correct service does with it. So a request that has to be
-//! rejected is allowed too.
+//! Decides whether an operation may be added to a program. `Machine::attempt` calls it. An operation is allowed if the behaviour of a
+//! correct service is predictable, so a request that must be rejected is allowed too.
 //!
-//! On a real clock, an operation is not allowed if its waits do not fit into the time that is left.
+//! On a real clock, an operation is not allowed if its waits exceed the remaining time.
+//!
+//! - An *instant* is a time that the program saves, in order to restore or export it later.
+//! - The *period* of an incremental export is the time between two instants.
 
 use crate::Feature;
 use crate::operation::{Export, Files, Import, Name, Number, Operation, Scope, Setting, Source};
@@ -89,12 +92,13 @@ fn allows_deletion(state: &State, name: Name) -> bool {
     let Some(table) = state.table(name) else {
         return false;
     };
-    // A protected table rejects the request at once. Another may have to wait until its SYSTEM backup can be told from an earlier one.
+    // A protected table rejects the request at once. Otherwise the program may need to wait, so that the new SYSTEM backup can be
+    // distinguished from that of an earlier table with the same name.
     table.is_protected() || state.can_wait_after(state.previous_deletion_s(table), BAND_S)
 }
 
 fn allows_setting(state: &State, table: &Table, setting: &Setting) -> bool {
-    let has_ration = table.rationed_change_count < RATIONED_CHANGES_MAX;
+    let is_within_change_quota = table.rationed_change_count < RATIONED_CHANGES_MAX;
     match setting {
         Setting::Recovery { .. } | Setting::ToggleStream(_) => true,
         Setting::NoRecovery => table.window.is_some(),
@@ -108,8 +112,10 @@ fn allows_setting(state: &State, table: &Table, setting: &Setting) -> bool {
         Setting::ToggleIndex { .. } => table.shape.is_complete,
         // On a real clock, there may be no time to end the protection, or to clean up after it.
         Setting::ToggleProtection => !state.has_real_clock(),
-        Setting::Capacity(new) => table.shape.is_complete && (new.is_provisioned() || has_ration),
-        Setting::Field(_) => has_ration,
+        Setting::Capacity(new) => {
+            table.shape.is_complete && (new.is_provisioned() || is_within_change_quota)
+        }
+        Setting::Field(_) => is_within_change_quota,
     }
 }
 
@@ -169,7 +175,7 @@ fn allows_repetition(state: &State, token: Number) -> bool {
         }
         (SentKind::Transaction(_) | SentKind::Export(_), Memory::Uncertain) => false,
 
-        // A new import changes nothing as long as a table has its name.
+        // Even if the service treats the request as a new import, it has no effect while the table name is taken.
         (SentKind::Import(sent), Memory::Uncertain | Memory::HasForgotten) => {
             !is_free(state, sent.name) && !state.is_making(&sent.full_name)
         }

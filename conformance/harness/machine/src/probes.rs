@@ -1,6 +1,9 @@
 //! The probe of each feature: a short program on plain items that shows whether a service offers it, and whether it works at all.
 //!
 //! `operations` has the list of each feature. This file turns it into a script for a movable clock, or for a real one.
+//!
+//! `explore` runs the probes. A *quick* probe omits long waits. A *question* is a final request whose response shows whether the feature is
+//! supported.
 
 mod operations;
 
@@ -20,7 +23,8 @@ use crate::{Api, Feature, Machine, Origin, Path, Script};
 pub const QUICK_PROBE_S: u64 = 3 * INSTANT_S as u64;
 
 impl Feature {
-    /// Its probe for a movable clock. If the service `has_backups`, a change of a setting has to spare a backup from before it.
+    /// The feature's probe for a movable clock. With `has_backups`, the probe of a setting also checks that changing it leaves an earlier
+    /// backup intact.
     pub fn script(self, has_backups: bool) -> Script {
         let machine = Machine::new(Purpose::Probe, self.state_of_probe());
         let mut script = machine.run(operations::of(self, has_backups));
@@ -39,7 +43,7 @@ impl Feature {
         let state = self.state_of_probe().on_real_clock(wait_s_max);
         let mut machine = Machine::new(Purpose::Probe, state);
         if let Self::IncrementalExports | Self::OpenPeriods = self {
-            // No period fits into the time, so this only prepares for the question.
+            // There is no time for the period of an incremental export, so only create the table that the final request needs.
             machine.advance_where_possible(kept_by(Path::Export, []));
             machine.use_bucket();
         } else {
@@ -70,7 +74,7 @@ impl Feature {
         }
     }
 
-    /// The step that shows a feature to be missing, for one whose lack gets no request rejected.
+    /// A final check for a feature whose absence causes no request to be rejected, and so would otherwise go unnoticed.
     fn last_question(self) -> Option<Call> {
         if self != Self::SystemIndexes {
             return None;

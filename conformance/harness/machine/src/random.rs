@@ -1,6 +1,6 @@
-//! The kinds of random choice that the machine makes.
+//! Helpers for random choices on top of `SeededRng`, used by `draw` and `invariant`.
 //!
-//! Each takes numbers from the generator. A change in the order of two choices therefore changes the programs of every seed.
+//! Each call advances the generator, so reordering two calls changes the programs of every seed.
 
 use lookback_traffic::rng::SeededRng;
 
@@ -10,10 +10,10 @@ pub(crate) trait Random {
     /// One entry of a list that is not empty. An entry that is listed twice is twice as likely.
     fn one_of<T: Clone>(&mut self, list: &[T]) -> T;
 
-    /// True once in so many times.
+    /// True with a probability of 1 in `count`.
     fn one_in(&mut self, count: u64) -> bool;
 
-    /// True in so many of 100 cases.
+    /// True with a probability of `percent` in 100.
     fn chance(&mut self, percent: u32) -> bool;
 
     /// A position in a list of this length, or 0 if that is empty.

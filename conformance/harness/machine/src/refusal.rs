@@ -3,6 +3,8 @@
 //! The request of a valid operation is edited in one place, and sent before that operation. That the operation then succeeds shows
 //! that nothing else was wrong with the request, and that it has used up neither a name nor a token. In between, nothing may have
 //! changed.
+//!
+//! `Draw::apply` calls it. The *obstacle* is what makes the request invalid, such as a missing table.
 
 mod edits;
 mod obstacle;
@@ -29,8 +31,8 @@ pub(crate) struct PlannedRefusal {
 }
 
 impl Machine {
-    /// If `valid` has the request that is planned, sends that with its obstacle, and checks that it has left no trace. Returns whether
-    /// it did. It does not perform `valid` itself.
+    /// If the operation `valid` sends the planned kind of request, sends an invalid version of it and checks that nothing has changed.
+    /// Returns whether it did. It does not perform `valid` itself.
     pub fn refuse(&mut self, valid: &Operation, planned: PlannedRefusal) -> bool {
         let Some(refusal) = Refusal::of(planned.obstacle, planned.operation) else {
             return false;
@@ -73,7 +75,7 @@ impl Machine {
     fn obstructed_input(&mut self, valid: &Operation, planned: PlannedRefusal) -> Option<Value> {
         let mut trial = self.copy_without_steps();
         trial.attempt(valid);
-        // A request after a definition may use its variable, which only the trial has.
+        // Stop at the first step that defines a variable. Later requests may use it, and it exists only in the trial copy.
         let steps = trial.program.steps.iter();
         let mut usable = steps.take_while(|step| !matches!(step, Action::Let(_)));
         let request = usable.find(|step| step.operation() == Some(planned.operation.name()))?;
@@ -96,8 +98,8 @@ impl Machine {
     }
 }
 
-/// Gives a request that will be rejected a token of its own. Only a rejected export is known to leave its token to the next request
-/// (EXPORT-API-004), so that one keeps it.
+/// Changes the token of a request that will be rejected, so that it differs from that of the valid request. An export keeps its token,
+/// because only for exports is it known that a rejected request does not use it up (EXPORT-API-004).
 fn take_other_token(operation: Api, input: &mut Value) {
     if operation != Api::ExportTableToPointInTime
         && let Some(field) = token_field(operation.name())

@@ -1,4 +1,6 @@
-//! The one table of fixed scenarios and probes, its plain items, and the operations that take them along a recovery path.
+//! Building blocks for `fixed` and `probes`: their single table, its plain items, and the operations that prepare it for recovery.
+//!
+//! A recovery *path* is a way to get items back, such as a backup, a point-in-time restore or an export.
 
 use crate::attribute::{Attribute, Scalar, with_attributes};
 use crate::definition::Definition;
@@ -41,7 +43,8 @@ pub(crate) fn put(item: Item) -> Operation {
     Operation::single_write(TABLE, ItemAction::Put(item))
 }
 
-/// Creates the table, performs some writes, and lets a path keep the result. A later check of the invariant brings that back.
+/// Creates the table, performs `writes`, and captures the result for `path`: by a backup, by deleting the table, or by saving a point in
+/// time. A later check of the invariant recovers it.
 pub(crate) fn kept_by(path: Path, writes: impl IntoIterator<Item = Operation>) -> Vec<Operation> {
     let mut operations = vec![create_table()];
     if path != Path::Backup {

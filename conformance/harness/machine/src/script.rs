@@ -1,4 +1,7 @@
-//! What the machine writes: a program, and what each of its steps checks.
+//! The output of the machine: a program, and for each step an [`Origin`] that says what it checks. `explore` runs the program, and uses the
+//! origins to describe failures.
+//!
+//! A recovery *path* is a way to get items back, such as a backup, a point-in-time restore or an export.
 
 use lookback_cases::json::Json;
 use lookback_cases::program::{Action, Program, build};
@@ -30,7 +33,7 @@ pub struct Origin {
     pub compares_items: bool,
     /// Whether an empty result may be correct.
     pub may_be_empty: bool,
-    /// The step that has first compared the items that this one reads again.
+    /// If this step rereads items, the position of the step that first compared them.
     pub first_read: Option<usize>,
 }
 

@@ -1,6 +1,6 @@
-//! The filters, projections and key conditions of reads and exports, and what they leave of an item.
+//! Generates the filters, projections and key conditions of reads and exports, and computes their expected result for an item.
 //!
-//! The expressions come from the generator of item programs, and are evaluated by the protocol's own parser.
+//! The expressions come from `lookback_traffic::program`, and are evaluated with the parser of `lookback_protocol`.
 
 use std::collections::BTreeMap;
 
@@ -132,7 +132,7 @@ impl Selection {
         self.define(VALUES, ":r", bound);
     }
 
-    /// Gives a placeholder its meaning, in the field of names or of values.
+    /// Adds a placeholder to `field`, which is ExpressionAttributeNames or ExpressionAttributeValues.
     fn define(&mut self, field: &str, placeholder: &str, meaning: Value) {
         let mut meanings = self.input.unset(field).unwrap_or(json!({}));
         meanings.set(placeholder, meaning);
@@ -215,7 +215,7 @@ impl Parsed<'_> {
         };
         let mut view = Item::new();
         for (name, part) in projection.project(&mentioned) {
-            // A value that is projected whole keeps its spelling in the program, by which other steps know it.
+            // If the whole value is projected, keep its original text, including templates, because other steps compare by that text.
             let value = match item.get(&name) {
                 Some(whole) if mentioned.get(&name) == Some(&part) => whole.clone(),
                 _ => json!(part),

@@ -1,6 +1,11 @@
 //! What the service has to hold after the operations so far, and how much time has passed.
 //!
 //! Each submodule has one part of the state, and the questions about it.
+//!
+//! `apply` updates the state, and `precondition`, `invariant` and `draw` read it.
+//!
+//! - An *instant* is a time that the program saves, in order to restore or export it later.
+//! - The *lag* is how far the latest restorable time is behind the present.
 
 pub(crate) mod backups;
 pub(crate) mod expiry;
@@ -87,7 +92,7 @@ impl State {
         }
     }
 
-    /// Returns what [`Self::spend`] has only set aside.
+    /// Adds back waiting time that was reserved with [`Self::spend`] but not used.
     pub fn give_back(&mut self, seconds: i64) {
         if let Some(left_s) = &mut self.wait_s_left {
             *left_s += seconds;
@@ -116,7 +121,8 @@ impl State {
         self.can_wait(self.remaining_s(event_s, gap_s))
     }
 
-    /// Lets `certain_s` pass, and perhaps `possible_s` more. Instants leave their recovery windows, and items expire.
+    /// Advances the time by at least `certain_s`, and by up to `possible_s` more. Old instants leave their recovery windows, and items
+    /// expire.
     pub fn pass(&mut self, certain_s: i64, possible_s: i64) {
         let before = self.now;
         self.now = before.plus(certain_s);
@@ -132,7 +138,7 @@ impl State {
         }
     }
 
-    /// Notes that the last steps may take so long, or no time at all.
+    /// Records that the last steps may take anything from no time to `seconds`.
     pub fn may_take(&mut self, seconds: i64) {
         self.pass(0, seconds);
     }

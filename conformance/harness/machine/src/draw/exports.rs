@@ -1,4 +1,7 @@
-//! Draws exports, and the periods that incremental ones cover.
+//! Generates full and incremental exports for the random programs of `draw`.
+//!
+//! - An *instant* is a time that the program saves, in order to restore or export it later.
+//! - The *period* of an incremental export is the time between two instants.
 
 use super::{Draw, Drawn};
 use crate::Feature;
@@ -8,7 +11,7 @@ use crate::random::Random;
 use crate::time::{BAND_S, DAY_S, PERIOD_S_MIN};
 
 impl Draw {
-    /// Starts an export, and perhaps further ones of any table, which then run beside it.
+    /// Starts an export. It may also start exports of other tables, or of the same one, which run concurrently.
     pub fn export(&mut self, table: Name) -> Drawn {
         let export = if self.maybe(Feature::IncrementalExports, 40) {
             self.machine
@@ -57,7 +60,8 @@ impl Draw {
         Some(())
     }
 
-    /// Saves an instant in the midst of writes, and a quiet one on either side. A later check exports the two periods that meet there.
+    /// Saves one instant between two batches of writes, and one before and one after it that are far from any write. A later check of the
+    /// invariant exports the two periods that meet at the middle instant.
     pub fn instant_amid_writes(&mut self, table: Name) -> Drawn {
         let period_s = PERIOD_S_MIN + 1;
         if !self.state().can_wait(2 * (BAND_S + period_s)) {
@@ -71,8 +75,8 @@ impl Draw {
         Some(())
     }
 
-    /// Exports a period with writes of only one kind, or with none. A store that overlooks that kind then has no other write of the
-    /// same items to make up for it.
+    /// Exports a period that has only one kind of write, or no writes. If a service fails to log that kind, no other write to the same
+    /// items can hide the omission.
     pub fn uniform_period(&mut self, table: Name) -> Drawn {
         self.require(Feature::IncrementalExports)?;
         let from = self.state().next_instant();

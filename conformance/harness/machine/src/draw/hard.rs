@@ -1,4 +1,7 @@
 //! *Hard* values and attribute names: those that a careless store or serialiser changes, or takes for another.
+//!
+//! `keys`, `values`, `items` and the bursts use them in random programs. `TEXTS`, `NUMBERS` and `BYTES` list pairs of values. Most pairs
+//! are distinct values that are easy to confuse, and `1.5` and `1.50` are one number written in two ways.
 
 use lookback_traffic::rng::SeededRng;
 use serde_json::{Map, Value, json};
@@ -28,7 +31,7 @@ const BYTES: [[&str; 2]; 8] = [
     ["AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8gISIjJCUmJygpKissLS4vMDEyMzQ1Njc4OTo7gA==",
      "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8gISIjJCUmJygpKissLS4vMDEyMzQ1Njc4OTo7gQ=="],
 ];
-/// Each means something to JavaScript, to an expression, to a file format or to a store of its own.
+/// Attribute names with a special meaning in JavaScript, in expressions, in a file format or in a service's internal storage.
 #[rustfmt::skip]
 pub(super) const HARD_NAMES: [&str; 22] = [
     "__proto__", "constructor", "toString", "a.b", "a b", "A", "PK", "Item", "Keys", "N", "null", "true", "1", "_id", "_deleted",
@@ -49,7 +52,8 @@ pub(super) fn pairs(kind: Scalar) -> &'static [[&'static str; 2]] {
     }
 }
 
-/// Other values that a cheap test for a change takes for this one: they have its size, its text, its elements or its 64-bit float.
+/// Different values that a naive change detector would consider equal to `value`, because they have the same size, text, elements or 64-bit
+/// float.
 pub(super) fn lookalikes(value: &Value) -> Vec<Value> {
     let Some((type_name, content)) = type_and_content(value) else {
         return Vec::new();
@@ -86,11 +90,11 @@ fn lookalikes_of_scalar(kind: Scalar, text: &str) -> Vec<Value> {
     {
         values.push(kind.value(&format!("{number}.00000000000000000001")));
     }
-    // Capital letters would break a template.
+    // Converting to upper case would break a template such as `${repeat:…}`.
     if kind == Scalar::S && !text.contains("${") {
         values.push(kind.value(&text.to_ascii_uppercase()));
     }
-    // The value itself is no change, and neither is another spelling of it.
+    // Drop the values that DynamoDB considers equal to the original, such as `1.50` for `1.5`.
     let own = canonical(&kind.value(text));
     values.retain(|value| canonical(value) != own);
     if kind != Scalar::S {

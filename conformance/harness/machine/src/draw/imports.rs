@@ -1,4 +1,6 @@
-//! Draws imports: of new uploads, of the files of an export, and of the items of a burst.
+//! Generates imports for the random programs of `draw`. An import reads new uploads, the files of an export, or the items of a burst.
+//!
+//! A *burst* is a scheduled program with much data, or with every variant of one thing.
 
 use super::{Draw, Drawn};
 use crate::attribute::{Attribute, Scalar};
@@ -74,7 +76,7 @@ impl Draw {
         self.apply(Operation::Import(import.clone()));
         let token = self.latest_token();
         if self.overwrite_object(&import).is_some() {
-            // Users try again under the same name.
+            // Reuse the table name, as a user would. If the first table cannot be deleted, import under a generated name.
             if let Some(name) = import.name
                 && self.remove_table(name).is_none()
             {
@@ -86,7 +88,8 @@ impl Draw {
         }
     }
 
-    /// May give one of the objects of an import other items with the same keys. It usually repairs one that has an invalid item.
+    /// May overwrite one object of an import with different items that have the same keys. It prefers an object with an invalid item, and
+    /// the new version omits that item. Returns `None` if nothing was overwritten.
     fn overwrite_object(&mut self, import: &Import) -> Drawn {
         let Files::Uploaded(location) = &import.files else {
             return None;
@@ -147,7 +150,7 @@ impl Draw {
     }
 }
 
-/// No clause says how a cell of CSV holds bytes.
+/// CSV imports avoid such indexes, because no known rule of DynamoDB says how CSV encodes binary values.
 fn has_binary_key(index: &Index) -> bool {
     index.keys.iter().any(|key| key.kind == Scalar::B)
 }

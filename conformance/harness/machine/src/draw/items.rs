@@ -5,6 +5,8 @@
 //! | `a`, `b`, `c` and the hard names | any value |
 //! | `g`, `h` | the keys of indexes |
 //! | `n`, `s`, `l`, `m` | a whole number, a set of strings, a list and a map, which updates can edit |
+//!
+//! `requests`, `writes` and `uploads` call this module. *Hard* names are those that a service is likely to mishandle (see `hard`).
 
 use serde_json::{Value, json};
 
@@ -15,6 +17,9 @@ use crate::operation::Name;
 use crate::random::Random;
 use crate::state::expiry::expiry_names;
 use crate::{Feature, Item};
+
+/// The key number of the first numbered item. It is above the numbers of the key pool and of the counters.
+const FIRST_NUMBERED_KEY: u64 = 1_000;
 
 /// A change of one attribute.
 #[derive(Clone)]
@@ -29,7 +34,7 @@ enum SlightChange<'a> {
 }
 
 impl Draw {
-    /// A new item with this key, which every index takes.
+    /// A new item with this key. Its index key attributes have the right types, so no index causes it to be rejected.
     pub fn item(&mut self, key: &Item) -> Item {
         if self.chance(5) {
             return key.clone();
@@ -79,7 +84,7 @@ impl Draw {
 
         let mut item = self.item(key);
         for index_key in self.world.index_keys() {
-            // No index can take this value. One that is created later has to leave the item out, and the table has to keep it.
+            // A boolean is not a valid index key. An index that is created later must omit the item, and the table must keep it.
             if !indexed.contains(&index_key) && self.maybe(Feature::IndexChanges, 12) {
                 item.insert(index_key.name.to_owned(), json!({ "BOOL": true }));
             }
@@ -99,7 +104,7 @@ impl Draw {
             value: self.small_number(),
         }];
         for (name, old) in item {
-            if key.contains_key(name) || self.has_meaning(name) {
+            if key.contains_key(name) || self.is_index_key_or_expiry(name) {
                 continue;
             }
             for value in lookalikes(old) {
@@ -132,12 +137,12 @@ impl Draw {
     }
 
     /// Whether an attribute may be the key of an index, or a time to live.
-    fn has_meaning(&self, name: &str) -> bool {
+    fn is_index_key_or_expiry(&self, name: &str) -> bool {
         let index_names = self.world.index_keys().map(|key| key.name);
         index_names.contains(&name) || expiry_names().any(|it| it == name)
     }
 
-    /// So many plain items with consecutive keys, which all share one value of the attribute `g`.
+    /// `count` plain items with consecutive keys, which all have the same value in the attribute `g`.
     pub fn numbered_items(
         &self,
         schema: &[Attribute],
@@ -145,7 +150,7 @@ impl Draw {
         per_partition: u64,
     ) -> Vec<Item> {
         let mut items = Vec::new();
-        for number in 1_000..1_000 + count {
+        for number in FIRST_NUMBERED_KEY..FIRST_NUMBERED_KEY + count {
             let mut item = numbered_key(schema, number, per_partition);
             self.world.group_key.set_plain(&mut item, 1);
             items.push(item);

@@ -1,4 +1,7 @@
-//! The keys of a program, which resemble each other in the ways that a careless store confuses.
+//! Generates the primary keys of a random program. They resemble each other in ways that a careless service confuses. `world` builds one
+//! *pool* of keys for each key schema, and most writes pick their key from it.
+//!
+//! *Hard* keys and values are those that a careless service alters or confuses (see `hard`).
 
 use std::collections::BTreeSet;
 
@@ -14,12 +17,13 @@ use crate::canonical::key_id;
 use crate::operation::Name;
 use crate::random::Random;
 
-/// The texts with which a store may join the two parts of a key. Every pool with hard keys has the common ones.
+/// Separators that a service might use to join the partition key and the sort key. Every pool of hard keys with two string parts tests the
+/// common ones.
 const COMMON_SEPARATORS: [&str; 3] = ["#", "|", ":"];
 const RARE_SEPARATORS: [&str; 7] = ["/", "", "\0", "_", "-", ",", "~"];
 /// How many keys a pool without hard ones has.
 const PLAIN_KEY_COUNT: u64 = 8;
-/// The first so many keys of a pool get more writes than the others.
+/// The number of keys at the start of a pool that get more writes than the others.
 const HOT_KEY_COUNT: usize = 4;
 
 /// A key schema, with the keys that get most writes.
@@ -30,7 +34,7 @@ pub(super) struct KeyPool {
 }
 
 impl KeyPool {
-    /// Some plain keys, and for each part of the key up to so many pairs of hard ones.
+    /// A pool with some plain keys, and up to `hard_pair_count` pairs of hard values for each key attribute.
     pub fn new(rng: &mut SeededRng, schema: Vec<Attribute>, hard_pair_count: usize) -> Self {
         let has_hard_keys = hard_pair_count > 0;
         let plain_count = if has_hard_keys { 2 } else { PLAIN_KEY_COUNT };
@@ -102,7 +106,7 @@ impl KeyPool {
     }
 }
 
-/// The keys without those that are only another spelling of an earlier one.
+/// Removes duplicates, including keys that differ only in how a number is written.
 pub(super) fn distinct_keys(keys: &[Item]) -> Vec<&Item> {
     let mut seen = BTreeSet::new();
     keys.iter().filter(|key| seen.insert(key_id(key))).collect()
@@ -126,7 +130,7 @@ impl Draw {
         Some(key)
     }
 
-    /// May write the whole numbers of a key in another way, which names the same item.
+    /// May rewrite an integer in the key, such as `7` to `7.0` or `7E0`. The key still identifies the same item.
     fn perhaps_respell(&mut self, key: &mut Item) {
         for value in key.values_mut() {
             if let Some(Value::String(text)) = value.get_mut("N")

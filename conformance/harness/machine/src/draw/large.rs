@@ -1,17 +1,18 @@
-//! Values and items of unusual size. A long text is written as a template, which the runner expands.
+//! Unusually large values and items, for `draw` and `fixed`. A long text is stored as a `${repeat:…}` template, which the runner expands.
 
 use serde_json::{Value, json};
 
 use crate::Item;
 use crate::attribute::Scalar;
 
-/// It has a line break, quotes, a delimiter and characters of every length in UTF-8.
+/// The repeated unit of a large text. It has a line break, quotes, a CSV delimiter, and UTF-8 characters of one to four bytes.
 const DIFFICULT_UNIT: &str = "é漢😀漢😀\"a\",\n\\漢😀漢😀";
 const ASCII_UNIT: &str = "a line that ends with a \"quote\",\n";
 /// More than a count of one byte can hold.
 const WIDE_COUNT: u64 = 260;
 
-/// A difficult text of about this size. Each `number` shifts it by some bytes, so that a cut at a fixed size meets other characters.
+/// A text of about `bytes` bytes that is difficult to parse. `number` determines a short prefix, so that a service which splits texts at a
+/// fixed offset splits a different character in each.
 pub(crate) fn large_text(number: usize, bytes: usize) -> String {
     "x".repeat(number % 7) + &repeated(DIFFICULT_UNIT, bytes)
 }

@@ -1,6 +1,7 @@
-//! Draws the fields of restores, exports and imports. Each is drawn by itself, so that any two of them meet in some request.
+//! Generates the optional fields of restores, exports and imports. Each field is chosen independently, so that every pair of them
+//! eventually occurs in one request.
 //!
-//! These are methods of the state, because a check of the invariant draws such requests too, with a generator of its own.
+//! These are methods of `State` rather than `Draw`, because `invariant` also calls them, with its own random generator.
 
 use lookback_traffic::rng::SeededRng;
 
@@ -19,7 +20,7 @@ const FILTER_TRIES: usize = 4;
 const FILTER_SAMPLE: usize = 20;
 
 impl State {
-    /// The options of a request. They are the usual ones unless the program has this feature.
+    /// Random options for a request, or the default options if the program does not use `feature`.
     pub fn any_options(&self, rng: &mut SeededRng, feature: Feature) -> Options {
         if !self.has(feature) {
             return Options::default();
@@ -82,7 +83,7 @@ impl State {
             has_key_condition,
             seed: Some(rng.new_seed()),
         });
-        // A filter that selects all items or none shows least.
+        // Prefer a filter that selects some items but not all, because it can reveal errors in both directions.
         let best = filters.into_iter().find(|&it| self.is_split_by(table, it));
         let [first, ..] = filters;
         best.unwrap_or(first)

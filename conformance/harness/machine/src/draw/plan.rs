@@ -2,6 +2,12 @@
 //!
 //! Most programs use every feature. The others are *sparse*, and use a random subset (swarm testing), so that a defect which ends a
 //! program does not end them all.
+//!
+//! `explore` creates a [`Plan`] and calls [`Plan::script`] to generate the program.
+//!
+//! - A *burst* is a scheduled program with much data, or with every variant of one thing.
+//! - A *goal* is something that a run should try at least once, such as a kill during an export.
+//! - A *refusal* is a request that is made invalid on purpose, and must be rejected. Its *obstacle* is the reason.
 
 use std::collections::BTreeSet;
 
@@ -25,16 +31,16 @@ const REFUSAL_COUNT: usize = 3;
 #[derive(Clone, Debug)]
 pub struct Plan {
     pub(super) seed: u64,
-    /// Its number among the programs of its seed. Whatever only some programs do takes turns by this number.
+    /// The program's index among those of its seed. Occasional behaviour, such as a burst, is scheduled by this index.
     pub(super) number: u64,
     pub(super) burst: Option<Burst>,
     pub(super) aim: Option<Aim>,
     pub(super) has_small_data: bool,
     /// The features that it uses. A caller removes those that its service lacks.
     pub features: BTreeSet<Feature>,
-    /// It has about so many operations, and usually a few more.
+    /// The target number of operations. The program usually has a few more.
     pub length: usize,
-    /// On a real clock, how long it may wait in all.
+    /// The limit on the total of all waits. `None` on a movable clock.
     pub(super) wait_s_max: Option<i64>,
 }
 
@@ -100,13 +106,13 @@ impl Plan {
         }
     }
 
-    /// A few programs also take goals, because a short run ends before those programs that aim at them.
+    /// Adds some goals to a few ordinary programs, because a short run ends before it gets to the programs that aim at goals.
     fn draw_early_goals(&self, draw: &mut Draw) {
-        // A service that accepts an impossible request ends the program, so only one in eight has any.
+        // Only one program in eight gets refusals, because the program ends if the service accepts an invalid request.
         if self.number % 8 == 2 {
             draw.reach(Group::Refusals.goals(), REFUSAL_COUNT);
         }
-        // Chance rarely gives an index a partition that is long enough to show an order.
+        // Random writes rarely put enough items into one partition of an index to test its sort order.
         if self.number.is_multiple_of(64) && self.wait_s_max.is_none() {
             draw.reach(Goal::orders(), usize::MAX);
         }

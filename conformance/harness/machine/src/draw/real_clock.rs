@@ -1,8 +1,12 @@
-//! Draws a program for a real clock, where every wait takes its time.
+//! Generates a program for a service whose clock cannot be advanced, so that every wait takes real time. `Plan::script` calls it.
 //!
-//! The items of a backup or an export are certain only a minute after the last write, and by default a program can wait that long
-//! only once. So it keeps that time for one *pause*, which comes after backups of one table and before the recovery of all. Its other
-//! operations get what is left, and those that need more are not possible.
+//! The contents of a backup or an export are predictable only a minute after the last write, and by default a program can afford that wait
+//! only once. It reserves the time for one *pause*, which comes after two backups of one table and before all tables are recovered. Other
+//! operations share the remaining time, and are skipped if they need more.
+//!
+//! - The *lag* is how far the latest restorable time is behind the present.
+//! - An *instant* is a time that the program saves, in order to restore or export it later.
+//! - A *burst* is a scheduled program with much data, or with every variant of one thing.
 
 use super::bursts::Burst;
 use super::{Draw, Plan};
@@ -13,7 +17,7 @@ use crate::state::State;
 use crate::time::{BAND_S, INSTANT_S, PERIOD_S_MIN};
 use crate::{Feature, Known};
 
-/// Programs are short, so that more of them wait side by side.
+/// The limit on operations. Short programs let more of them wait concurrently.
 const LENGTH_MAX: usize = 45;
 /// If there is time to spare, the operations before the pause get at least this much: enough for an instant that can begin a period.
 const BEFORE_PAUSE_S_MIN: i64 = 2 * BAND_S;
@@ -24,7 +28,7 @@ impl Plan {
     pub fn on_real_clock(mut self, wait_s_max: u64) -> Self {
         self.features.extend(Feature::OF_REAL_CLOCK);
         self.wait_s_max = Some(wait_s_max.try_into().unwrap_or(i64::MAX));
-        // No item expires in that time.
+        // The waits on a real clock are too short for any item to expire.
         if self.burst == Some(Burst::Expiry) {
             self.burst = None;
         }
@@ -43,7 +47,7 @@ impl Feature {
             Self::IncrementalExports | Self::OpenPeriods => {
                 BEFORE_PAUSE_S_MIN + pause_and_period_s(lag_s)
             }
-            // With so much time, a program gets exact restores even from a service that lags.
+            // With this much time, a program can wait out the lag, and so gets exact restores from any service.
             Self::NoLag => pause_and_restore_s(lag_s),
             _ => 0,
         };
@@ -104,22 +108,24 @@ impl Draw {
         let whole_s = self.state().wait_s_left.known("the time for waits");
         let lag_s = self.state().lag_s();
         let has_lag = !self.has(Feature::NoLag);
-        // One in four such programs spends its minute on several instants instead.
+        // If the service has no lag, one in four programs without a burst skips the pause, and uses the time to save several instants.
         let skips_pause = !has_lag && plan.burst.is_none() && plan.number % 4 == 2;
 
-        // The program aims for the first of these that fits.
-        let mut wishes_s = Vec::new();
+        // Possible reservations, in order of preference. The first that fits into the time limit is used.
+        let mut reservations_s = Vec::new();
         if self.has(Feature::IncrementalExports) {
-            wishes_s.push(pause_and_period_s(lag_s));
+            reservations_s.push(pause_and_period_s(lag_s));
         }
         if has_lag {
-            wishes_s.push(pause_and_restore_s(lag_s));
+            reservations_s.push(pause_and_restore_s(lag_s));
         }
         if !skips_pause {
-            wishes_s.push(BAND_S);
+            reservations_s.push(BAND_S);
         }
-        wishes_s.push(2 * INSTANT_S);
-        let needed_s = wishes_s.into_iter().find(|&wish_s| wish_s <= whole_s);
+        reservations_s.push(2 * INSTANT_S);
+        let needed_s = reservations_s
+            .into_iter()
+            .find(|&wanted_s| wanted_s <= whole_s);
 
         let spare_s = whole_s - needed_s.unwrap_or(whole_s);
         let before_pause_s = spare_s.min(BEFORE_PAUSE_S_MIN).max(spare_s / 2);
@@ -136,7 +142,8 @@ impl Draw {
         Some(second)
     }
 
-    /// Waits for a minute if there is time. It begins with an instant, which it makes restorable if that is quick.
+    /// Waits for a minute if there is time. It saves an instant near the start, and on a service without lag waits until that is
+    /// restorable.
     fn pause_for_a_minute(&mut self) {
         if !self.state().can_wait(BAND_S) {
             return;
@@ -161,8 +168,8 @@ impl Draw {
         }
     }
 
-    /// Waits between a table's first writes and the start of its recovery window, if its restores will not wait out the lag. Such a
-    /// restore is only certain to have what lies well before the window.
+    /// Waits between a table's first writes and the start of its recovery window, if restores will not wait out the lag. Such a restore is
+    /// only guaranteed to include writes from well before the window began.
     pub fn keep_distance_from_window(&mut self) {
         if self.has(Feature::RecentRestores) && !self.has(Feature::NoLag) {
             self.apply(Wait(INSTANT_S));

@@ -1,4 +1,7 @@
-//! Draws changes of point-in-time recovery, and visits to the far end of its window.
+//! Generates changes to the settings of point-in-time recovery, and restores and exports of times near the old end of the recovery window.
+//! They are part of the random programs of `draw`.
+//!
+//! An *instant* is a time that the program saves, in order to restore or export it later.
 
 use super::{Draw, Drawn};
 use crate::Feature;
@@ -6,6 +9,9 @@ use crate::operation::Operation::{self, Configure};
 use crate::operation::{Name, Scope, Setting, Source};
 use crate::random::Random;
 use crate::time::{BAND_S, DAY_S, HOUR_S, RETENTION_DAYS};
+
+/// How long an old instant still stays in the recovery window after the wait. It leaves time for an export and a restore.
+const WINDOW_MARGIN_S: i64 = 3 * HOUR_S;
 
 /// The features that need point-in-time recovery to be on.
 const NEEDING_RECOVERY: [Feature; 4] = [
@@ -53,7 +59,7 @@ impl Draw {
         }
         let days = self.rng.one_of(&[1, 2, 2, 7, RETENTION_DAYS]);
         let is_short = days < RETENTION_DAYS;
-        // A short period matters only to a history that is longer.
+        // A short recovery period has an effect only if the table's history is longer, so let that much time pass first.
         if is_short && self.chance(70) {
             self.batch(table);
             self.wait_between_instants((days + 1) * DAY_S);
@@ -72,7 +78,7 @@ impl Draw {
         self.apply(Configure(table, Setting::Recovery { period_days }))
     }
 
-    /// Saves an instant, lets it become nearly as old as the recovery period, and brings it back.
+    /// Saves an instant, waits until it is about to leave the recovery window, and then restores it and perhaps exports it.
     pub fn end_of_window(&mut self, table: Name) -> Drawn {
         let days = self.state().window(table)?.period_days;
         // The longest period takes much of the time that a program may wait in all.
@@ -82,7 +88,7 @@ impl Draw {
         let instant = self.state().next_instant();
         self.quiet_instant(BAND_S);
         self.single_writes(table);
-        self.wait_between_instants(days * DAY_S - 3 * HOUR_S)?;
+        self.wait_between_instants(days * DAY_S - WINDOW_MARGIN_S)?;
         // A service may trim its log only when it is written to.
         self.single_writes(table);
         if self.maybe(Feature::Exports, 50) {

@@ -1,4 +1,6 @@
 //! Draws one write request: its changes, the edits of its updates, and its optional fields. `writes` decides which are sent.
+//!
+//! A *route* is the kind of request that carries a write, such as a single write, a batch or a transaction.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,7 +16,7 @@ const UPDATE_TRIES_MAX: usize = 8;
 const RETURN_VALUES_OF_UPDATE: [&str; 4] = ["ALL_OLD", "ALL_NEW", "UPDATED_OLD", "UPDATED_NEW"];
 
 impl Draw {
-    /// A request with up to so many changes. If it may have several, some of them are in other tables.
+    /// A write request with up to `count_max` changes. If several are allowed, some may go to other tables.
     pub fn write_request(&mut self, table: Name, route: Route, count_max: u64) -> Option<Write> {
         let mut write = Write::new(route, table, []);
         let mut used_keys = BTreeSet::new();
@@ -65,7 +67,7 @@ impl Draw {
         }
     }
 
-    /// An update that is possible whichever candidate its key holds.
+    /// An update that is valid for every item that the key may currently hold. There can be several, for example after racing writes.
     fn update(&mut self, table: Name, key: &Item) -> Option<ItemAction> {
         let candidates = self.state().table(table)?.history.latest(key).to_vec();
         for _ in 0..UPDATE_TRIES_MAX {

@@ -1,4 +1,7 @@
-//! Draws requests that are sent again, and second attempts at jobs that have failed.
+//! Generates requests that are resent with the same idempotency token, and retries of failed exports and imports. They are part of the
+//! random programs of `draw`.
+//!
+//! A *burst* is a scheduled program with much data, or with every variant of one thing.
 
 use super::{Choice, Draw, Drawn};
 use crate::attribute::numbered_key;
@@ -14,7 +17,10 @@ use crate::time::{BAND_S, HOUR_S};
 use crate::write::{ABSENT, Condition, Edit, ItemAction, Route, Write};
 use crate::{Feature, Item};
 
-/// So many of the latest tokens are repeated in preference to older ones.
+/// The key number of counter 0. It is above the numbers of the keys that new tables are filled with.
+const FIRST_COUNTER_KEY: u64 = 500;
+
+/// The number of most recent tokens that are preferred when a request is resent.
 const RECENT_TOKEN_COUNT: usize = 4;
 /// The tables of the imports that are repeated, and tried again after a failure.
 const REPEATED_IMPORT: Name = "imported";
@@ -35,7 +41,8 @@ impl Draw {
         candidates.into_iter().find_map(|it| self.apply(Repeat(it)))
     }
 
-    /// Changes the table that a request has made or read, and then repeats the request, so that a second effect would show.
+    /// Writes to the table that a request created or used, and then resends the request. If the service executes it twice, the result
+    /// differs.
     pub fn repeat_after_writes(&mut self, token: Number) -> Drawn {
         let table = match &self.state().tokens.get(&token)?.kind {
             SentKind::Transaction(write) => write.changes.first()?.table,
@@ -76,7 +83,7 @@ impl Draw {
         Some(())
     }
 
-    /// Performs an operation that has a token, and returns the number of that.
+    /// Performs an operation that has a token, and returns the token's number.
     fn apply_with_token(&mut self, operation: Operation) -> Option<Number> {
         self.apply(operation)?;
         Some(self.latest_token())
@@ -84,7 +91,11 @@ impl Draw {
 
     /// The key of the counter with this number, which no other write uses.
     pub fn counter_key(&self, table: Name, number: u64) -> Option<Item> {
-        Some(numbered_key(&self.schema_of(table)?, 500 + number, 1))
+        Some(numbered_key(
+            &self.schema_of(table)?,
+            FIRST_COUNTER_KEY + number,
+            1,
+        ))
     }
 
     /// A transaction that adds to the counter `first` and to the next one, which then show how often it was applied. Returns its token.
@@ -109,17 +120,17 @@ impl Draw {
         self.apply_with_token(Operation::Write(write))
     }
 
-    /// Repeats transactions at once, late in the ten minutes of their tokens, and after those.
+    /// Resends transactions immediately, late in the ten-minute lifetime of their tokens, and after the tokens have expired.
     fn repeated_transactions(&mut self, table: Name) -> Drawn {
         // The first two are equal but for their tokens, and both have to take effect.
         let first = self.increment_counters(table, 0, None)?;
         let second = self.increment_counters(table, 0, None)?;
         let third = self.increment_counters(table, 2, None)?;
         self.apply_all([Repeat(first), Repeat(second), Repeat(third)]);
-        // The runner might extend a single wait of 400 s.
+        // Wait twice, because the runner could mistake one wait of 400 s for a wait for the latest restorable time, and extend it.
         self.apply_all([Wait(200), Wait(200), Repeat(first)]);
         self.apply_all([Wait(11 * BAND_S), Repeat(third)]);
-        // That was a new transaction, whose token the service has to know in turn.
+        // The token had expired, so that request was a new transaction. The service must now remember the token again.
         self.apply(Repeat(self.latest_token()));
         self.apply(CheckTable(table))
     }
@@ -149,7 +160,7 @@ impl Draw {
         Some(())
     }
 
-    /// An export of the present that does not leave its token out.
+    /// An export of the current items whose request includes a client token.
     pub fn export_with_token(&mut self, table: Name) -> Option<Export> {
         self.require(Feature::Exports)?;
         let mut export = self.any_export(table, Scope::Present);

@@ -1,4 +1,7 @@
-//! Draws the indexes and the settings of a table, and their changes.
+//! Generates the indexes and settings of tables, and changes to them, for the random programs of `draw`.
+//!
+//! - *Maxima* are the OnDemandThroughput limits of a table or an index.
+//! - A *copy* is a table that was made by a restore or an import.
 
 use lookback_cases::json::Json;
 use serde_json::{Value, json};
@@ -13,6 +16,9 @@ use crate::operation::Operation::{self, Configure};
 use crate::operation::{Name, Setting};
 use crate::options::{Encryption, maxima};
 use crate::random::Random;
+
+/// Added to the capacity of the second global index. It exceeds the random variation of either index.
+const SECOND_INDEX_EXTRA_UNITS: u64 = 100;
 
 /// This feature stands for all optional settings: the class, the encryption, the maxima, the tags and the protection.
 const OPTIONAL_SETTINGS: Feature = Feature::DeletionProtection;
@@ -60,7 +66,7 @@ impl Draw {
         self.vary_index(&mut index);
         // The two global indexes never have the same capacity.
         if name == SECOND_GLOBAL_INDEX {
-            index.units += 100;
+            index.units += SECOND_INDEX_EXTRA_UNITS;
         }
         index
     }
@@ -112,7 +118,7 @@ impl Draw {
         let has_class = self.maybe(OPTIONAL_SETTINGS, 20);
         let has_tags = self.maybe(OPTIONAL_SETTINGS, 15);
         let has_protection = self.maybe(OPTIONAL_SETTINGS, 15);
-        // On a real clock, there may be no time to end the protection.
+        // On a real clock, there may be no time to turn deletion protection off again.
         let is_protected = has_protection && self.chance(50) && !self.state().has_real_clock();
         json!({
             "StreamSpecification": has_stream.then_some(stream),
@@ -127,7 +133,7 @@ impl Draw {
         self.require(Feature::IndexChanges)?;
         let table = self.state().table(name)?;
         let definition = table.definition().clone();
-        // On a copy, the path that has made it would be blamed for a write that the new index loses.
+        // Do not race on a copy: if the new index lost a write, the failure would be wrongly attributed to the restore or import.
         let races = self.world.has_table_races && !table.is_copy;
 
         let index_name = self.rng.one_of(&GLOBAL_INDEXES);
@@ -135,7 +141,8 @@ impl Draw {
         if self.maybe(OPTIONAL_SETTINGS, 25) && !definition.is_provisioned() {
             index.maxima_offset = Some(index.units);
         }
-        // A run creates few indexes, so most get the harder request, which defines only their own keys.
+        // A run creates few indexes, so most use the form that is harder for a service: AttributeDefinitions lists only the new index's
+        // keys.
         let setting = Setting::ToggleIndex {
             index,
             defines_only_own_keys: self.chance(85),
@@ -202,7 +209,7 @@ impl Draw {
         }
     }
 
-    /// Another class, encryption or maxima than a table has. `None` for a copy, because it is not known what that has inherited.
+    /// A change of the table's class, encryption or maxima. `None` for a copy, whose inherited settings are unknown.
     fn other_field(&mut self, name: Name) -> Option<Setting> {
         let table = self.machine.state.table(name)?;
         if !table.is_created() {

@@ -1,4 +1,10 @@
 //! Chooses the table of the next operation, and draws the creation and the deletion of tables.
+//!
+//! The other modules of `draw` call it.
+//!
+//! - The table in *focus* gets most operations, so that they interact.
+//! - A *pool* is the set of keys that get most writes in the tables of one key schema.
+//! - A *copy* is a table that was made by a restore or an import.
 
 use lookback_cases::case::step::OtherCaller;
 
@@ -40,7 +46,8 @@ impl Draw {
         Some(self.state().table(table)?.definition().keys.clone())
     }
 
-    /// Gives a new table, however it was made, something to lose: items from before and after its recovery window begins.
+    /// Fills a newly created, restored or imported table, so that it has data to lose. Items are written before and after point-in-time
+    /// recovery is enabled.
     fn prepare_table(&mut self, name: Name) -> Drawn {
         let mut early_keys = self.keys_to_fill(name)?;
         self.define_first_expiries();
@@ -58,7 +65,8 @@ impl Draw {
         Some(())
     }
 
-    /// An empty table usually gets all keys of its pool. A copy gets those whose items are uncertain, which makes them certain again.
+    /// The keys to write in a new table. An empty table usually gets its whole pool. Otherwise, only the items whose expected value is
+    /// uncertain are overwritten, so that it is known again.
     fn keys_to_fill(&mut self, name: Name) -> Option<Vec<Item>> {
         let schema = self.schema_of(name)?;
         let entries = self.state().table(name)?.history.present().entries;
@@ -127,7 +135,8 @@ impl Draw {
         let table = self.rng.pick(preferred, &self.state().table_names());
         self.before_history_ends(table);
         if self.world.has_table_races {
-            // A write that outlives its table shows up in the next one. That is created empty, so that no path is blamed for the item.
+            // A racing write may wrongly land in the next table of the same name. Create that table empty instead of restoring it, so that
+            // the extra item is not attributed to a restore.
             let definition = self.state().table(table)?.definition().clone();
             self.unprotect(table);
             self.perhaps_amid_writes(100, table, DeleteTable(table))?;
@@ -143,7 +152,8 @@ impl Draw {
         successor(self, table)
     }
 
-    /// Usually recovers the past of the table in focus one last time, since the evidence of a defect is about to go with it.
+    /// Call before an operation ends a table's recovery window. For the table in focus, it usually checks restores and exports once more,
+    /// because a defect in its history cannot be detected afterwards.
     pub fn before_history_ends(&mut self, table: Name) {
         if self.focus == Some(table) && self.chance(70) {
             self.check_past(table, 1);
@@ -151,7 +161,7 @@ impl Draw {
         }
     }
 
-    /// A table of the same name comes and goes in another region or account.
+    /// Creates and deletes a table of the same name in another region or account.
     pub fn namesake(&mut self, table: Name) -> Drawn {
         let places = vec![
             (Feature::OtherRegions, OtherCaller::OtherRegion),

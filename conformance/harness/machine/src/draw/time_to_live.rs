@@ -1,5 +1,7 @@
-//! Draws the time to live in a usual program: its times, its setting, and the values that items get. The burst with every kind of it
-//! is in `expiry`.
+//! Generates the use of time to live in ordinary random programs: expiry times, changes of the setting, and attribute values. `expiry` has
+//! the program that tests every kind of value.
+//!
+//! A *spelling* is one way to write a time as a DynamoDB number.
 
 use serde_json::Value;
 
@@ -13,7 +15,7 @@ use crate::random::Random;
 use crate::state::expiry::Spelling;
 use crate::time::{BAND_S, DAY_S, EXPIRY_WAIT_S, HOUR_S};
 
-/// How far ahead lies the latest time to live that a program waits for.
+/// The furthest expiry time that a program waits for, in seconds from its definition.
 const DUE_S_MAX: i64 = 3 * DAY_S;
 /// After a wait of this length, all items that are meant to expire are gone.
 pub(super) const WAIT_FOR_ALL_DUE_S: i64 = DUE_S_MAX + EXPIRY_WAIT_S;
@@ -30,7 +32,7 @@ impl Draw {
 
     fn define_expiry(&mut self, ahead_s: i64) {
         let unusual = self.perhaps_one_of(35, &Spelling::UNUSUAL);
-        // The state would take two spellings of one time for different values, so no two times are equal.
+        // Make every time distinct, because the expected state would treat two spellings of the same time as different values.
         let shift_s = self.state().expiries.len() as i64;
         self.apply(DefineExpiry {
             ahead_s: ahead_s + shift_s,

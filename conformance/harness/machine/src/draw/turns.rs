@@ -1,4 +1,12 @@
-//! Which program of a run is about what. Some follow the deck or a burst, and the others aim at the [goals](crate::goal) of one group.
+//! Schedules the programs of an `explore` run: decides which are ordinary or bursts, and which aim at the [goals](crate::goal) of one
+//! group.
+//!
+//! - A *turn* is the position of a program in its run.
+//! - A *burst* is a scheduled program with much data, or with every variant of one thing.
+//! - A *goal* is something that a run should try at least once, such as a kill during an export.
+//! - A *group* is a set of goals that one program can aim at together.
+//!
+//! The schedule depends on whether the run injects faults:
 //!
 //! | the run | its first turns | of each six later turns |
 //! | --- | --- | --- |
@@ -14,7 +22,8 @@ use super::aim::Aim;
 use crate::goal::{Goal, Group};
 use crate::{Feature, Known};
 
-/// So many programs take the hard keys, values and writes through each path, which finds lost data soonest.
+/// The number of programs that a run without faults starts with before it aims at goals. They take unusual keys, values and writes through
+/// each recovery path, which finds lost data soonest.
 const FIRST_PROGRAM_COUNT: u64 = 8;
 const TURNS_PER_CYCLE: u64 = 6;
 /// Restarts take seconds, and a defect may end a program, so one that aims at goals is short.
@@ -69,7 +78,7 @@ impl Plan {
         }
     }
 
-    /// The same plan with one of these faults, which take turns by its number. Without any, it stays as it is.
+    /// The same plan, aimed at one of these faults. The plan's number selects the fault in rotation. Unchanged if `faults` is empty.
     #[must_use]
     pub fn with_one_of(self, faults: &[Fault]) -> Self {
         if faults.is_empty() {
@@ -108,7 +117,7 @@ impl Plan {
         self.aim.as_ref().is_some_and(Aim::is_first)
     }
 
-    /// Makes it prefer the goals that are not `taken`.
+    /// Makes the program prefer goals that are not in `taken`, the goals that other programs already cover.
     pub fn prefer_others(&mut self, taken: &BTreeSet<Goal>) {
         if let Some(aim) = &mut self.aim {
             aim.taken.clone_from(taken);
@@ -116,7 +125,7 @@ impl Plan {
     }
 }
 
-/// The order in which the groups get the later turns. The two without a fault have the most goals, so they come after every four others.
+/// The order of the groups in later turns. `Requests` and `Refusals` have the most goals, so both recur after every four fault groups.
 fn rotation(fault_groups: &[Group]) -> Vec<Group> {
     let large_groups = [Group::Requests, Group::Refusals];
     if fault_groups.is_empty() {
@@ -136,7 +145,7 @@ fn uses(aim: &Aim, feature: Feature) -> bool {
         return false;
     }
     if feature == Feature::TimeToLive {
-        // Its probe may take a minute of real time, which a short run is spared.
+        // Testing whether the service supports time to live may take a minute of real time, so early rounds do not use it.
         return aim.round > 1;
     }
     !(aim.group.has_fault() && aim.is_plain() && VARIANTS.contains(&feature))

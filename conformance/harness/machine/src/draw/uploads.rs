@@ -1,4 +1,8 @@
 //! Draws the objects that imports read: their folders, names, encodings and items.
+//!
+//! `imports` and the bursts call it.
+//!
+//! A *burst* is a scheduled program with much data, or with every variant of one thing.
 
 use lookback_cases::case::files::Compress;
 
@@ -10,6 +14,9 @@ use crate::object::{Encoding, Format, Layout, Object};
 use crate::operation::{Files, Operation};
 use crate::random::Random;
 use crate::{Feature, Item};
+
+/// Objects are named by consecutive numbers from this one. With four digits each, their names sort in numerical order.
+const FIRST_OBJECT_NUMBER: u32 = 1_000;
 
 /// The prefixes within a folder. An import of the first also reads the next two.
 const PREFIXES: [&str; 4] = ["a", "a/", "ab/", "b/"];
@@ -56,7 +63,7 @@ impl Draw {
         } else {
             prefix.clone()
         };
-        // One more object lies under any prefix, and so may or may not be imported.
+        // Add an object under an independently chosen prefix, which the import may or may not cover.
         names.push(self.prefix_in(number) + "y");
 
         let keys_per_object = keys.len().div_ceil(names.len());
@@ -164,7 +171,7 @@ impl Draw {
                 key.contains_key(name) || CSV_ATTRIBUTES.contains(&name.as_str())
             });
         }
-        // Parsers go wrong on text most, so it gets up to two more strings.
+        // Strings cause the most parser errors, so add up to two more.
         for name in ["a", self.attribute_name()] {
             let text = self.scalar(Scalar::S);
             item.entry(name).or_insert(text);
@@ -176,7 +183,7 @@ impl Draw {
         self.upload_items(encoding, items, usize::MAX)
     }
 
-    /// Uploads the items of a burst, so many in each object, into a folder that is named after their format.
+    /// Uploads the items of a burst, `per_object` in each object, into a folder that is named after their format.
     pub fn upload_items(
         &mut self,
         encoding: Encoding,
@@ -185,7 +192,7 @@ impl Draw {
     ) -> Option<Files> {
         self.require(Feature::Imports)?;
         let prefix = format!("{}/", encoding.format.name());
-        for (chunk, number) in items.chunks(per_object).zip(1_000..) {
+        for (chunk, number) in items.chunks(per_object).zip(FIRST_OBJECT_NUMBER..) {
             let object = Object::new(format!("{prefix}{number}"), &encoding, chunk.to_vec());
             self.apply_uncounted(&Operation::Upload(object));
         }

@@ -1,4 +1,6 @@
 //! Draws the names and values of attributes. In most programs, many of them are [hard](super::hard).
+//!
+//! Hard means likely to be altered or confused by a careless service. The modules that generate items and writes call this one.
 
 use std::collections::BTreeMap;
 
@@ -13,9 +15,9 @@ use crate::random::Random;
 
 /// A value at this depth of lists and maps is no list or map itself.
 const DEPTH_MAX: u32 = 2;
-/// More than ten elements, whose positions sort in another order as texts.
+/// The length of a long list, map or set. Above ten, positions sort differently as strings than as numbers.
 const LONG_COUNT: u64 = 12;
-/// A deep value has so many maps and lists around one list. That makes 31 of the 32 levels that DynamoDB allows.
+/// The number of map-and-list pairs around the innermost list of a deep value. That makes 31 of the 32 levels that DynamoDB allows.
 const DEEP_PAIR_COUNT: usize = 15;
 
 impl Draw {
@@ -64,7 +66,7 @@ impl Draw {
         self.value_at(DEPTH_MAX)
     }
 
-    /// A value that lies in so many lists or maps.
+    /// A value to be nested inside `depth` lists or maps.
     pub fn value_at(&mut self, depth: u32) -> Value {
         let kind = self
             .rng
@@ -88,7 +90,7 @@ impl Draw {
         }
     }
 
-    /// A set of up to so many drawn members, and perhaps an empty one.
+    /// A set of up to `count` random members, and perhaps also the empty string or empty binary value.
     fn set(&mut self, kind: Scalar, count: u64) -> Value {
         let has_empty_member = kind != Scalar::N && self.is_hard(15);
         let mut members: Vec<Value> = (0..count).map(|_| self.scalar(kind)).collect();

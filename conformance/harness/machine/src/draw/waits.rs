@@ -1,4 +1,6 @@
-//! Draws waits, from a second to more than 35 days, and the instants in them.
+//! Generates waits, from a second to more than 35 days, and saves instants around them, for the random programs of `draw`.
+//!
+//! An *instant* is a time that the program saves, in order to restore or export it later.
 
 use super::{Draw, Drawn};
 use crate::operation::Name;
@@ -11,7 +13,8 @@ const PROGRAM_S_MAX: i64 = 120 * DAY_S;
 /// How many waits of a program may see items expire. Each may take a minute of real time.
 const EXPIRY_WAITS_MAX: usize = 1;
 
-/// How far a pause is from the writes around it. Most are far enough for a restore, or for an export too.
+/// The possible gaps between the instant of a pause and the nearest writes. Most are long enough to make a restore of that instant
+/// predictable, and the longer ones an export too.
 const PAUSE_MARGINS_S: [i64; 8] = [
     1,
     INSTANT_S,
@@ -24,8 +27,8 @@ const PAUSE_MARGINS_S: [i64; 8] = [
 ];
 
 impl Draw {
-    /// Saves an instant with no write for so long on either side. If time is short, it keeps only the distance that a restore needs,
-    /// or saves none.
+    /// Saves an instant with no write for `margin_s` on either side. If too little waiting time is left, it uses the smaller margin that a
+    /// restore needs, or saves no instant.
     pub fn quiet_instant(&mut self, mut margin_s: i64) {
         if !self.state().can_wait(2 * margin_s) {
             margin_s = margin_s.min(INSTANT_S);
@@ -42,7 +45,8 @@ impl Draw {
         self.single_writes(table)
     }
 
-    /// Nearly the longest period of an incremental export, with writes at both ends. Midnight is likely to lie between them.
+    /// Waits for 9 or 20 hours, with writes before and after. One incremental export can cover both, and its period is likely to span
+    /// midnight.
     pub fn wait_for_hours(&mut self, table: Name) -> Drawn {
         self.quiet_instant(BAND_S);
         self.single_writes(table);

@@ -1,4 +1,10 @@
-//! What stays the same throughout one program: its names, its keys, and which kinds of trouble it has.
+//! The parameters of one random program: its table names, its keys, and whether it has hard values, rejected requests or races. `Draw::new`
+//! chooses them from the plan.
+//!
+//! - *Hard* keys and values are those that a careless service alters or confuses (see `hard`).
+//! - A *pool* is the set of keys that get most writes in the tables of one key schema.
+//! - A *burst* is a scheduled program with much data, or with every variant of one thing.
+//! - A *goal* is something that a run should try at least once, such as a kill during an export.
 
 use lookback_traffic::rng::SeededRng;
 
@@ -36,7 +42,7 @@ const KEY_NAMES: [[&str; 2]; 5] = [
     ["user.id", "name"],
 ];
 const FIRST_TABLE: Name = "t";
-/// A careless service takes each of them for the first table, or for another of them.
+/// Names that a service would confuse with `t` or with each other if it matched by prefix, or normalised case or punctuation.
 const FURTHER_TABLES: [Name; 5] = ["t2", "t-2", "t.2", "t_2", "T"];
 /// The usual chance that a table has each of its possible indexes.
 const INDEX_PERCENT: u32 = 45;
@@ -111,7 +117,8 @@ impl World {
         &pool.known("the keys of a schema").keys
     }
 
-    /// Removes the trouble that could end a program before its goals, and makes sure that it has indexes, which many goals need.
+    /// Turns off races and rejected requests, which could end a program before it reaches its goals. Also makes indexes likely, because
+    /// many goals need them.
     pub fn prepare_for_goals(&mut self) {
         self.has_table_races = false;
         self.has_rejections = false;

@@ -1,4 +1,7 @@
-//! Draws writes of every kind: single ones, batches, transactions, invalid ones, races, and those beside another request.
+//! Generates the writes of the random programs of `draw`: single writes, batches, transactions, invalid writes, races, and writes that run
+//! concurrently with another request. `requests` builds the individual requests.
+//!
+//! An *instant* is a time that the program saves, in order to restore or export it later.
 
 use serde_json::json;
 
@@ -15,7 +18,7 @@ use crate::{Feature, Item};
 const RACE_COUNT: usize = 3;
 
 impl Draw {
-    /// Sends a request with up to so many changes.
+    /// Sends a write request with up to `count_max` changes.
     fn send(&mut self, table: Name, route: Route, count_max: u64) -> Drawn {
         let write = self.write_request(table, route, count_max)?;
         self.apply(Operation::Write(write))
@@ -69,7 +72,8 @@ impl Draw {
         self.invalid_write(table)
     }
 
-    /// Sends a request whose last change is invalid. A service may have logged the others by the time that it meets that one.
+    /// Sends a request whose last change is invalid. A faulty service may already have logged the earlier changes when it rejects the
+    /// request.
     pub fn invalid_write(&mut self, table: Name) -> Drawn {
         let route = if self.maybe(Feature::Transactions, 30) {
             Route::TRANSACTION
@@ -86,7 +90,7 @@ impl Draw {
         self.apply(Operation::InvalidWrite(write))
     }
 
-    /// An action on the key of `item` that has to be rejected: a put that no index can take, or an update of a missing list.
+    /// An action on the key of `item` that must be rejected: a put whose index key has the wrong type, or an append to a missing list.
     fn invalid_action(&mut self, table: Name, item: &Item, route: Route) -> Option<ItemAction> {
         let definition = self.state().table(table)?.definition();
         let key = definition.key(item)?;
@@ -180,7 +184,7 @@ impl Draw {
         Some(())
     }
 
-    /// Writes of only one kind. A store may overlook that kind, and would catch up with the next write of another.
+    /// Sends writes of only one kind. If a service fails to record that kind, a later write of another kind could hide the omission.
     pub fn uniform_writes(&mut self, table: Name) -> Drawn {
         let kinds: [Choice; 6] = [
             Self::batch,
@@ -207,7 +211,7 @@ impl Draw {
         Some(())
     }
 
-    /// Performs an operation. With this chance, other clients write to a table meanwhile.
+    /// Performs an operation. With a probability of `percent`, other clients write to `table` concurrently.
     pub fn perhaps_amid_writes(
         &mut self,
         percent: u32,

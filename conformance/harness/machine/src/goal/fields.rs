@@ -2,6 +2,9 @@
 //!
 //! A goal is an optional field, or one value of an enumeration. Its path is a JSON pointer without the positions in lists, such as
 //! `/GlobalSecondaryIndexes/OnDemandThroughput` or `/InputCompressionType=ZSTD`.
+//!
+//! `goal` lists the possible ones, and `reached` finds those that a request has. *Item programs* are the separate random tests of item
+//! operations in `lookback_traffic`.
 
 use lookback_cases::json::Json;
 use lookback_client::access::Access;
@@ -32,7 +35,7 @@ const FEATURES: [(&str, Feature); 17] = [
     ("=ZSTD", Feature::ZstdImports),
 ];
 
-/// The ends of the paths that no program sends, and that are therefore no goals.
+/// Path suffixes of the fields that no program sends. They are excluded from the goals.
 pub(crate) const NEVER_SENT: [&str; 21] = [
     // The reference model has no vector indexes.
     "/VectorIndexOverride",
@@ -107,7 +110,7 @@ fn goals(operation: Api, source: Source<'_>) -> Vec<Goal> {
     goals.collect()
 }
 
-/// Adds the goals below `path`, where a request has this shape.
+/// Appends to `paths` the optional fields and enumeration values inside the field at `path`, whose type is `shape`.
 fn collect_paths(path: &str, shape: &Shape, source: Source<'_>, paths: &mut Vec<String>) {
     match &shape.kind {
         Kind::Structure(members) => {

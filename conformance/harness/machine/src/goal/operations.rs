@@ -1,4 +1,6 @@
-//! The operations of the API that have goals.
+//! The API operations that have goals, and the feature that each needs. `goal` derives its lists of goals from them.
+//!
+//! A *goal* is something that a run should try at least once, such as a kill during an export.
 
 use lookback_client::access::Access;
 

@@ -1,4 +1,8 @@
-//! Finds the goals that the steps of a program reach.
+//! Finds the goals that the steps of a program reach. `draw::aim` uses it to see whether an attempt succeeded, and `explore` to track
+//! coverage.
+//!
+//! - A *goal* is something that a run should try at least once, such as a kill during an export.
+//! - The *origin* of a step says which operation generated it, and what it checks.
 
 use std::ops::RangeInclusive;
 
@@ -16,11 +20,12 @@ use crate::definition::LOCAL_INDEX;
 use crate::refusal::Refusal;
 use crate::{Api, Origin, Script};
 
-/// A Query shows an order only with so many items. Fewer are too often in the right order by chance.
+/// The fewest items with which a Query counts as a test of sort order. Fewer are too often in the right order by chance.
 const ORDERED_ITEMS_MIN: usize = 4;
 
 impl Script {
-    /// Each goal with its steps: from its request to the first that reads the result. One whose result is never read is left out.
+    /// Each goal that the program reaches, with the range of steps from its request to the first step that reads the result. A goal whose
+    /// result is never read is omitted.
     pub fn goals(&self) -> impl Iterator<Item = (Goal, RangeInclusive<usize>)> {
         let steps = &self.program.steps;
         let mut reached = Vec::new();
@@ -117,8 +122,8 @@ fn goals_of_pages(operation: Api, pages: &PagesStep, earlier: &[Action]) -> Vec<
     // A pattern demands an order if it is a plain list.
     let shows_order = pattern.list("").len() >= ORDERED_ITEMS_MIN;
     if operation == Api::Query && !input.is("IndexName", LOCAL_INDEX) && shows_order {
-        let maker = earlier.iter().rfind(|step| makes_index(step, input));
-        goals.extend(maker.and_then(operation_of).map(Goal::Order));
+        let creating_step = earlier.iter().rfind(|step| makes_index(step, input));
+        goals.extend(creating_step.and_then(operation_of).map(Goal::Order));
     }
     goals
 }

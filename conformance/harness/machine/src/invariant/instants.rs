@@ -1,4 +1,8 @@
-//! Chooses the instants and periods of a table that are worth recovering: those that differ in the writes before them.
+//! Chooses which instants and periods of a table to restore or export, for `invariant` and `draw`. It prefers those that differ in the
+//! writes before them, since the others would return the same items.
+//!
+//! - An *instant* is a time that the program saves, in order to restore or export it later.
+//! - The *period* of an incremental export is the time between two instants.
 
 use std::collections::BTreeSet;
 
@@ -32,7 +36,7 @@ impl Place {
     }
 
     /// Whether a recovery of it has to return exactly known items, after at least one write.
-    fn is_telling(self) -> bool {
+    fn has_exact_result_after_writes(self) -> bool {
         self.is_quiet() && self.certain_writes > 0
     }
 }
@@ -83,15 +87,17 @@ impl State {
         let earlier_states = by_state(&instants).rev().skip(1);
         let one_of_each = earlier_states.map(|run| rng.one_of(run)).collect();
         let mut drawn: Vec<Instant> = rng.shuffled(one_of_each);
-        // Four in five of the instants that tell little move to the end.
-        drawn.sort_by_cached_key(|instant| !instant.place.is_telling() && !rng.one_in(5));
+        // Instants with an uncertain result or no earlier write are weaker tests, so each moves to the end with a probability of 80%.
+        drawn.sort_by_cached_key(|instant| {
+            !instant.place.has_exact_result_after_writes() && !rng.one_in(5)
+        });
         let mut numbers: Vec<Number> = drawn.iter().take(count).map(|it| it.number).collect();
         numbers.sort_unstable();
         numbers
     }
 
-    /// Draws up to `count` incremental exports whose records are certain, each of other writes. The first is the longest of those that
-    /// end last.
+    /// Chooses up to `count` incremental exports with predictable records, each covering a different range of writes. It first tries the
+    /// longest of the periods that end last.
     pub fn any_periods(&self, rng: &mut SeededRng, name: Name, count: usize) -> Vec<Export> {
         let mut pairs = self.pairs_around_writes(name).into_iter();
         let longest = pairs.next();
@@ -126,7 +132,8 @@ impl State {
         pairs
     }
 
-    /// Draws an export of a period. Without old images its records may be uncertain, and then one with them takes its place.
+    /// A random export of a period whose records are predictable. If those of the first choice are not, which can happen without old
+    /// images, it falls back to an export with old images.
     fn any_certain_export(
         &self,
         rng: &mut SeededRng,

@@ -1,4 +1,9 @@
 //! The part of the invariant that is about the past of a table: restores to a point in time, and full and incremental exports.
+//!
+//! `invariant` calls it for each table.
+//!
+//! - An *instant* is a time that the program saves, in order to restore or export it later.
+//! - The *period* of an incremental export is the time between two instants.
 
 use lookback_cases::case::ExportStep;
 use lookback_cases::program::Action;
@@ -135,8 +140,8 @@ impl Machine {
         true
     }
 
-    /// The export of a part of a period, if that is valid and its records are uncertain. Only then does its read keep them in a
-    /// variable.
+    /// An export of part of a period, if that part is valid and its records cannot be predicted. Only for such an export does the reading
+    /// step save the records in a variable, which the caller needs.
     fn uncertain_part(&self, whole: Export, from: Number, to: Number) -> Option<Operation> {
         let part = Export {
             scope: Scope::between(from, to),

@@ -1,4 +1,8 @@
-//! The operations of each feature's probe.
+//! Lists the operations of each feature's probe, which `probes` turns into a script.
+//!
+//! - A *probe* is a short program that tests whether a service supports a feature.
+//! - A recovery *path* is a way to get items back, such as a backup, a point-in-time restore or an export.
+//! - An *instant* is a time that the program saves, in order to restore or export it later.
 
 use lookback_cases::case::files::Compress;
 use lookback_cases::case::step::OtherCaller;
@@ -110,7 +114,7 @@ fn increment(route: Route) -> Write {
     Write::new(route, TABLE, [ItemAction::increment(key("a"))])
 }
 
-/// Lets a path keep two items, and then performs further operations.
+/// Writes two items, captures them for recovery on `path` (see `kept_by`), and then performs the `further` operations.
 fn after_keeping(path: Path, further: impl IntoIterator<Item = Operation>) -> Vec<Operation> {
     let mut operations = kept_by(path, two_items().into_iter().map(put));
     operations.extend(further);
@@ -139,7 +143,7 @@ fn on_plain_table(further: impl IntoIterator<Item = Operation>) -> Vec<Operation
     on_table_with(Vec::new(), further)
 }
 
-/// A path has to bring back an item that was deleted since.
+/// Deletes an item after `path` has captured it, and checks that it is recovered.
 fn recovery_after_deletion(path: Path) -> Vec<Operation> {
     let deletion = Operation::single_write(TABLE, ItemAction::Delete(key("a")));
     after_keeping(path, [deletion, Operation::check(1)])

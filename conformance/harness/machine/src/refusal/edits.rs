@@ -1,4 +1,5 @@
-//! Puts an obstacle into the body of a valid request. Each edit returns `None` if the request or the state has no place for it.
+//! Edits the body of a valid request so that it must be rejected for one reason, its *obstacle*. `refusal` calls it. Each edit returns
+//! `None` if it does not apply to the request or to the current state.
 
 use lookback_cases::json::Json;
 use lookback_client::ledger::created_table_pointer;
@@ -22,10 +23,10 @@ const SHORT_PERIOD_S: i64 = 600;
 /// An hour more than an incremental export may cover.
 const LONG_PERIOD_S: i64 = DAY_S + HOUR_S;
 
-/// A time may be left as an expression, for which the caller has to define a variable.
+/// Applies the planned obstacle to `input`. It may insert a time as an expression, which the caller must replace with a variable.
 pub(super) fn obstruct(input: &mut Value, planned: PlannedRefusal, state: &State) -> Option<()> {
     let table = planned.table;
-    // A draw may go on to export another table, whose recovery window is not the prepared one.
+    // The generator may also export other tables. Skip those: only the planned table's recovery window was prepared for the obstacle.
     if let Some(arn) = input.text("/TableArn")
         && arn != arn_of(state, table)?
     {
@@ -143,7 +144,8 @@ fn name_table_without_window(input: &mut Value, state: &State) -> Option<()> {
         .or_else(|| replace(input, "/TableArn", arn))
 }
 
-/// Lets the period begin at the table's first instant, if a time too long after that is restorable.
+/// Makes the export period too long, starting at the table's first saved instant. The end must be restorable, so that the length is the
+/// only error.
 fn lengthen_period(input: &mut Value, table: Name, state: &State) -> Option<()> {
     let first = *state.window(table)?.instants.first()?;
     if !state.is_restorable(state.instant(first).s_min + LONG_PERIOD_S) {
@@ -175,7 +177,7 @@ fn enable_second_stream(input: &mut Value, table: Name, state: &State) -> Option
     replace(input, "/StreamSpecification", stream)
 }
 
-/// Leaves a batch or a transaction with its first change twice.
+/// Replaces the changes of a batch or a transaction with two copies of the first.
 fn repeat_first_change(input: &mut Value) -> Option<()> {
     let changes = match input.get_mut("RequestItems") {
         Some(tables) => tables.as_object_mut()?.values_mut().next()?,

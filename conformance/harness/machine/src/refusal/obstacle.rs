@@ -1,4 +1,4 @@
-//! What can make a request impossible, and how reports name it.
+//! The *obstacles*: reasons for which a service must reject a request, and their names in reports. `refusal` and `goal` use them.
 
 use crate::Feature;
 
@@ -22,7 +22,7 @@ pub enum Obstacle {
     SecondStream,
     NewIndex,
     RepeatedKey,
-    // The last four are no edits of a valid request. The machine has an operation for each.
+    // The last four are not produced by editing a valid request. Each has its own operation in the machine.
     Protection,
     UsedToken,
     FalseCondition,

@@ -1,4 +1,8 @@
 //! Which operation can meet which obstacle, and the error that it then has to return.
+//!
+//! `refusal` and `goal` read this table. An *obstacle* is the reason for a rejection, such as a missing table.
+//!
+//! The *origin* of a step says which operation generated it, and what it checks.
 
 use super::Obstacle;
 use crate::{Api, Origin};
@@ -20,7 +24,7 @@ impl Refusal {
 
     /// The row of a step that expects an error, if it has one.
     pub fn of_step(operation: Api, origin: &Origin) -> Option<&'static Self> {
-        // The rows that name an error may share their clause. Their steps are edited requests, whose subject names the obstacle.
+        // Rows with a specific error may share a clause, so also compare the step's subject, which names the obstacle.
         Self::of_operation(operation).find(|refusal| {
             refusal.clause == origin.clause
                 && (refusal.error.is_none() || origin.subject == refusal.obstacle.subject())

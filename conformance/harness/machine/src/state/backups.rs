@@ -1,4 +1,7 @@
 //! The on-demand and SYSTEM backups of the state, and whether each still exists.
+//!
+//! `precondition` and `invariant` use it to decide which backups can be restored. A *SYSTEM backup* is the one that DynamoDB takes when a
+//! table with point-in-time recovery is deleted.
 
 use super::State;
 use super::tables::{Shape, Snapshot, Table};
@@ -18,8 +21,7 @@ pub(crate) struct Backup {
 #[derive(Clone, Copy)]
 pub(crate) enum BackupKind {
     OnDemand,
-    /// The deletion of its table has left it. It may expire after the recovery period of that table, or after 35 days
-    /// (SYSTEM-BACKUP-005).
+    /// Created by the deletion of its table. It may expire after that table's recovery period, or after 35 days (SYSTEM-BACKUP-005).
     System {
         period_days: i64,
     },
@@ -38,7 +40,7 @@ impl Backup {
         matches!(self.kind, BackupKind::System { .. })
     }
 
-    /// Whether the service has the choice between two expiries for it.
+    /// Whether it is a SYSTEM backup that may expire after a recovery period shorter than 35 days.
     fn may_expire_early(&self) -> bool {
         matches!(self.kind, BackupKind::System { period_days } if period_days < RETENTION_DAYS)
     }
@@ -54,7 +56,7 @@ impl Backup {
         let BackupKind::System { period_days } = self.kind else {
             return Existence::Exists;
         };
-        // A SYSTEM backup has to outlast a job that is in the way of its restore, and then that restore.
+        // Rely on a SYSTEM backup only if it will last for two more jobs: one that may block its restore, and the restore itself.
         if now.s_max - self.created.s_max + 2 * JOB_S_MAX < period_days * DAY_S {
             Existence::Exists
         } else if now.s_min - self.created.s_min > RETENTION_S + DAY_S {

@@ -1,4 +1,7 @@
-//! What an item may have in the attribute of its time to live. Each value has a name, which the labels of items use.
+//! The named values that `draw::expiry` puts into the time-to-live attribute of items. An item's label includes the name of its value. The
+//! *long wait* is the program's wait of [`LONG_WAIT_S`], in which items expire.
+//!
+//! A *spelling* is one way to write a time as a DynamoDB number.
 
 use serde_json::{Value, json};
 
@@ -8,18 +11,18 @@ use crate::operation::Operation;
 use crate::state::expiry::{EXPIRY_AGE_S_MAX, Spelling};
 use crate::time::{DAY_S, EXPIRY_WAIT_S, HOUR_S};
 
-/// It comes during the long wait.
+/// An expiry time that passes during the long wait.
 pub(super) const DUE: &str = "due";
-/// It has come before the program begins.
+/// An expiry time that passed before the program began.
 pub(super) const PAST: &str = "past";
-/// It comes days after the long wait.
+/// An expiry time that is still days away when the long wait ends.
 pub(super) const NOT_YET_DUE: &str = "not yet due";
 pub(super) const FOUR_YEARS_OLD: &str = "four years old";
 pub(super) const A_STRING: &str = "a string";
 /// The item lacks the attribute.
 pub(super) const NONE: &str = "none";
 
-/// When the time [`DUE`] comes: later than every change of a setting.
+/// Seconds from the start of the program to [`DUE`]. All changes of settings are complete by then.
 const DUE_S: i64 = 3 * DAY_S;
 /// After this wait, every item that is [`DUE`] has to be gone.
 pub(super) const LONG_WAIT_S: i64 = DUE_S + EXPIRY_WAIT_S + HOUR_S;
@@ -105,7 +108,7 @@ pub(super) fn all() -> Vec<NamedValue> {
     times.chain(lookalikes()).collect()
 }
 
-/// The value of this name. Only [`NONE`] has none.
+/// The attribute value with this name. Returns `None` for [`NONE`], and panics on an unknown name.
 pub(super) fn value_of(name: &str) -> Option<Value> {
     if name == NONE {
         return None;
