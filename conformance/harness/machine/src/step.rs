@@ -1,4 +1,6 @@
-//! The names, requests and steps that many operations have in common.
+//! Builders for the names, requests and assertions that the state machine's operations share.
+//!
+//! A *step* is one action of the generated program. The runner expands templates such as `${case}` when it executes the step.
 
 use lookback_cases::case::{Expectation, ExportStep, ItemsStep, OneOrMany};
 pub(crate) use lookback_cases::program::build::{body, status};
@@ -65,7 +67,7 @@ pub(crate) fn call(operation: Api, input: Value) -> Call {
     call_by_name(operation.name(), input)
 }
 
-/// Like [`call`], for the name that a step has, or for one that [`Api`] lacks.
+/// Like [`call`], but takes the operation as a string: one copied from another step, or one that [`Api`] lacks.
 pub(crate) fn call_by_name(operation: &str, input: Value) -> Call {
     Call::new(operation, without_nulls(input))
 }
@@ -113,7 +115,7 @@ pub(crate) fn scan(table: &str, index: Option<&str>, expected: Expected) -> Acti
     Action::Items(step)
 }
 
-/// Reads the files of an export, and checks only that they are sound.
+/// Reads the files of an export, and checks that they are well formed. It does not compare their items.
 pub(crate) fn files_of(export: Number) -> ExportStep {
     ExportStep {
         export: variable("export", export),

@@ -1,4 +1,4 @@
-//! The machine's time, and the durations that it counts with. All are whole seconds.
+//! The state machine's estimate of the elapsed time, and the durations by which it plans waits. All are whole seconds.
 
 use lookback_cases::margins;
 pub(crate) use lookback_cases::margins::RETENTION_DAYS;
@@ -6,13 +6,13 @@ pub(crate) use lookback_cases::margins::RETENTION_DAYS;
 pub(crate) const HOUR_S: i64 = 3_600;
 pub(crate) const DAY_S: i64 = 24 * HOUR_S;
 
-/// The distance from a write at which the items of a backup or an export are certain.
+/// A backup or an export is certain to include, or to exclude, a write that is at least this long before or after it.
 pub(crate) const BAND_S: i64 = margins::BAND_S as i64;
-/// The distance from a write at which the items of a restore to a point in time are certain.
+/// The same margin as [`BAND_S`], for a restore to a point in time.
 pub(crate) const INSTANT_S: i64 = margins::INSTANT_S as i64;
-/// How long it takes until the present is restorable.
+/// How long to wait until the latest restorable time has reached the start of the wait.
 pub(crate) const LAG_WAIT_S: i64 = margins::LAG_WAIT_S as i64;
-/// How long that takes on a real clock if the service reports no lag.
+/// The wait that replaces [`LAG_WAIT_S`] on a real clock, if the service's latest restorable time does not lag.
 pub(crate) const NO_LAG_WAIT_S: i64 = margins::NO_LAG_WAIT_S as i64;
 /// By how much the runner extends a wait of about [`LAG_WAIT_S`] for a service that lags more.
 pub(crate) const WINDOW_EXTENSION_S_MAX: i64 = margins::WINDOW_EXTENSION_S_MAX as i64;
@@ -29,11 +29,11 @@ pub(crate) const TRANSACTION_TOKEN_S: i64 = margins::TRANSACTION_TOKEN_S as i64;
 /// The longest recovery period, and the longest that a SYSTEM backup is kept.
 pub(crate) const RETENTION_S: i64 = RETENTION_DAYS * DAY_S;
 
-/// The time allowed for a change that is no job, such as the creation of a table.
+/// The time allowed for a quick change, such as the creation of a table.
 pub(crate) const CHANGE_S_MAX: i64 = 300;
 /// How long a step polls for the end of a backup, a restore, an export, an import or a new index.
 pub(crate) const POLL_S_MAX: i64 = 1860;
-/// How long such a job may take. Users report restores of an hour.
+/// How long a backup, a restore, an export, an import or a new index may take. Users report restores of an hour.
 pub(crate) const JOB_S_MAX: i64 = HOUR_S + 60;
 /// The time allowed for deleting expired items, which takes "a few days", and usually two (TTL-006).
 pub(crate) const EXPIRY_WAIT_S: i64 = 5 * DAY_S;

@@ -1,4 +1,4 @@
-//! Writes of items, and the items that they leave. `request` turns a write into a call.
+//! The state machine's description of a write, and the item that results from it. The module `request` turns a write into an API call.
 
 mod edit;
 mod request;
@@ -12,11 +12,12 @@ use crate::operation::Name;
 
 /// The attribute that makes an item large. No update is possible on such an item, which may be at the limit of its size.
 pub(crate) const LARGE: &str = "value";
-/// The attribute that every condition tests. No item has it then, so a defect that has damaged an item does not change the outcome.
+/// The attribute that every condition tests. No item has it, so the outcome of a condition does not depend on whether the service has
+/// corrupted the item.
 pub(crate) const ABSENT: &str = "absent";
 /// An attribute that updates name by a placeholder, although it needs none.
 pub(crate) const ALIASED: &str = "c";
-/// The attribute in which the versions of a race differ.
+/// The attribute to which concurrent writers of one item give different values, so that a read shows which one won.
 pub(crate) const RACED: &str = "v";
 
 /// The most changes that a BatchWriteItem may have (ITEM-016).
@@ -67,7 +68,7 @@ pub(crate) struct Change {
     pub action: ItemAction,
 }
 
-/// A put has the whole item, and the others have its key.
+/// The action on one item. `Put` holds the whole item, and the other variants hold its key.
 #[derive(Clone, Debug)]
 pub(crate) enum ItemAction {
     Put(Item),
@@ -80,7 +81,7 @@ pub(crate) enum ItemAction {
     ConditionCheck(Item),
 }
 
-/// An action that a service may reject, or whose result differs between services.
+/// The error for an action whose result cannot be predicted: a service may reject it, or services differ in its result.
 pub(crate) struct Impossible;
 
 impl Write {

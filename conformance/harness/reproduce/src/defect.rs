@@ -1,6 +1,9 @@
-//! Tells whether two shrunk cases show one defect, so that it gets one test.
+//! Guesses whether two shrunk cases fail because of the same defect, so that only one test is written for it.
 //!
-//! A wrong guess costs little: the second case is kept, and gets its test once the first one passes.
+//! The *symptom* is how a case fails. Its *triggers* are the operations, options and unusual values that remain after shrinking. The
+//! *check* is the last step, which fails.
+//!
+//! Wrongly merging two defects costs little: the second case is kept, and gets its test once the first one passes.
 
 use std::collections::BTreeSet;
 
@@ -21,13 +24,14 @@ use crate::{Trigger, edit, literal};
 pub struct Defect {
     /// A text that is only ever compared with another.
     symptom: String,
-    /// What the failure needs. Empty if the symptom says enough.
+    /// The features of the requests that cause the failure. Empty if the symptom alone identifies the defect.
     triggers: BTreeSet<String>,
     /// The field that a response lacks.
     absent_field: Option<String>,
 }
 
-/// The operations, options and unusual values that have survived shrinking. Plain puts and deletions only give a table a history.
+/// The operations, options and unusual values that remain after shrinking. PutItem and DeleteItem do not count as operations here,
+/// because they only set up the table's contents.
 fn triggers(steps: &[Step]) -> BTreeSet<String> {
     let mut triggers = BTreeSet::new();
     for step in steps.iter().filter(|it| !it.awaits_work()) {
@@ -65,7 +69,7 @@ fn options_of(step: &Step) -> Value {
     options
 }
 
-/// The field that a response lacks, without the description around it.
+/// The path of the field that a response lacks, without its first segment, such as `TableDescription`.
 fn absent_field(check: &Step, failure: &Failure) -> Option<String> {
     let finding = failure.finding();
     if finding.got != Got::Nothing || check.reads_items() {
@@ -91,7 +95,7 @@ fn decisive_symptom(sequence: &Sequence, failure: &Failure) -> Option<String> {
     Some(finding.harm()?.words())
 }
 
-/// How a failure shows, and what it needs if that does not tell it from others.
+/// The symptom of a failure, and its triggers. The triggers are empty if the symptom alone identifies the defect.
 fn symptom_and_triggers(sequence: &Sequence, failure: &Failure) -> (String, BTreeSet<String>) {
     let finding = failure.finding();
     let check = sequence.check();
@@ -106,7 +110,7 @@ fn symptom_and_triggers(sequence: &Sequence, failure: &Failure) -> (String, BTre
             Some(Insight::Failure { .. } | Insight::FailedImport { .. })
         );
         if !has_ended_as_failed {
-            // All kinds of export write their files alike.
+            // All kinds of export share the code that writes files, so the kind of export does not count.
             return alone(format!("{:?}", job.kind));
         }
         let is_export = check.is_export() || check.input().has("ExportArn");
@@ -126,12 +130,13 @@ fn symptom_and_triggers(sequence: &Sequence, failure: &Failure) -> (String, BTre
         let is_of_index = check.index().is_some();
         return with_triggers(format!("{:?} {is_of_index} {item_count}", finding.blamed));
     }
-    // A table that one read fails on fails the others too. So the kind of read does not count.
+    // If one kind of read fails on a table's items, the others probably do too. So take the triggers from the setup only.
     let has_items = sequence.setup().iter().any(|step| step.writes_items());
     if finding.got.is_error() && check.reads_items() && has_items {
         return (format!("{symptom:?}"), triggers(sequence.setup()));
     }
-    // The response that creates something lacks what its description lacks. So only the changes count.
+    // A field is usually missing from both the Create and the Describe response. So ignore reads, and take the triggers only from the
+    // steps that change something.
     if let Some(field) = absent_field(check, failure) {
         let changes = sequence.iter().filter(|step| step.is_change());
         return (
@@ -157,7 +162,7 @@ impl Defect {
         }
     }
 
-    /// Whether a test of this defect stands for the other too.
+    /// Whether a test for this defect also covers `other`.
     pub fn covers(&self, other: &Self) -> bool {
         if self == other {
             return true;
@@ -178,7 +183,8 @@ impl Defect {
 }
 
 impl Reproduction {
-    /// It is computed from the case file, in which an import has text in place of items, as it is for a saved case.
+    /// The defect of this reproduction. It is computed from the case file, where an import's source is text instead of items, so that it
+    /// equals the result of [`Defect::of_case`] for the saved case.
     pub fn defect(&self) -> Option<Defect> {
         Defect::of_case(&self.case()?, &self.failure)
     }

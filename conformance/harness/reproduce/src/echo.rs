@@ -1,7 +1,8 @@
-//! Makes a check that only wants its request accepted look at the response too.
+//! Strengthens the *check*, the failing last step of a shrunk sequence, if it only asserts success or rejection. Called by `shrink`.
 //!
-//! The quickest way to stop a rejection is to ignore what has caused it. The relations of a case notice that, and its test has
-//! none. So the check names what the response has to say about the options and indexes that have survived shrinking.
+//! An emulator that wrongly rejects an option could be "fixed" by ignoring the option. Lookback's runner would notice, because it
+//! compares responses with requests, but a generated pytest file would not. So the check also asserts that the response *echoes* the
+//! options and indexes that remain after shrinking.
 
 use std::collections::BTreeSet;
 
@@ -37,7 +38,7 @@ const ECHOES: [Echo; 2] = [
     },
 ];
 
-/// Makes the check expect the echo of its options or indexes, if the model meets that.
+/// Makes the check assert that the response repeats its options or indexes, provided that the reference model passes that assertion.
 pub async fn expect(sequence: &mut Sequence) {
     let check = sequence.check();
     if !check.wants_only_success() || check.polls() || check.observes() || check.fault().is_some() {
@@ -60,7 +61,7 @@ pub async fn expect(sequence: &mut Sequence) {
     }
 }
 
-/// Names the error of a write that only has to be rejected.
+/// If the check is a write that accepts any HTTP 400, makes it expect the specific error that the reference model returns.
 pub async fn expect_error(sequence: &mut Sequence) {
     let check = sequence.check();
     if check.item().is_none() || check.expected_once() != Some(&build::status(400)) {

@@ -1,4 +1,8 @@
-//! The ways in which a sequence can become simpler. An edit need not be valid: the model and the service decide.
+//! The edits by which `shrink` simplifies a failing sequence, and the order in which it tries them.
+//!
+//! A *sequence* is a test case as a flat list of steps. Its last step is the *check*, which fails. A *pass* generates all edits of one
+//! kind, and a *chunk* is a group of them that is applied at once. An edit need not be valid: the shrinker keeps it only if the reference
+//! model passes the result and the service still fails.
 
 mod attributes;
 mod calls;
@@ -33,13 +37,19 @@ pub use items::{Item, sent_attributes, sent_items};
 pub use statements::as_transaction;
 pub use values::{is_plain, plainest};
 
-/// Changes a sequence, and notes the positions of the steps to remove. Those stay until all edits are made, and so do all positions.
+/// Changes a sequence, and adds the positions of the steps to remove to the set. Removal is deferred until all edits of a chunk are
+/// applied, so that it does not shift the positions that the other edits use.
 pub type Edit = Box<dyn Fn(&mut Sequence, &mut BTreeSet<usize>) + Send + Sync>;
+
+/// A `Halves` pass ends once its chunks are smaller than those that split its edits into this many parts.
+const HALVES_CHUNK_COUNT: usize = 8;
+/// The smallest chunk of a `Halves` pass. Later passes remove single steps.
+const HALVES_CHUNK_SIZE_MIN: usize = 4;
 
 /// One kind of edit.
 #[derive(Clone, Copy)]
 pub enum Pass {
-    /// Edits that can be combined, in the order of their places.
+    /// Edits that can be applied together, ordered by their position in the sequence.
     Chunks(fn(&Sequence) -> Vec<Edit>),
     /// Like `Chunks`, but never tried in small chunks, because a later pass does that better.
     Halves(fn(&Sequence) -> Vec<Edit>),
@@ -47,7 +57,7 @@ pub enum Pass {
     Each(fn(&Sequence) -> Vec<Edit>),
 }
 
-/// All passes in their order. Those that make a try cheaper come first.
+/// All passes in order. Those that make a candidate faster to run come first.
 pub const PASSES: [Pass; 30] = [
     Pass::Chunks(faults::without_faults),
     Pass::Chunks(calls::without_overlap),
@@ -102,24 +112,24 @@ impl Pass {
     /// The size of chunks below which the pass ends.
     pub fn chunk_size_min(self, edit_count: usize) -> usize {
         match self {
-            Self::Halves(_) => (edit_count / 8).max(4),
+            Self::Halves(_) => (edit_count / HALVES_CHUNK_COUNT).max(HALVES_CHUNK_SIZE_MIN),
             Self::Chunks(_) | Self::Each(_) => 1,
         }
     }
 }
 
-/// The tidy result of some edits. `None` if they remove the check, or the source of an import.
+/// Applies the edits, and removes what they leave unused. `None` if they remove the check, or the source of an import.
 pub fn applied(sequence: &Sequence, edits: &[Edit]) -> Option<Sequence> {
     let mut edited = sequence.clone();
     let mut removed = BTreeSet::new();
-    // The last edit comes first, so that the places of the others stay where they are.
+    // Apply the edits from last to first, so that one which inserts or removes an element does not shift the targets of the others.
     for edit in edits.iter().rev() {
         edit(&mut edited, &mut removed);
     }
     let mut edited = edited.without(&removed)?;
     mirror_repetitions(sequence, &mut edited);
     let edited = tidied(edited, &sequence.tables());
-    // What an import of nothing does is another question, and one with weaker evidence.
+    // An import without source files tests a different behaviour, for which the evidence is weaker.
     if imports_nothing(&edited) && !imports_nothing(sequence) {
         return None;
     }
@@ -189,7 +199,7 @@ fn delete(position: usize) -> Edit {
     edit_or_delete(position, |_| false)
 }
 
-/// `change` returns whether anything of the step is left.
+/// An edit that applies `change` to a step, and deletes the step if `change` returns false.
 fn edit_or_delete(
     position: usize,
     change: impl Fn(&mut Step) -> bool + Send + Sync + 'static,
@@ -203,7 +213,7 @@ fn edit_or_delete(
     })
 }
 
-/// Removes a line, or a part of a step's input, and with that whatever becomes empty, up to the step itself.
+/// Removes an uploaded line or a part of a step's input. Containers that become empty are removed too, up to the step itself.
 fn remove(position: usize, pointer: &str) -> Edit {
     let pointer = pointer.to_owned();
     edit_or_delete(position, move |step| {

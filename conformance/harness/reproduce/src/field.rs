@@ -1,4 +1,8 @@
-//! Turns a wrong field, which the runner has found beside the reference model, into an ordinary check.
+//! Turns a wrong response field into an explicit assertion that can be shrunk and saved.
+//!
+//! The runner finds such fields by comparing responses with the reference model's, so no step of the case asserts them. This module
+//! builds a *check*, a last step that does. The *origin* of a step is the index of the step in the original case from which it was
+//! derived.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -32,7 +36,7 @@ fn plain_call(step: &Step, operation: &str) -> Step {
     step::call_by_name(operation, input)
 }
 
-/// Inserts a step that belongs to the one before it.
+/// Inserts a step, and gives it the time and the origin of the step before it.
 fn insert(steps: &mut Vec<Step>, position: usize, mut step: Step) {
     if let Some(neighbour) = steps.get(position.saturating_sub(1)) {
         step.marks.at_s = neighbour.marks.at_s;
@@ -57,7 +61,7 @@ fn bind_variables(steps: &mut Vec<Step>, assertion: &Assertion) -> Option<BTreeM
                 let existing = step.bound().find(|(_, bound)| *bound == pointer);
                 let existing = existing.map(|(variable, _)| template(variable));
                 if step.call().is_none_or(|call| call.call != *operation) {
-                    // The step makes that call only on its way to something else.
+                    // The step makes that call only internally, for example while polling. Add an explicit call to bind the variable.
                     let call = plain_call(step, operation).binding(name, pointer);
                     insert(steps, position + 1, call);
                 } else if let Some(existing) = existing {
@@ -136,7 +140,8 @@ pub fn ending(
     ))
 }
 
-/// For the failure of a field: the calls of a case file that ends with its check, and the failure in terms of that file.
+/// For a failure in a response field, returns a case file that ends with a check of that field, and the failure adjusted to refer to that
+/// check.
 pub fn with_check(case: &Case, failure: &Failure) -> Option<(Value, Failure)> {
     let finding = failure.finding();
     let assertion = finding.assertion.as_ref()?;

@@ -1,4 +1,6 @@
-//! Names and writes the files of tests. No file is replaced here: it may be one that somebody has kept, or that of another run.
+//! Names and writes the files of shrunk cases and their pytest tests, for the commands that save failures.
+//!
+//! An existing file is never overwritten, because it may belong to the user or to another run.
 
 use std::fs::File;
 use std::io::{self, ErrorKind, Write as _};
@@ -9,10 +11,12 @@ use lookback_command::{CommandError, quote};
 use crate::pytest::{ENDPOINT_VARIABLE, snake_case};
 use crate::reproduction::Reproduction;
 
-/// The subfolder for differences that no clause decides. By its ending, runs of the whole folder leave it out.
+/// The subfolder for differences from the model that violate no known clause. Its `.skip` suffix excludes it from runs of the parent
+/// folder.
 pub const UNCONFIRMED: &str = "unconfirmed.skip";
-/// How the names of tests begin. pytest collects only the first kind, unless it is given a file by name.
+/// The file name prefix of tests that pytest collects automatically.
 const COLLECTED: &str = "test";
+/// The file name prefix of tests that the user has not asked for. pytest runs them only if it is given their path.
 const UNASKED: &str = "trace";
 
 /// A folder for cases and their tests.
@@ -53,7 +57,8 @@ impl Folder {
         format!("{}_{test_name}.py", self.prefix)
     }
 
-    /// Whether only a neighbouring folder of the working directory has this file. pytest cannot collect two of one name.
+    /// Whether this folder lacks the file, but another subfolder of the working directory has one of that name. pytest cannot collect two
+    /// test files with the same name.
     fn has_namesake(&self, file: &str) -> bool {
         let mut folders = Path::new(".").read_dir().into_iter().flatten().flatten();
         self.path.is_relative()
@@ -61,8 +66,8 @@ impl Folder {
             && folders.any(|it| it.path().join(file).exists())
     }
 
-    /// Writes the test of a reproduction, unless a file of its name has the same statements. `text` makes the file for a name of
-    /// its function, which is that of the file. Returns the path, and what is there.
+    /// Writes the test of a reproduction, unless a file of that name already has the same test body. `text` returns the file's contents
+    /// for a given test name. Returns the path and the contents of the new or existing file.
     ///
     /// # Errors
     /// The file cannot be written.
@@ -73,7 +78,7 @@ impl Folder {
     ) -> Result<(PathBuf, String), CommandError> {
         let mut name = reproduction.name();
         let body = reproduction.body();
-        // pytest collects this ending too.
+        // pytest also collects `*_test.py`, whatever the prefix, so avoid that suffix.
         if name.ends_with("_test") {
             name += "_fails";
         }
@@ -89,7 +94,7 @@ impl Folder {
     }
 }
 
-/// Whether Lookback or pytest puts this beside cases, so that nobody takes it for one.
+/// Whether a path is one that Lookback or pytest creates next to case files, and that must not be loaded as a case.
 pub fn accompanies_cases(path: &Path) -> bool {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let is_test = name
@@ -153,7 +158,7 @@ fn write_first_free(
     }
 }
 
-/// Makes a whole file appear at once. Returns `false` if another has taken its name.
+/// Creates a file atomically. Returns `false` if the path already exists.
 fn create(path: &Path, text: &str) -> io::Result<bool> {
     let folder = path
         .parent()

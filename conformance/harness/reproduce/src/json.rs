@@ -1,4 +1,4 @@
-//! The JSON in steps: its pointers, operators and strings.
+//! Helpers for the JSON in steps, used throughout this crate: pointers, traversal of strings, and substitution of `${name}` variables.
 
 use lookback_cases::bind::text::{Piece, pieces};
 use lookback_cases::json::unescaped;
@@ -10,7 +10,7 @@ pub fn segments(pointer: &str) -> Vec<String> {
     pointer.split('/').skip(1).map(unescaped).collect()
 }
 
-/// Something that has texts, and so perhaps variables.
+/// A value that contains strings, which may refer to variables.
 pub trait Strings {
     /// Visits every string, and the name of every field.
     fn each_string<'s>(&'s self, visit: &mut dyn FnMut(&'s str));

@@ -3,19 +3,20 @@
 //! A *sequence* is a case as a flat list of literal steps. Its last step is the *check*, which fails, and the others are its *setup*.
 //! A *scenario* is a case that somebody has written for one clause. It keeps the calls and options that its author has chosen.
 //!
-//! The shrinker edits the sequence while the service fails in the same way, for the same item. After each edit, the model computes the expected
-//! items anew, and has to pass under adversarial choices too. The Python is a second interpreter of programs, so
-//! `conformance/tests/mutants/written.rs` runs it on mutants and on correct services.
+//! The shrinker edits the sequence while the service fails in the same way, for the same item. After each edit, the
+//! reference model recomputes the expected items, and has to pass under adversarial choices too. The generated Python
+//! reimplements the runner's semantics, so `conformance/tests/mutants/written.rs` runs it on deliberately wrong models (mutants)
+//! and on correct services.
 //!
 //! | module | job |
 //! | --- | --- |
-//! | `literal` | spells a case out as a `sequence` of plain steps |
-//! | `start`, `field` | end that with the one check that has failed, or that shows a wrong field |
+//! | `literal` | expands a case into a `sequence` of plain steps |
+//! | `start`, `field` | end the sequence with the one check that has failed, or that shows a wrong field |
 //! | `shrink` | applies each `edit` after which the service still shows the `symptom` in the same `subject` |
 //! | `oracle`, `margins` | compute what an edited sequence has to return, and reject it if that is not promised |
 //! | `echo`, `sequel`, `timing` | make a test strict enough for a fix, and find the waits that a test may cut short |
 //! | `title`, `promise`, `pytest` | name what is broken, and write the test |
-//! | `defect`, `files` | give each defect one file, and leave the user's files alone |
+//! | `defect`, `files` | write one file for each defect, and never overwrite a file |
 //! | `replay` | says which known failures remain |
 #![warn(
     clippy::too_many_lines,

@@ -1,4 +1,5 @@
-//! Spells a case out: its prepared tables, loops, constants and generated data become plain steps.
+//! Expands, or *spells out*, a case into a *sequence*: a flat list of steps that the shrinker can edit and `pytest` can translate. Table
+//! definitions, loops, constants and generated data all become explicit steps.
 
 mod data;
 mod reads;
@@ -47,7 +48,7 @@ struct Speller<'c> {
     program: &'c Program,
     /// The variables whose values are known without a service.
     constants: BTreeMap<String, Value>,
-    /// The templates that stand for the times in generated items.
+    /// Maps each placeholder timestamp in generated items to the variable reference that replaces it.
     times: BTreeMap<String, String>,
     steps: Vec<Step>,
 }
@@ -63,7 +64,7 @@ pub fn spelled_out(case: &Case) -> Option<Case> {
     })
 }
 
-/// With `last`, the sequence ends at that step of the case, and compares generated items only there.
+/// Expands a case. With `last`, the sequence ends at that step of the case, and compares generated items only there.
 pub fn sequence(case: &Case, last: Option<usize>) -> Option<Sequence> {
     let program = case.program();
     let is_generated =
@@ -191,7 +192,7 @@ impl Speller<'_> {
         if let Action::Each(each) = action {
             return self.unroll(each, comparison);
         }
-        // A constant may be a number or a list where its variable was a text, so the step is read anew.
+        // Substituting a constant may turn a string into a number or a list, so substitute in the step's JSON and deserialize it again.
         let mut file = self.resolved(&action.file());
         // These remarks may describe steps that shrinking removes.
         file.unset("note");

@@ -1,7 +1,10 @@
-//! The time that has to remain between a change and a step that captures a table's state.
+//! Keeps the shrinker from shortening waits so much that the expected result is no longer guaranteed.
 //!
-//! The model is exact where DynamoDB is not, so it would accept a sequence whose result nobody promises. No gap therefore
-//! becomes shorter than its documented margin, unless it was so in the original case.
+//! A *capture* is a step that records a table's state, such as a backup. Its *margin* is the time that must separate it from a write for
+//! DynamoDB to guarantee whether the write is included. The reference model is exact, so it would not notice a gap that is too short. A
+//! gap must therefore keep its margin, or its length in the original case if that was shorter.
+//!
+//! The *check* is the last step of the sequence, which fails. A *scenario* is a handwritten case for one rule of DynamoDB.
 
 use lookback_cases::margins::{BAND_S, INSTANT_S, LAG_WAIT_S};
 use lookback_protocol::wire::Operation::{
@@ -54,7 +57,7 @@ impl Margins {
     }
 }
 
-/// The seconds that the check needs after any change.
+/// The least time, in seconds, between any change and the check.
 fn margin_of_check_s(sequence: &Sequence) -> f64 {
     let check = sequence.check();
     // A description may be stale for some time before the restart.
@@ -65,7 +68,7 @@ fn margin_of_check_s(sequence: &Sequence) -> f64 {
     if check.wants_only_success() || check.writes_items() || is_consistent_read {
         return 0.0;
     }
-    // No lag takes a field out of the response to a change.
+    // The check asserts that the response to a change has some field, which does not depend on eventual consistency.
     if !check.is_read() && !check.polls() && has_string(check.expected_body(), "$any") {
         return 0.0;
     }
@@ -76,7 +79,7 @@ fn margin_of_check_s(sequence: &Sequence) -> f64 {
     BAND_S
 }
 
-/// A step with the seconds that have been waited by then.
+/// A step with the total of the waits up to it, in the edited sequence and in the original case.
 struct Timed<'s> {
     step: &'s Step,
     position: usize,
@@ -99,12 +102,12 @@ fn timed_steps(sequence: &Sequence) -> Vec<Timed<'_>> {
     timed
 }
 
-/// What a sequence as a whole means for its margins.
+/// The properties of a whole sequence that affect its margins.
 struct Circumstances {
     has_items: bool,
     /// For days after its time to live, an item may or may not be there (TTL-006).
     has_expiry: bool,
-    /// An instant that is computed from another one is at no step, so no write may move.
+    /// The sequence restores or exports at a time computed by `$add`. No step marks that time, so no gap to a write may shrink.
     has_computed_instant: bool,
 }
 

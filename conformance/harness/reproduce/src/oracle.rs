@@ -1,4 +1,8 @@
-//! Asks the reference model what an edited sequence has to return, and whether every legal service returns that.
+//! The shrinker's *oracle*: it runs an edited sequence on the reference model to compute the expected results, and verifies that other
+//! correct services would pass too.
+//!
+//! The *check* is the last step of the sequence, which fails. A *variant* is the model with one set of choices for what DynamoDB's
+//! documentation leaves open.
 
 mod expected;
 mod model;
@@ -18,7 +22,7 @@ pub use expected::FROM_MODEL;
 /// How many steps that the model rejects are removed from one candidate.
 const REPAIRS_MAX: usize = 2;
 
-/// The legal services that the model can play. The number of an adversarial one is its seed.
+/// The numbers of the variants: exact, typical, and then adversarial ones, whose number is also their seed.
 pub const VARIANTS: std::ops::Range<u64> = 0..6;
 pub const EXACT: u64 = 0;
 const TYPICAL: u64 = 1;
@@ -30,7 +34,7 @@ pub struct Completed {
     pub rejections: Rejections,
 }
 
-/// An invariant that the model or this module has broken. Nothing follows from it about the service.
+/// An internal error of the model or of this module. It says nothing about the service under test.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Broken(pub String);
 
@@ -68,7 +72,7 @@ pub async fn on_model(case: &Case) -> Option<CaseResult> {
     Some(run.ok()?.result)
 }
 
-/// Whether one of the [`VARIANTS`] has no objection to a case. Only the exact one has to reach a verdict.
+/// Whether a program passes on the given one of the [`VARIANTS`]. An inconclusive run counts as a pass, except on the exact variant.
 pub async fn allows(variant: u64, program: &Program) -> Result<bool, Broken> {
     let choices = match variant {
         EXACT => Choices::exact(),
@@ -146,7 +150,7 @@ pub async fn completed(mut sequence: Sequence) -> Result<Option<Completed>, Brok
         };
         let run = model::run(program, Choices::exact(), 0).await?;
         let Some(findings) = &run.result.failure else {
-            // A case without a verdict has not come to its end, and has no variables.
+            // An inconclusive run has stopped early, and has no variables.
             let Some(variables) = &run.result.trail.variables else {
                 return Ok(None);
             };

@@ -1,4 +1,8 @@
-//! Finds the clause that a shrunk failure breaks. What has survived shrinking is what the bug is about.
+//! Chooses the clause that a shrunk failure violates, for the report and the docstring of its test. The choice rests on the operations
+//! and options that remain after shrinking.
+//!
+//! A *clause* is a rule of DynamoDB with an id such as RESTORE-012, and its *group* is that id without the number. The *check* is the
+//! last step of the sequence, which fails. A *scenario* is a handwritten case for one rule of DynamoDB.
 
 mod clauses;
 mod items;
@@ -22,9 +26,9 @@ struct Cited<'c, 'corpus> {
 
 /// The clauses among which the broken one is chosen.
 struct Candidates<'c, 'corpus> {
-    /// Those of the finding and of its case that are about the failing call, the most likely first.
+    /// The clauses cited by the failure or by its case that concern the failing call, the most likely first.
     related: Vec<Cited<'c, 'corpus>>,
-    /// The first of those, if the case is a scenario, whose author has chosen its clauses for its checks.
+    /// The first related clause, if the case is a scenario. Its author chose the clauses, so they take precedence.
     of_author: Option<&'c str>,
     /// The clause by which a valid call of the failing operation succeeds.
     general: Option<&'static str>,
@@ -154,7 +158,8 @@ impl Reproduction {
             return check.writes_items() || check.reads_items();
         }
         let Some(operations) = operations_of_group(group) else {
-            // The other groups are about any operation, and so about no call that merely prepares a case.
+            // The remaining groups apply to any operation. A wrongly rejected call may be mere setup, so it is related only if the clause
+            // names its operation.
             return !self.finding().is_wrong_rejection()
                 || clause.statement.contains(self.operation());
         };

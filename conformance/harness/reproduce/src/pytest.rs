@@ -67,7 +67,7 @@ pub fn snake_case(text: &str) -> String {
     Vec::from_iter(spaced.split_whitespace()).join("_")
 }
 
-/// A test with every step and check of a case. It serves to check this module against the catalogue.
+/// A pytest file with every step and assertion of a case. It is used to test this module against the built-in cases.
 pub fn test_of_whole_case(case: &Case) -> Option<String> {
     let body = body(&crate::literal::sequence(case, None)?, None);
     Some(file(&case.id, std::slice::from_ref(&case.title), &body, 1))
@@ -95,7 +95,7 @@ fn head(name: &str, body: &Body, runs: u16) -> String {
     head + &layout::wrapped(&signature, 0)
 }
 
-/// `paragraphs` are those of the test's docstring.
+/// The text of a pytest file: imports, the test with `paragraphs` as its docstring, and the helpers that it uses.
 fn file(name: &str, paragraphs: &[String], body: &Body, runs: u16) -> String {
     let test = head(name, body, runs) + &layout::docstring(paragraphs) + &body.text;
     let helpers::Used {
@@ -178,7 +178,7 @@ impl Reproduction {
         paragraphs
     }
 
-    /// AWS's page among these sources, or else its page about the last operation.
+    /// The URL of the first AWS documentation page among these sources, or else of the page about the last operation.
     fn link(&self, sources: &[String]) -> String {
         let operation = self.sequence.iter().rev().find_map(|it| it.operation());
         let sources = sources

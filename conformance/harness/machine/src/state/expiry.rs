@@ -1,4 +1,6 @@
-//! When a time to live deletes an item.
+//! Predicts when a time to live (TTL) deletes an item, so that the state machine knows what a table may hold after a wait.
+//!
+//! The *candidates* of a key are the versions that a correct service may hold for it. `None` among them means no item.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +16,7 @@ pub(crate) const EXPIRY_AGE_S_MAX: i64 = 5 * 365 * DAY_S;
 /// The usual attribute of the time to live.
 pub(crate) const EXPIRES: &str = "expires_s";
 
-/// The other attributes that hold a time to live. Each needs a placeholder in an expression, or resembles another.
+/// Unusual names for the TTL attribute. Each needs a placeholder in an expression, or is easily confused with another name.
 pub(crate) const HARD_EXPIRY_NAMES: [&str; 8] = [
     "ttl",
     "ExpiresAt",
@@ -58,7 +60,7 @@ impl Spelling {
         }
     }
 
-    /// The text that items have for the time to live of this number.
+    /// The `N` text of a TTL: a reference to the variable `expiry{number}`, written in this spelling.
     pub fn text(self, number: usize) -> String {
         let seconds = variable("expiry", number);
         format!("{}{seconds}{}", self.prefix, self.suffix)

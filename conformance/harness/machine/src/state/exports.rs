@@ -1,4 +1,7 @@
-//! The exports of the state, and what an export has to hold.
+//! The exports that the state machine has requested, and the items or records that each must contain.
+//!
+//! An *instant* is a time that the program has saved in a variable, identified by its number. A result is *uncertain* if correct services
+//! may differ in it.
 
 use serde_json::{Value, json};
 
@@ -24,7 +27,7 @@ pub(crate) struct Exported {
     pub snapshot: Snapshot,
     /// The records of an incremental export, unless they are uncertain.
     pub records: Option<Vec<Value>>,
-    /// The step that has first compared its files.
+    /// The index of the first step that compared the export's files.
     pub first_read: Option<usize>,
     pub created: Time,
 }
@@ -39,7 +42,7 @@ impl Export {
 }
 
 impl Record {
-    /// Whether the item ends its period as it began.
+    /// Whether the item is the same at the start and at the end of the export period.
     fn is_unchanged(&self) -> bool {
         match (&self.old, &self.new) {
             (Some(old), Some(new)) => is_same_item(old, new),
@@ -70,7 +73,7 @@ impl State {
         };
         let shortest_s = to.s_min - from.s_min;
         let longest_s = to.s_max - from.s_max;
-        // Only a period whose end is computed from its start has an exact length, and so may be right at a limit.
+        // A period has an exact length only if its end is computed from its start. Any other period must stay a second inside the limits.
         let margin_s = if shortest_s == longest_s { 0 } else { 1 };
         shortest_s - margin_s >= PERIOD_S_MIN && longest_s + margin_s <= DAY_S
     }
@@ -102,7 +105,8 @@ impl State {
             let old = record.old.as_deref();
             let new = record.new.as_deref();
             if record.is_unchanged() {
-                // A service may write a record for such an item. Only its old image tells that record from a wrong one.
+                // A service may or may not write a record for an unchanged item. Without old images, that record cannot be told from a
+                // wrong one, so the result is uncertain.
                 if new.is_some() && !period.has_old_images {
                     return None;
                 }

@@ -1,4 +1,6 @@
-//! What an import has to put into its table.
+//! Predicts which items an import puts into its table, for the state machine's comparison of that table.
+//!
+//! A result is *uncertain* if correct services may differ in it.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -62,7 +64,7 @@ impl State {
         if location.prefix.is_empty() && !self.exports.is_empty() {
             return None;
         }
-        // No clause says how a cell of CSV holds bytes.
+        // The encoding of binary values in CSV is not documented.
         let has_binary_key = definition
             .attributes()
             .iter()

@@ -1,4 +1,4 @@
-//! The backups, exports, restores and imports that are still running.
+//! The state machine's record of *jobs*: the backups, exports, restores and imports that have started and have not been awaited yet.
 
 use lookback_cases::program::Call;
 
@@ -28,10 +28,10 @@ pub(crate) enum Job {
 #[derive(Clone)]
 pub(crate) struct NewTable {
     pub full_name: String,
-    /// The name by which later operations use it. `None` if it is only compared.
+    /// The name by which later operations use the table. `None` if the program only compares its items.
     pub name: Option<Name>,
     pub shape: Shape,
-    /// The path and the clause under which its items are compared.
+    /// The recovery path and the clause under which wrong items in this table are reported.
     pub origin: Origin,
 }
 

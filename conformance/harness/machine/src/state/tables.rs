@@ -1,4 +1,6 @@
-//! The tables of the state, and how they are found.
+//! The tables that the state machine expects the service to have, and lookups by name.
+//!
+//! Deleted tables stay in the state, because their backups and exports still refer to their history of writes.
 
 use std::collections::BTreeSet;
 
@@ -30,14 +32,14 @@ pub(crate) struct Table {
     pub requested: Value,
     /// When a setting last changed, unless it has been read back since.
     pub unread_since_s: Option<i64>,
-    /// How many changes it has had of those that DynamoDB allows only a few times, such as that of its class.
+    /// The number of changes so far that DynamoDB allows only a few times, such as a change of the table class.
     pub rationed_change_count: usize,
     /// Whether it began with items, from a restore or an import.
     pub is_copy: bool,
     pub deleted_s: Option<i64>,
 }
 
-/// What a copy of a table inherits beside the items.
+/// The keys, indexes and capacity of a table, which a restored copy inherits.
 #[derive(Clone)]
 pub(crate) struct Shape {
     pub definition: Definition,
@@ -47,8 +49,8 @@ pub(crate) struct Shape {
     pub indexed: BTreeSet<Attribute>,
 }
 
-/// The items of a table at some time, as a backup, a restore or an export has them. They are looked up only when they are compared,
-/// because a later write may still fall into the interval.
+/// Identifies the contents of a backup, a restore or an export: a table, and the interval in which its items were read. The items are
+/// looked up only at the comparison, because a later write may still fall into the interval.
 #[derive(Clone, Copy)]
 pub(crate) struct Snapshot {
     /// The table's position in the state.

@@ -1,4 +1,4 @@
-//! The requests that were sent with a token, and whether the service still has to know them.
+//! The requests that were sent with an idempotency token. The state machine uses them to resend a request and predict the response.
 
 use lookback_cases::program::Call;
 
@@ -15,7 +15,7 @@ const JOB_TOKEN_S: i64 = 8 * HOUR_S;
 #[derive(Clone)]
 pub(crate) struct Sent {
     pub token: String,
-    /// The bare request, without what was demanded or kept of its response.
+    /// The request alone, without assertions on its response and without variable bindings.
     pub request: Call,
     pub kind: SentKind,
     pub first_sent: Time,
@@ -40,18 +40,18 @@ pub(crate) struct SentExport {
 
 #[derive(Clone)]
 pub(crate) struct SentImport {
-    /// The name of its table. `None` if that is only compared.
+    /// The name of the imported table. `None` if the program only compares its items.
     pub name: Option<Name>,
     pub full_name: String,
     /// The variable with the ARN of the import.
     pub arn: String,
 }
 
-/// What a service does with a token.
+/// Whether a correct service still remembers a token.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Memory {
     Knows,
-    /// The token is about as old as it may get.
+    /// The token is close to the end of its lifetime, so the service may or may not remember it.
     Uncertain,
     HasForgotten,
 }

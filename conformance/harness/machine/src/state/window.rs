@@ -1,4 +1,6 @@
-//! The recovery window of a table: which instants are in it, and what a restore to one of them holds.
+//! The state machine's view of a table's recovery window: the times that point-in-time recovery can reach, and what a restore holds.
+//!
+//! An *instant* is a time that the program has saved in a variable, identified by its number.
 
 use super::State;
 use super::tables::{Shape, Snapshot};
@@ -12,7 +14,7 @@ pub(crate) struct Window {
     /// When point-in-time recovery was turned on.
     pub since_s: i64,
     pub period_days: i64,
-    /// The instants that are certainly in it.
+    /// The instants that are inside the window on every correct service.
     pub instants: Vec<Number>,
 }
 
@@ -80,7 +82,7 @@ impl State {
         let Some(window) = self.window(name) else {
             return false;
         };
-        // A shorter period may have been reset (PITR-CFG-013), so only the longest one is certain to have ended.
+        // The service may have reset a shorter recovery period (PITR-CFG-013), so assume the longest one.
         let start_s = window.since_s.max(self.now.s_min - RETENTION_S);
         self.instant(instant).s_min + BAND_S <= start_s
     }

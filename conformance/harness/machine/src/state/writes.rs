@@ -1,4 +1,6 @@
-//! What a write would leave in its tables, and whether it is certain to be accepted or rejected.
+//! Predicts the result of a write, so that the state machine sends only writes that are certain to be accepted or rejected.
+//!
+//! The *candidates* of a key are the versions that a correct service may hold for it. A *route* is the kind of request that is used.
 
 use std::collections::BTreeSet;
 use std::rc::Rc;
@@ -82,7 +84,7 @@ impl State {
         }
     }
 
-    /// The key of an item, if puts of it and updates of its attribute [`RACED`] are valid in any order.
+    /// The key of `item`, if clients can race on it: putting it and updating its attribute [`RACED`] must be valid in either order.
     pub fn key_of_race(&self, table: Name, item: &Item) -> Option<Item> {
         if item.contains_key(LARGE) {
             return None;

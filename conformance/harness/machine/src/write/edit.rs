@@ -1,4 +1,4 @@
-//! What an update does to one attribute, and how a request says that.
+//! The change that an update makes to one attribute: its predicted result, and its syntax in a request. Used by `ItemAction::Update`.
 
 use serde_json::{Value, json};
 
@@ -68,7 +68,7 @@ impl Edit {
         Ok(Some(new))
     }
 
-    /// The value that the request has for it.
+    /// The operand that the request sends for this edit, if it needs one.
     pub fn operand(&self) -> Option<Value> {
         match self {
             Self::SetFrom(_) | Self::Remove | Self::RemoveFirst => None,
@@ -122,7 +122,7 @@ impl Edit {
     }
 }
 
-/// What a value holds, if there is one and it has this type.
+/// The content of an attribute value. Fails if the value is missing or has another type.
 fn content<'a>(value: Option<&'a Value>, type_name: &str) -> Result<&'a Value, Impossible> {
     value.and_then(|it| it.get(type_name)).ok_or(Impossible)
 }

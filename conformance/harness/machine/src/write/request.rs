@@ -1,4 +1,4 @@
-//! The request of a write, on each route.
+//! Builds the API call for a write of the state machine. The write's *route* selects the kind of request, such as a batch.
 
 use std::collections::BTreeMap;
 
@@ -16,12 +16,12 @@ use crate::{Api, Item};
 type TableNames<'a> = &'a dyn Fn(Name) -> String;
 
 impl Write {
-    /// Whether its route has a request for its changes.
+    /// Whether the route can express this write.
     pub fn has_request(&self) -> bool {
         self.request(&str::to_owned, None).is_some()
     }
 
-    /// `None` if its route has no request for its changes. Only a transaction uses the `token`.
+    /// The API call, or `None` if the route cannot express this write. Only a transaction uses `token`.
     pub fn request(&self, names: TableNames<'_>, token: Option<&str>) -> Option<Call> {
         let first = self.changes.first()?;
         match self.route {
@@ -50,7 +50,8 @@ impl Write {
     fn transaction(&self, names: TableNames<'_>, token: Option<&str>) -> Call {
         let mut items = Vec::new();
         for (position, change) in self.changes.iter().enumerate() {
-            // Only the last change can fail, so that a careless service has applied the others by then.
+            // Put the condition on the last change. If it fails, a service without atomic transactions has already applied the others,
+            // which a later read detects.
             let is_last = position + 1 == self.changes.len();
             let mut condition = if is_last { self.condition } else { None };
             if let ItemAction::ConditionCheck(_) = change.action {
@@ -160,7 +161,7 @@ fn update_input(key: &Item, edits: &BTreeMap<&'static str, Edit>) -> Value {
             values.insert(operand, value);
         }
     }
-    // The reverse of the alphabet is the usual order, which begins with SET and REMOVE.
+    // Reverse alphabetical order gives the conventional order of sections, which begins with SET and REMOVE.
     let sections: Vec<String> = by_keyword
         .iter()
         .rev()
@@ -174,7 +175,7 @@ fn update_input(key: &Item, edits: &BTreeMap<&'static str, Edit>) -> Value {
     }))
 }
 
-/// What stands for an attribute in the placeholders of an update. `None` if the expression has its name.
+/// The placeholder name for an attribute, without `#` or `:`. `None` if the expression names the attribute directly.
 fn alias(name: &str) -> Option<String> {
     if name == ALIASED {
         return Some("name".to_owned());

@@ -1,4 +1,6 @@
-//! Removes and renames attributes, in all items at once.
+//! Shrinking passes that remove or rename an attribute in all items at once. They are listed in `edit::PASSES`.
+//!
+//! A *scenario* is a handwritten case for one rule of DynamoDB.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +12,7 @@ use crate::step;
 
 const PLAIN_KEY_NAMES: [&str; 2] = ["pk", "sk"];
 const PLAIN_NAMES: [&str; 6] = ["a", "b", "c", "d", "e", "f"];
-/// Up to so many puts and attributes, each attribute is also removed from each put alone.
+/// With at most this many puts and attributes, the pass also tries to remove each attribute from each put separately.
 const FEW: usize = 4;
 /// The fields of a request whose objects have names of attributes as their values.
 const FIELDS_WITH_NAMES: [&str; 3] = [
@@ -51,7 +53,7 @@ fn without_attribute(name: String) -> Edit {
     })
 }
 
-/// Calls the keys `pk` and `sk`, and the other attributes `a`, `b` and so on. A scenario keeps the names of its author.
+/// Renames the keys to `pk` and `sk`, and the other attributes to `a`, `b` and so on. A scenario keeps the names that its author chose.
 pub fn plain_names(sequence: &Sequence) -> Vec<Edit> {
     if sequence.is_scenario {
         return Vec::new();

@@ -1,4 +1,6 @@
-//! Removes steps, and single writes within them.
+//! Shrinking passes that remove steps, or single writes within a step. Used by `edit::PASSES` and `guesses`.
+//!
+//! The *check* is the last step of the sequence, which fails. A *scenario* is a handwritten case for one rule of DynamoDB.
 
 use std::collections::BTreeMap;
 
@@ -26,7 +28,7 @@ fn dissolve(group: Group) -> Edit {
     })
 }
 
-/// One edit for each write, key or line that `is_removed` selects, given its step. The check keeps its only one.
+/// One edit for each entry (a write, a key or an uploaded line) that `is_removed` selects. The check's only entry is never removed.
 fn without_entries(sequence: &Sequence, is_removed: impl Fn(&Step, &Value) -> bool) -> Vec<Edit> {
     let mut edits = Vec::new();
     for (position, step) in sequence.iter().enumerate() {
@@ -62,7 +64,7 @@ pub fn without_other_keys(sequence: &Sequence, keys: &[Value]) -> Vec<Edit> {
     })
 }
 
-/// A cell of CSV has no type, so a decoded row has only strings.
+/// A key as it appears in a decoded CSV row. CSV has no types, so all its values are strings.
 fn as_in_csv(key: &Value) -> Value {
     let cells = key.fields("").map(|(name, value)| {
         let content = only_field(value).map(|(_, content)| content);
@@ -80,14 +82,15 @@ pub fn without_calls(sequence: &Sequence) -> Vec<Edit> {
     steps.map(|(position, _)| delete(position)).collect()
 }
 
-/// Removes the steps that write no items. Polls and variables go with the steps that they serve.
+/// Removes steps that write no items. Polling steps and variable definitions are left to `tidy`, which removes them once they are unused.
 pub fn without_steps(sequence: &Sequence) -> Vec<Edit> {
     let steps = sequence.select_setup(|step| is_removable(sequence, step));
     steps.map(|(position, _)| delete(position)).collect()
 }
 
 fn is_removable(sequence: &Sequence, step: &Step) -> bool {
-    // The poll of another account or region is not about the tables of the check, so it may go by itself.
+    // Polling normally goes together with the call that it waits for. Polling as another account or region is unrelated to the tables of
+    // the check, so it may be removed separately.
     let is_own_poll = step.awaits_work() && step.caller().is_none();
     let is_left_to_other_passes = step.is_wait() || step.is_let() || step.writes_items();
     if is_own_poll || is_left_to_other_passes || is_precondition(sequence, step) {
@@ -134,8 +137,8 @@ fn with_source_for_copy(position: usize, copy: &str, source: &str) -> Edit {
     })
 }
 
-/// A case that lets a restore be rejected as too early computes which table to read. This makes it retry the restore until that is
-/// accepted, and read the restored table.
+/// Removes a branch. Some cases accept that a restore is rejected as too early, and compute from the outcome which table to read. This
+/// edit retries the restore until it is accepted, and always reads the restored table.
 pub fn without_branches(sequence: &Sequence) -> Vec<Edit> {
     let checked_table = json!(sequence.check().scanned_table());
     let Some(variable) = step::variables(&checked_table).pop_first() else {

@@ -1,4 +1,6 @@
-//! Shortens expressions. It works on their text, so that the spelling which a service trips over remains.
+//! Shrinking passes that shorten DynamoDB expressions and their placeholders. Used by `edit::PASSES` and other passes.
+//!
+//! They edit the text without parsing it, to preserve any spacing or spelling that triggers the failure.
 
 use serde_json::{Value, json};
 
@@ -99,7 +101,7 @@ fn without_part(mut parts: Vec<Part>, index: usize) -> String {
         .collect()
 }
 
-/// An expression without each action or term, without its negation, and without its outer parentheses.
+/// The shorter variants of an expression: with one action or term removed, without its negation, or without its outer parentheses.
 fn shorter_texts(text: &str) -> Vec<String> {
     let parts = split(text, &SEPARATORS);
     let mut candidates = Vec::new();
@@ -197,7 +199,7 @@ pub fn rename(step: &mut Step, old: &str, new: &str) {
     }
 }
 
-/// Calls the only value of a request `:v`.
+/// Renames the value placeholder to `:v` in each request that has exactly one.
 pub fn rename_values(sequence: &mut Sequence) {
     for step in &mut sequence.steps {
         if let Some(values) = step.input_mut("/ExpressionAttributeValues")

@@ -1,4 +1,5 @@
-//! Removes faults, or makes them milder. A failure that needs none is then reported without one.
+//! Shrinking passes that remove injected faults or make them milder, so that a test has only the faults that its failure needs. They are
+//! listed in `edit::PASSES`. A *fault* is an injected failure, such as a lost response or a restart.
 
 use lookback_cases::case::fault::Fault;
 
@@ -7,10 +8,10 @@ use crate::json::Json;
 use crate::sequence::Sequence;
 use crate::step::{Action, Step};
 
-/// So many lines reliably keep an import busy until its restart.
+/// An import of this many lines is reliably still running when the service is restarted.
 const BUSY_LINES: usize = 100;
 
-/// A call loses its fault, and a restart goes altogether.
+/// Removes the fault from each call, and deletes each restart.
 pub fn without_faults(sequence: &Sequence) -> Vec<Edit> {
     let mut edits = Vec::new();
     for (position, step) in sequence.select(|step| step.fault().is_some()) {
@@ -60,8 +61,8 @@ fn remove_load(step: &mut Step) {
     }
 }
 
-/// Whether a step uploads what keeps an import busy until its restart. Such lines are not removed one by one: with just enough of
-/// them, a test would depend on chance.
+/// Whether a step uploads the source of an import that a restart interrupts. Its lines are not removed one by one: with barely enough of
+/// them, the import would sometimes finish before the restart, and the test would be flaky.
 pub fn feeds_interrupted_job(sequence: &Sequence, step: &Step) -> bool {
     step.is_put() && step.sent().len() >= BUSY_LINES && sequence.any(is_interrupted_import)
 }

@@ -1,4 +1,8 @@
-//! Guesses the small part of a sequence that a bug needs. A right guess saves most of the tries of shrinking.
+//! Guesses which small part of a failing sequence reproduces the failure. `shrink::first` tries these guesses before the shrinking
+//! passes, because a right one saves most of the runs.
+//!
+//! The *check* is the last step of the sequence, which fails. The *subject* is the item that was reported as wrong. A *control* is an
+//! item that the service returned correctly, and that is kept for comparison.
 
 use serde_json::Value;
 
@@ -8,12 +12,13 @@ use crate::sequence::Sequence;
 use crate::step;
 use crate::symptom::Failure;
 
-/// How many right items a second guess keeps beside the wrong one.
+/// The number of controls in the second guess. The first guess has one.
 const MORE_CONTROLS: usize = 8;
 /// The sizes of the largest writes in the guesses that keep all keys.
 const WRITE_BYTES_MAX: [usize; 2] = [1 << 10, 32 << 10];
 
-/// The likely smallest first: what the check depends on, at first only for the wrong item and a few right ones.
+/// The guesses, roughly from smallest to largest. Most keep only the steps that the check depends on, and the first ones also write only
+/// the subject and a few controls.
 pub fn guesses(sequence: &Sequence, failure: &Failure) -> Vec<Sequence> {
     let sliced = applied(sequence, &slice::sliced(sequence));
     let with_few_keys = |whole: &Sequence, control_count| {
@@ -41,7 +46,7 @@ pub fn guesses(sequence: &Sequence, failure: &Failure) -> Vec<Sequence> {
 
 /// A sequence that writes only the items with these keys.
 fn with_only_keys(sequence: &Sequence, keys: &[Value]) -> Option<Sequence> {
-    // Lines of text and statements hide their keys.
+    // Keys cannot be matched inside uploaded text or PartiQL statements, so convert both to items first.
     let decoded = applied(sequence, &requests::decoded_sources(sequence))?;
     let plain = without_statements(&decoded)?;
     applied(&plain, &calls::without_other_keys(&plain, keys))

@@ -1,4 +1,4 @@
-//! Finds the items and keys in steps, so that an edit can change them in the writes and in the check alike.
+//! Finds the items and keys in a sequence's steps, so that a shrinking pass can change them in requests and assertions alike.
 
 use serde_json::{Map, Value};
 
@@ -21,7 +21,7 @@ pub fn each_in(value: &mut Value, field_names: &[&str], visit: &mut dyn FnMut(&m
         }
         Value::Object(fields) => {
             for (name, inner) in fields {
-                // In a pattern, the item is one level further down.
+                // A response pattern wraps the item in `{"$item": ...}`, so descend into it instead of visiting the wrapper.
                 let holds_objects = field_names.contains(&name.as_str()) && !inner.has("$item");
                 match inner {
                     Value::Object(item) if holds_objects => visit(item),

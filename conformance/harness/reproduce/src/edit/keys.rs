@@ -1,4 +1,4 @@
-//! Gives a table a simpler primary key, in which distinct items stay distinct.
+//! A shrinking pass that simplifies a table's primary key while distinct items keep distinct keys. It is listed in `edit::PASSES`.
 
 use std::collections::BTreeSet;
 
@@ -24,7 +24,7 @@ struct NewKey {
     lettered: Option<Vec<Key>>,
 }
 
-/// For each table, the best edit first: one key of the type S, or else one of its two key attributes.
+/// For each table, tries first a single string key with the values `a`, `b` and so on, and then each of two key attributes alone.
 pub fn plain_keys(sequence: &Sequence) -> Vec<Edit> {
     let items = Vec::from_iter(sequence.iter().flat_map(sent_items));
     let mut edits = Vec::new();
@@ -52,7 +52,7 @@ fn key_of(names: &[String], item: &Item) -> Option<Key> {
     names.iter().map(|name| item.get(name).cloned()).collect()
 }
 
-/// In the order of their first use. `None` if there are more keys than letters.
+/// The distinct keys in order of first use. `None` if there are more of them than [`LETTERS`].
 fn few_distinct_keys(names: &[String], items: &[Item]) -> Option<Vec<Key>> {
     let mut keys = Vec::new();
     for key in items.iter().filter_map(|item| key_of(names, item)) {

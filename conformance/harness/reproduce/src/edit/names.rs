@@ -1,4 +1,5 @@
-//! Names tables and variables by their roles, so that two findings with the same calls get the same text.
+//! The last shrinking pass of `edit::PASSES`. It names tables and variables by their roles, such as `restored`, so that two failures with
+//! the same calls produce the same test.
 
 use std::collections::BTreeMap;
 
@@ -10,6 +11,9 @@ use crate::json::{Json, segments, substituted, template};
 use crate::pytest::snake_case;
 use crate::sequence::Sequence;
 use crate::step::{self, Action, OWN, Step};
+
+/// With more labels of one kind than this, the original names are kept, because they may help the reader to tell them apart.
+const RENAMED_LABELS_MAX: usize = 2;
 
 /// The new name for each old one.
 type NewNames = BTreeMap<String, String>;
@@ -25,7 +29,7 @@ pub fn canonical(_: &Sequence) -> Vec<Edit> {
     ]
 }
 
-/// Takes pairs of a name and its role. Each name becomes that of its role, with a number from the second on.
+/// Maps each name to its role, given (name, role) pairs. Further names with the same role are numbered: `table`, `table2`.
 fn numbered(roles: impl IntoIterator<Item = (String, String)>) -> NewNames {
     let mut new_names = NewNames::new();
     let mut counts = BTreeMap::<String, u32>::new();
@@ -80,7 +84,7 @@ fn rename_tables(sequence: &mut Sequence) {
     }
 }
 
-/// Renames backups, tokens and prefixes. Where a case has many of one kind, their names may tell something.
+/// Renames backups, tokens and S3 prefixes, unless a case has more than [`RENAMED_LABELS_MAX`] of one kind.
 fn rename_labels(sequence: &mut Sequence) {
     for (pointer, role) in [
         ("/BackupName", "${case}-backup"),
@@ -90,7 +94,7 @@ fn rename_labels(sequence: &mut Sequence) {
     ] {
         let labels = sequence.iter().filter_map(|it| it.input().text(pointer));
         let new_names = numbered(labels.map(|label| (label.to_owned(), role.to_owned())));
-        if new_names.len() > 2 {
+        if new_names.len() > RENAMED_LABELS_MAX {
             continue;
         }
         for label in sequence.iter_mut().filter_map(|it| it.input_mut(pointer)) {
@@ -101,7 +105,7 @@ fn rename_labels(sequence: &mut Sequence) {
     }
 }
 
-/// Calls the only uploaded object `source/data`.
+/// Renames the uploaded object to `source/data`, if there is exactly one.
 fn rename_objects(sequence: &mut Sequence) {
     if sequence.is_scenario || sequence.select(Step::is_put).count() != 1 {
         return;
@@ -116,7 +120,7 @@ fn rename_objects(sequence: &mut Sequence) {
     }
 }
 
-/// Calls the only global index `index`.
+/// Renames the global index to `index`, if there is exactly one.
 fn rename_index(sequence: &mut Sequence) {
     let indexes = sequence
         .definitions()

@@ -1,4 +1,6 @@
-//! Removes the optional parts of requests and checks.
+//! A shrinking pass that removes the optional parts of requests and assertions. It is listed in `edit::PASSES`.
+//!
+//! The *check* is the last step of the sequence, which fails. A *scenario* is a handwritten case for one rule of DynamoDB.
 
 use lookback_protocol::wire::Operation::Query;
 use serde_json::{Value, json};
@@ -9,7 +11,7 @@ use crate::json::{Json, child};
 use crate::sequence::Sequence;
 use crate::step::{self, Action, Lists, Step};
 
-/// The fields without which a response is as well specified as with them.
+/// The optional request fields that can be removed without making the correct response unspecified.
 const OPTIONS: [&str; 37] = [
     "AttributesToGet",
     "ClientRequestToken",
@@ -51,7 +53,7 @@ const OPTIONS: [&str; 37] = [
 ];
 /// The legacy fields that have an entry for each attribute.
 const LEGACY_MAPS: [&str; 4] = ["AttributeUpdates", "Expected", "QueryFilter", "ScanFilter"];
-/// A Query that can find at most so many items has only one page.
+/// If a sequence writes at most this many items, a Query is assumed to return them in one page.
 const ONE_PAGE_WRITES_MAX: usize = 2;
 
 /// The requests of a scenario stay as they are, because its clause may be about any of their options.
@@ -120,7 +122,7 @@ fn edit_lists(
     })
 }
 
-/// A list goes with its last element.
+/// Removes an element, and sets the list to `None` if that leaves it empty.
 fn remove_element<T>(list: &mut Option<Vec<T>>, index: usize) {
     if let Some(elements) = list {
         elements.remove(index);
@@ -143,7 +145,8 @@ fn option_pointers(step: &Step) -> Vec<String> {
 }
 
 fn without_option(position: usize, step: &Step, pointer: &str) -> Edit {
-    // A step may ask for the echo of an option, to learn whether the service offers it. That check goes with the option.
+    // A step may assert that the response repeats an option, to detect whether the service supports it. Remove that assertion together
+    // with the option.
     let mut descriptions = step.expected_body().fields("");
     let asks_for_echo =
         step.excuse().is_some() && descriptions.any(|(_, description)| description.has(pointer));
@@ -170,7 +173,8 @@ fn remove_billing_override(step: &mut Step) {
     step.unset("ProvisionedThroughputOverride");
 }
 
-/// Whether the check lists the items of an instant after the last write, which an export of the present has too.
+/// Whether the check lists all items, and nothing is written after the first saved time. An export without `ExportTime` then has the same
+/// items.
 fn expects_present_items(sequence: &Sequence) -> bool {
     let mut since_instant = sequence.iter().skip_while(|step| !step.is_let());
     sequence.check().lists().are.is_some() && !since_instant.any(|step| step.writes_items())

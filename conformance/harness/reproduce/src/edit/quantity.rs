@@ -1,4 +1,5 @@
-//! Replaces many different items by numbered copies of one, which a test writes in a loop. That serves a bug that needs size.
+//! A shrinking pass for failures that need many items or much data. It replaces different items by numbered copies of one, which the
+//! generated test can write in a loop. It is listed in `edit::PASSES`.
 
 use std::ops::Range;
 
@@ -12,12 +13,12 @@ use crate::pytest::is_one_loop;
 use crate::sequence::Sequence;
 use crate::step::{self, Step};
 
-/// Fewer items are listed one by one.
+/// The fewest items that are replaced by copies. A test lists fewer items one by one.
 const MANY_ITEMS: usize = 9;
 /// The most writes of a BatchWriteItem (ITEM-016).
 const BATCH_WRITES_MAX: usize = 25;
 
-/// What the copies keep of the items.
+/// The property of the original items that the copies preserve.
 #[derive(Clone, Copy, PartialEq)]
 enum Kept {
     /// Their number.
@@ -30,7 +31,7 @@ enum Kept {
     Versions,
 }
 
-/// For each run of writes to the same tables, one edit for each thing that the bug may need of them.
+/// For each series of consecutive writes to the same tables, one edit for each variant of [`Kept`].
 pub fn numbered(sequence: &Sequence) -> Vec<Edit> {
     let is_write = |step: &Step| step.writes_items() && step.group().is_none();
     let runs = sequence.setup().chunk_by(|one, next| {
@@ -110,7 +111,7 @@ fn copies(sequence: &Sequence, items: &[Value], kept: Kept) -> Option<Vec<Value>
     Some(copies)
 }
 
-/// The steps that bring items to the table or the object to which `original` has written.
+/// The steps that write `items` to the same table or S3 object as `original`.
 fn writes(original: &Step, items: &[Value], kept: Kept) -> Option<Vec<Step>> {
     if original.is_put() {
         // The source of an import has no versions.

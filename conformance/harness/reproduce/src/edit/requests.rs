@@ -1,4 +1,4 @@
-//! Replaces requests by plainer ones with the same effect.
+//! Shrinking passes that replace requests by simpler ones, such as a batch by single writes. Used by `edit::PASSES` and `guesses`.
 
 use lookback_protocol::wire::Operation::{
     BatchWriteItem, ImportTable, PutItem, TransactWriteItems, UpdateItem,
@@ -14,7 +14,7 @@ use crate::step::{Action, Entry, Step};
 /// A batch or a transaction with up to so many writes is taken apart.
 const SINGLE_WRITES_MAX: usize = 3;
 
-/// The pointers to the requests within a step's transaction or batch of reads, and last the empty one to its own.
+/// The JSON pointers to the requests nested in a step's transaction or batch, followed by the empty pointer for the step's own input.
 pub fn request_pointers(step: &Step) -> Vec<String> {
     let mut pointers = Vec::new();
     for (index, action) in step.input().list("TransactItems").iter().enumerate() {
@@ -29,7 +29,8 @@ pub fn request_pointers(step: &Step) -> Vec<String> {
     pointers
 }
 
-/// Reads the objects of imports as items, so that the edits of items apply to them. CSV then has commas and a header line.
+/// Decodes the source files of imports into items, so that the passes on items apply to them. `InputFormatOptions` is removed, because
+/// CSV is encoded again with commas and a header line.
 pub fn decoded_sources(sequence: &Sequence) -> Vec<Edit> {
     if sequence.is_scenario {
         return Vec::new();
@@ -55,7 +56,7 @@ fn imports_object_of(step: &Step, put: &Step) -> bool {
     step.calls(ImportTable) && upload.put.starts_with(prefix.unwrap_or_default())
 }
 
-/// The step with another request. Of its checks, it keeps only the demand for an error.
+/// A copy of the step with another request. Its assertions are dropped, unless it expects an error.
 fn with_request(step: &Step, operation: &str, input: Value) -> Step {
     let mut step = step.clone();
     if !step.wants_error() {

@@ -1,6 +1,8 @@
-//! Keeps only the steps that the check depends on, through tables and variables.
+//! A shrinking pass that keeps only the steps on which the check depends. Used by `edit::PASSES`, `calls` and `guesses`.
 //!
-//! It goes backwards from the check, with the set of the tables and variables that later steps need.
+//! It walks backwards from the check, and tracks the tables and variables that later steps need.
+//!
+//! The *check* is the last step of the sequence, which fails. A *scenario* is a handwritten case for one rule of DynamoDB.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -33,7 +35,7 @@ pub fn slice(sequence: &mut Sequence) {
             needed.extend(used);
             continue;
         }
-        // These stay without making anything else necessary. Other passes remove them.
+        // Keep these steps, but do not mark what they use as needed. Other passes remove them.
         let stays = step.is_wait()
             || step.is_restart()
             || step.awaits_work()
@@ -79,7 +81,7 @@ fn is_visible_change(step: &Step, check: &Step) -> bool {
     !step.is_read() && !step.is_let()
 }
 
-/// Whether a step is one of the changes with which the author of a scenario brings its situation about.
+/// Whether a step is part of a scenario's intended setup: a successful change other than creating a table or writing items.
 fn is_premise(sequence: &Sequence, step: &Step) -> bool {
     sequence.is_scenario
         && step.is_change()
@@ -88,7 +90,7 @@ fn is_premise(sequence: &Sequence, step: &Step) -> bool {
         && !step.calls(CreateTable)
 }
 
-/// Whether a step is a read that confirms the situation of a scenario.
+/// Whether a step is a read by which a scenario verifies or awaits its setup.
 pub fn is_precondition(sequence: &Sequence, step: &Step) -> bool {
     sequence.is_scenario
         && step.is_read()

@@ -1,4 +1,4 @@
-//! PartiQL, which the reference model lacks: the statements that have an equivalent, and simpler ones.
+//! Simplifies PartiQL statements for the shrinker, and translates them into transactions for the reference model, which lacks PartiQL.
 
 use serde_json::{Value, json};
 

@@ -1,4 +1,4 @@
-//! Makes the definitions of tables and indexes plainer.
+//! Shrinking passes that remove indexes and simplify the definitions of tables. They are listed in `edit::PASSES`.
 
 use std::collections::BTreeSet;
 
@@ -57,7 +57,8 @@ pub fn without_indexes(sequence: &Sequence) -> Vec<Edit> {
     edits
 }
 
-/// Makes tables on demand, gives each key one attribute, and drops projections and unused definitions.
+/// Switches tables to on-demand billing, reduces key schemas to one attribute, simplifies projections, and removes unused attribute
+/// definitions.
 pub fn plainer(sequence: &Sequence) -> Vec<Edit> {
     if sequence.is_scenario {
         return Vec::new();

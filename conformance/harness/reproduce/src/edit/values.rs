@@ -1,4 +1,6 @@
-//! Simplifies the values of attributes. Equal values stay equal, and distinct ones distinct.
+//! Shrinking passes that simplify attribute values. Equal values stay equal, and distinct ones distinct. Listed in `edit::PASSES`.
+//!
+//! A *plain* value is one of the simplest of its type, such as `a` or `1`. A *scenario* is a handwritten case for one rule of DynamoDB.
 
 mod smaller;
 
@@ -15,16 +17,16 @@ use crate::sequence::Sequence;
 use crate::step::{self, Step};
 
 pub const LETTERS: [&str; 8] = ["a", "b", "c", "d", "e", "f", "g", "h"];
-/// A longer text is replaced by a repetition.
+/// A text longer than this is also tried as a repetition of one character.
 const SHORT_BYTES: usize = 64;
-/// A shorter value of a scenario is a word that its author has chosen to tell something.
+/// In a scenario, a value whose JSON is shorter than this is kept: its author probably chose it as a meaningful word.
 const TELLING_BYTES: usize = 20;
 const PLACEHOLDERS: [&str; 1] = ["ExpressionAttributeValues"];
 
 /// A value that is worth an edit of its own.
 struct Sent {
     value: Value,
-    /// It is in a key or in an expression.
+    /// Whether a replacement must have the same type, because the value is used in a key or in an expression.
     keeps_type: bool,
 }
 
@@ -64,7 +66,7 @@ fn sent_values(sequence: &Sequence) -> Vec<Sent> {
     attributes.sort_by_key(|(name, _)| !key_names.contains(&name.as_str()));
     let mut distinct = Vec::<Sent>::new();
     for (name, values) in attributes {
-        // Another time to live might fall into the days in which an item may or may not be there.
+        // Skip TTL attributes: another value might fall into the days during which an expired item may or may not have been deleted.
         if values.len() > LETTERS.len() || expiry_names.contains(&name.as_str()) {
             continue;
         }

@@ -1,4 +1,7 @@
-//! Shortens waits, which a standalone test may have to sleep through.
+//! Shrinking passes that shorten waits, because a generated test may have to sleep in real time. They are listed in `edit::PASSES`.
+//!
+//! The *lag* is how far the latest restorable time is behind the present. A *margin* is the least time that must separate a write from a
+//! backup, a restore or an export for the result to be specified.
 
 use std::collections::BTreeSet;
 
@@ -40,7 +43,7 @@ pub fn retry_until_restorable(step: &mut Step) {
     step.retry(&errors, (LAG_WAIT_S + BAND_S) as i64);
 }
 
-/// Repeats each request until its time is restorable, which makes the wait for the longest lag needless.
+/// Retries each restore or export until its time is restorable, so that a later pass can remove the fixed wait for the lag.
 pub fn polling_for_lag(sequence: &Sequence) -> Vec<Edit> {
     let requests = sequence
         .select_setup(|step| step.names_time() && step.wants_only_success() && !step.observes());
@@ -60,7 +63,8 @@ fn cuts(sequence: &Sequence) -> Vec<Cut> {
     cuts
 }
 
-/// With point-in-time recovery, a wait as long as the lag is written as a wait for the lag, which most services need not sit out.
+/// The action for a wait of this length. With point-in-time recovery, a wait of `LAG_WAIT_S` becomes a wait for the lag, which ends early
+/// on most services.
 fn wait_of(sequence: &Sequence, length_s: f64) -> Action {
     if length_s == LAG_WAIT_S && sequence.calls(UpdateContinuousBackups) {
         build::wait_for_lag()

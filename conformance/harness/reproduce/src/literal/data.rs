@@ -1,4 +1,4 @@
-//! Spells generated data out: `$write` becomes its requests, and `$data` its items, records or lines.
+//! Expands generated data for `literal`: `$write` becomes its requests, and `$data` becomes its items, export records or uploaded lines.
 
 use std::collections::BTreeSet;
 
@@ -18,10 +18,13 @@ use crate::json::{Json, escaped, map_strings, template};
 use crate::source;
 use crate::step::{self, Action, Lists, Step};
 
-/// These stand for the table's name and for a time to live, which are variables, while the data is generated.
+/// The placeholder for the table's name while data is generated. `Speller::literal` replaces it.
 const TABLE: &str = "the table of this request";
+/// An arbitrary timestamp that is the placeholder for a time to live. `Speller::literal` replaces it by a variable.
 const EXPIRY_S: i64 = 1_913_572_468;
 const YEAR_S: i64 = 365 * 86_400;
+/// The offset of a time to live that is more than five years old, and so never deletes its item (TTL-005).
+const ANCIENT_S: i64 = -6 * YEAR_S;
 
 fn dataset(value: &Value) -> Option<Dataset> {
     Dataset::deserialize(value).ok()
@@ -45,7 +48,7 @@ impl Speller<'_> {
     fn add_times(&mut self, at: &Value) -> u64 {
         let number = self.times.len();
         let at_s = EXPIRY_S + number as i64;
-        for (name, offset_s) in [("expiry", 0), ("future", YEAR_S), ("ancient", -6 * YEAR_S)] {
+        for (name, offset_s) in [("expiry", 0), ("future", YEAR_S), ("ancient", ANCIENT_S)] {
             let exact = format!("{name}{number}");
             let whole = format!("{exact}_s");
             self.times
@@ -106,7 +109,7 @@ impl Speller<'_> {
 
     /// Adds a `put` with lines of text for each generated object.
     pub(super) fn add_objects(&mut self, step: &PutStep, reference: &Value) -> Option<()> {
-        // Each member of a compressed file ends with a flush.
+        // A compressed file may consist of several concatenated streams (members). A flush marker between the lines separates them.
         let member_count = reference.at("members").as_u64().unwrap_or(1) as usize;
         for (name, bytes) in generated_objects(reference, None).ok()? {
             let text = escaped(&String::from_utf8(bytes).ok()?);
@@ -175,7 +178,8 @@ impl Speller<'_> {
         records
     }
 
-    /// What every state from `oldest` to `contents` contains and lacks. An item that was written in between may have any version.
+    /// The items that are present, and the keys that are deleted, in every state from `oldest` to `contents`. Keys that were written in
+    /// between are left out, because they may have any version.
     fn settled_before(
         &self,
         oldest: &Dataset,

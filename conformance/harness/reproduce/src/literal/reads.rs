@@ -1,4 +1,5 @@
-//! The reads that the runner adds to a Scan of generated items.
+//! After a Scan of generated items, the runner also reads them by key, by Query and through indexes. This module adds those reads to a
+//! sequence as explicit steps, so that a failure in one can be shrunk. Called by `literal::data`.
 
 use std::collections::BTreeMap;
 
@@ -85,7 +86,8 @@ impl Speller<'_> {
         self.add_read(ReadBy::BatchGetItem, None, batch);
     }
 
-    /// Which segment has an item is unspecified, so only the Scan with a single segment expects any.
+    /// Adds a Scan with one segment, and a Scan of the second of two segments. Only the first asserts items, because the assignment of
+    /// items to segments is unspecified.
     fn add_parallel_scans(&mut self, table: &str, items: &[&Item]) {
         let scan = |segment: u32, segment_count: u32| {
             let input = json!({
@@ -185,7 +187,7 @@ impl Speller<'_> {
     }
 }
 
-/// The most items that share a value of the attribute `hash`.
+/// The largest group of items that have the same value of the attribute `hash`.
 fn largest_partition<'i>(items: &[&'i Item], hash: &str) -> Vec<&'i Item> {
     let mut partitions = BTreeMap::<_, Vec<_>>::new();
     for &item in items {

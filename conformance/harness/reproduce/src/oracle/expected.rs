@@ -1,4 +1,7 @@
-//! Updates the items that a check expects. It never demands a kind of thing that the original check has left open.
+//! Updates the items that a check expects to those that the reference model returns after an edit. Called by `question`.
+//!
+//! The *check* is the last step of the sequence, which fails. The update never adds a kind of assertion, such as an order of items, that
+//! the original check did not make.
 
 use lookback_cases::pattern::item;
 use lookback_protocol::wire::Operation::Query;
@@ -26,7 +29,8 @@ fn has_items_in_body(check: &Step) -> bool {
     (is_about_items && !check.wants_error()) || has_string(body, FROM_MODEL)
 }
 
-/// The step that binds to `name` what a check looks at. A check that cannot be updated stays a check.
+/// A step that makes the check's read, and stores the result in the variable `name`. A check whose expectation cannot be updated is
+/// returned unchanged.
 pub fn read_of(check: &Step, name: &str) -> Step {
     let (read, pointer) = match &check.action {
         Action::Items(it) if has_lists(check) => (step::scan(it), ""),
@@ -41,10 +45,10 @@ pub fn read_of(check: &Step, name: &str) -> Step {
     read.binding(name, pointer)
 }
 
-/// `found` is the result of [`read_of`]. Returns whether the check has something left to look at.
+/// Updates the check to expect `found`, the result of [`read_of`] on the model. Returns false if its pattern no longer fits that result.
 pub fn update(check: &mut Step, found: &Value, templates: &Templates<'_>) -> Result<bool, Broken> {
     if has_lists(check) {
-        // Read as an empty list, anything else would demand an empty table of the service.
+        // Treating a non-list as an empty list would wrongly make the check expect an empty table.
         if !found.is_array() {
             return Err(Broken(format!(
                 "the model has returned {found} in place of a list of items"
@@ -96,7 +100,7 @@ fn without_times(record: &Value) -> Value {
         .collect()
 }
 
-/// Numbered items get into their order, so that a test can list them in a loop.
+/// Sorts by the length of the JSON and then by its text. That puts numbered items in numeric order, so a test can list them in a loop.
 fn sorted(mut items: Vec<Value>) -> Vec<Value> {
     items.sort_by_cached_key(|it| {
         let text = it.to_string();
@@ -203,7 +207,7 @@ fn refill_list(list: &mut Vec<Value>, found: &Value, order: Order) -> Option<()>
         }
         return Some(());
     }
-    // A longer list would demand an order that the original check has not.
+    // The order is unspecified, so a longer list would assert an order that the original check did not.
     if order == Order::Unspecified && found.list("").len() > list.len() {
         return None;
     }

@@ -1,4 +1,7 @@
-//! Runs a program on a fresh reference model.
+//! Runs a program on a fresh reference model, for `oracle`.
+//!
+//! An *era* is a number that shifts the model's clock and the names of resources. Running in several eras exposes an expectation that
+//! depends on either.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -31,7 +34,7 @@ pub struct Run {
     pub has_failed_job: bool,
 }
 
-/// The model, which also takes generated statements, and notes whether an import has failed.
+/// A wrapper around the model that translates generated PartiQL statements, and records whether an import has failed.
 struct Listener {
     model: Arc<dyn Target>,
     has_failed_job: AtomicBool,
@@ -75,7 +78,7 @@ impl Wrapper for Listener {
 
 lookback_client::target_from_wrapper!(Listener);
 
-/// Each `era` has its own names and times, which shows an expectation that depends on them.
+/// Runs a program on a model with these choices. Each `era` has its own resource names and start time.
 pub async fn run(program: Program, choices: Choices, era: u64) -> Result<Run, Broken> {
     // The model never yields, so in the caller's task it would hold up signals and the progress display.
     let task = tokio::spawn(run_in_this_task(program, choices, era));
@@ -118,7 +121,7 @@ async fn run_in_this_task(program: Program, choices: Choices, era: u64) -> Resul
     })
 }
 
-/// Whether a step sends or checks something that only the model behind a server has.
+/// Whether a step sends a raw request or asserts on HTTP details, so that the model must run behind a real server.
 fn needs_http(step: &Action) -> bool {
     let is_raw = step.call().is_some_and(|call| call.raw.is_some());
     is_raw || step.expectation().is_some_and(Expectation::looks_at_http)

@@ -1,4 +1,7 @@
-//! Asks the model what a sequence returns: a *question* is the sequence with variables in place of its checks.
+//! Finds out what a sequence returns on the reference model, for `oracle::completed`.
+//!
+//! A *question* is a copy of the sequence that stores results in variables instead of asserting them. `answered` turns those variables
+//! back into assertions. A *template* is a string with `${...}` in it. The *check* is the last step of the sequence, which fails.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,7 +26,8 @@ fn error_of(position: usize) -> String {
     format!("error {position}")
 }
 
-/// The strings with variables whose values may come back. The new expectation has to name them by their templates again.
+/// The templates whose expanded values may appear in a response. The new expectation must use the template, because the value may differ
+/// in another run.
 pub fn templates(sequence: &Sequence) -> Vec<String> {
     let mut templates = BTreeSet::new();
     // Any variable may come back in a description, but only a stored value in an item.
@@ -40,7 +44,7 @@ pub fn templates(sequence: &Sequence) -> Vec<String> {
             }
         });
     }
-    // Lines of text hide their values, but the check has listed them.
+    // Templates inside uploaded lines are not found as separate strings above, so take them from the items that the check lists.
     sequence.check().each_string(&mut |text| {
         if text.contains("${") && step::variables(&Value::from(text)).is_empty() {
             templates.insert(text.to_owned());
@@ -58,7 +62,7 @@ pub fn question(sequence: &Sequence, templates: &[String]) -> Sequence {
         step.leave_group();
         if asks_for_outcome {
             step.remove_checks();
-            // A fault changes no outcome, and fits only a call that has to succeed.
+            // A fault does not change the outcome, and is allowed only on a call that must succeed.
             step.remove_fault();
             step.change_call(|call| {
                 call.observe = true;

@@ -1,4 +1,6 @@
-//! Which clauses are about which operations.
+//! Lookup tables from operations and request fields to clauses, used by `promise`.
+//!
+//! A *clause* is a rule of DynamoDB with an id such as RESTORE-012, and its *group* is that id without the number.
 
 use lookback_protocol::wire::Operation::{
     self, BatchGetItem, BatchWriteItem, CreateBackup, CreateTable, DeleteBackup, DeleteItem,

@@ -1,4 +1,7 @@
-//! The clauses about wrong items: those of each recovery path, and those of the live table.
+//! Chooses the clause for a failure that involves wrong items. Called by `promise`.
+//!
+//! A *clause* is a rule of DynamoDB. A *path* is a way to recover items, such as a backup or an export, and the *live table* is the one
+//! that clients write to. A failure *needs* a feature if that remains after complete shrinking (`is_minimal`).
 
 use lookback_cases::bind::Bindings;
 use lookback_cases::finding::{Mismatch, RecoveryPath, Tier};
@@ -15,9 +18,9 @@ use crate::reproduction::Reproduction;
 use crate::source;
 use crate::step::{self, Step};
 
-/// A double holds this many digits.
+/// The number of decimal digits that a 64-bit float always preserves.
 const SHORT_DIGITS: usize = 15;
-/// Three quarters of the largest item.
+/// Three quarters of DynamoDB's item size limit of 400 KB.
 const LARGE_ITEM_BYTES: usize = 300 << 10;
 
 fn is_long_number(text: &str) -> bool {
@@ -180,7 +183,7 @@ impl Reproduction {
         })
     }
 
-    /// The clause of the limit that its items have to come near.
+    /// The clause about the limit on item size or on number precision, if the failure needs a large item or a long number.
     pub(super) fn clause_of_limit(&self) -> Option<&'static str> {
         if !self.is_minimal {
             return None;

@@ -1,4 +1,7 @@
-//! The body of a test: its skips, the names of its resources, and its steps in order.
+//! Writes the body of a generated pytest function for `pytest`: its skip conditions, the names of its resources, and its steps.
+//!
+//! The *check* is the last step of the sequence, which fails. The *sequel* is any steps after it, which verify that a fix really works. A
+//! *group* is a set of concurrent calls.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +17,7 @@ use crate::sequence::Sequence;
 use crate::source;
 use crate::step::{self, Marks, OWN, Step};
 
-/// The most tables that get a variable each.
+/// With more tables than this, the test writes their names inline instead of defining a variable for each.
 const NAMED_TABLES_MAX: usize = 4;
 
 pub struct Body {
@@ -25,7 +28,7 @@ pub struct Body {
     pub words: BTreeSet<String>,
 }
 
-/// `finding` is what the check has found.
+/// The body of the test for a sequence. `finding` is the failure of its check, if there was one.
 pub fn body(sequence: &Sequence, finding: Option<&Finding>) -> Body {
     let mut writer = Writer::new(sequence, finding);
     let mut plain = Vec::from_iter(sequence.iter().map(plain_step));
@@ -78,7 +81,8 @@ fn plain_step(step: &Step) -> Step {
     plain
 }
 
-/// The operations, fields and other words of the steps. The name of a variable is no word.
+/// The words in the steps, such as operations and fields, which select optional parts of `helpers.py`. A variable reference keeps its
+/// `${}`, so its name matches nothing.
 fn words_of(sequence: &Sequence) -> BTreeSet<String> {
     let is_separator = |letter: char| !letter.is_ascii_alphanumeric() && !"_${}".contains(letter);
     let mut words = BTreeSet::new();
@@ -87,7 +91,7 @@ fn words_of(sequence: &Sequence) -> BTreeSet<String> {
             words.insert("crc".to_owned());
         }
         step.each_string(&mut |text| {
-            // The words with this prefix are for the writer alone.
+            // The prefix `lookback_` is reserved for words that the writer selects itself.
             let own = text
                 .split(is_separator)
                 .filter(|it| !it.starts_with("lookback_"));
@@ -119,7 +123,8 @@ impl Writer<'_> {
         }
     }
 
-    /// `plain` has one step for each of the sequence, which still knows their groups and where the sequel begins.
+    /// Writes all steps. `plain` has the result of `plain_step` for each step. It lacks the marks of groups and of the sequel, so those
+    /// are read from the original sequence.
     fn all_steps(&mut self, mut plain: Vec<Step>) {
         let own = Vec::from_iter(self.sequence.iter().filter(|it| !it.marks.is_sequel));
         let sequel = plain.split_off(own.len());
@@ -129,7 +134,7 @@ impl Writer<'_> {
                 self.overlap(group.overlap, &run);
                 continue;
             }
-            // The check is never a round of a loop.
+            // Write the check separately, so that it is never folded into a loop.
             let check = if plain.is_empty() { run.pop() } else { None };
             self.steps(&run);
             if let Some(mut check) = check {

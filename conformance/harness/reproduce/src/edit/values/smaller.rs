@@ -1,4 +1,5 @@
-//! Makes smaller values that may keep what is special about one: its elements, its halves, or just its length.
+//! Generates smaller variants of one attribute value for the shrinking pass `values::smaller`. Each variant preserves something that may
+//! trigger the failure: an element, a part, or just the length.
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use lookback_cases::bind::Bindings;
@@ -8,12 +9,12 @@ use serde_json::{Value, json};
 use super::{SHORT_BYTES, plainest};
 use crate::json::{child, only_field, repetition};
 
-/// A longer number has more digits than are significant (ITEM-007).
+/// A number with a longer text has more digits than DynamoDB's precision (ITEM-007), and is worth shortening.
 const NUMBER_CHARS_MAX: usize = 40;
-/// The elements of a collection are simplified one by one once there are so few.
+/// The elements of a collection are simplified one by one only if there are at most this many.
 const FEW_ELEMENTS: usize = 4;
 
-/// The candidates for an attribute value, the boldest first.
+/// The smaller variants of an attribute value, the biggest reduction first.
 pub fn values(value: &Value) -> Vec<Value> {
     let Some((kind, content)) = only_field(value) else {
         return Vec::new();
@@ -96,7 +97,7 @@ fn shorter_contents(kind: &str, content: &Value) -> Vec<Value> {
     texts.into_iter().map(Value::from).collect()
 }
 
-/// The list without each half, and then without each quarter, from its end on.
+/// Copies of the list with one half removed, and then with one quarter removed. Later parts are removed first.
 fn sublists<T: Clone>(list: &[T]) -> Vec<Vec<T>> {
     if list.len() <= 1 {
         return Vec::new();
@@ -131,7 +132,7 @@ fn shorter_binaries(base64: &str) -> Vec<String> {
     candidates
 }
 
-/// The size or the sign of a long number may matter, but hardly both, and not all of its zeros.
+/// Shorter variants of a long number: a power of ten, prefixes of its digits, and the number without its sign.
 fn shorter_numbers(text: &str) -> Vec<String> {
     let digits = text.trim_start_matches('-');
     let mut candidates = vec![format!("1{}", "0".repeat(NUMBER_CHARS_MAX - 1))];
@@ -202,7 +203,7 @@ fn shorter_repetitions(unit: &str, count: usize, filler: &str) -> Vec<String> {
     candidates
 }
 
-/// Keeps two significant digits, so that the count does not pretend to be the exact limit.
+/// Rounds down to two significant digits, so that a reader of the test does not mistake the count for the service's exact limit.
 fn rounded_down(count: usize) -> usize {
     let precision = 10_usize.pow(count.max(10).ilog10() - 1);
     count - count % precision
