@@ -1,10 +1,18 @@
-//! The gate of a change against its baseline, which sends both builds the same random programs.
+//! Compares two builds of a service, the *change* and its *baseline*, by running the same random programs on both. `cli/baseline.rs`
+//! drives the comparison and prints it.
 //!
-//! Every program runs on the change and then on the baseline, and each result that is worse is a [suspect](suspect). Meanwhile
-//! suspects are repeated on both builds, and those that are worse are shrunk. While one recurs on the change alone, it gets all
-//! turns, and no further recovery program starts, unless the run is to keep going.
+//! - A *sample* is one program or saved case.
+//! - A *loss* is a check that one build gets wrong and the other does not. It need not be a loss of data.
+//! - A *suspect* is a loss of the change that has not been confirmed yet.
+//! - The *trial* decides from reruns whether a suspect is a regression, or is *acquitted* as chance.
+//! - A *turn* is one round of those reruns, on both builds.
+//! - A *tier* is a severity: data, behaviour or wording.
 //!
-//! The run is not judged if only one build leaves a program without a verdict, or if nothing was compared.
+//! Every sample runs on the change and then on the baseline. Suspects are rerun while the search continues, and confirmed regressions
+//! are shrunk at the end. While a suspect keeps failing on the change only, it gets every turn, and no new recovery program starts
+//! unless `--keep-going` is set.
+//!
+//! The run is inconclusive if only one build leaves a program without a verdict, or if nothing was compared.
 
 mod accept;
 mod build;
@@ -46,7 +54,7 @@ pub struct Builds<'a> {
     /// Wakes the task that repeats suspects, when there is a new one or the search has ended.
     news: Notify,
     has_searched: AtomicBool,
-    /// Whether a suspect is about to end the run, so that further programs would only take its processors.
+    /// True while a suspect is likely to be confirmed and end the run. New programs would only take CPU time from its reruns.
     is_search_paused: watch::Sender<bool>,
 }
 
@@ -76,7 +84,7 @@ impl<'a> Builds<'a> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Whether no further program is to start.
+    /// Whether the search must stop: it was interrupted, ran out of time, or has confirmed a regression without `--keep-going`.
     pub(crate) fn has_enough(&self) -> bool {
         self.control.ended.load(Ordering::Relaxed)
             || self.has_given_up()
@@ -91,7 +99,7 @@ impl<'a> Builds<'a> {
             .any(|it| it.explorer.time_limit().has_given_up())
     }
 
-    /// Whether no process of some build is left.
+    /// Whether either build has failed to start and has no running process left.
     fn has_failed_start(&self) -> bool {
         let builds = [self.change, self.baseline];
         builds
@@ -105,7 +113,7 @@ impl<'a> Builds<'a> {
         is_paused.wait_for(|is_paused| !is_paused).await.is_ok() && !self.has_enough()
     }
 
-    /// Runs `search`, which compares the builds in some programs, and decides about the suspects that it raises.
+    /// Runs `search`, which compares the builds, and concurrently reruns the suspects that it finds until each is decided.
     ///
     /// # Errors
     /// A build cannot be started or reached.
@@ -126,7 +134,7 @@ impl<'a> Builds<'a> {
         Ok(found)
     }
 
-    /// If nothing was compared because the baseline cannot create a table, the run that shows it.
+    /// If nothing was compared, tests whether the baseline can create a table at all. Returns the run of that test if it cannot.
     ///
     /// # Errors
     /// The baseline cannot be reached.
@@ -146,12 +154,13 @@ impl<'a> Builds<'a> {
         }
     }
 
-    /// What was asked for and judged. `summary` and `item_program_count` are those of the change.
+    /// The coverage of the run: which paths, faults and item programs were judged. Both arguments describe the runs on the change.
     pub fn evidence(summary: &Summary, item_program_count: u64) -> Evidence {
         crate::judge::exploration::coverage(summary, item_program_count)
     }
 
-    /// The entries of the comparison. It needed to compare recoveries if `has_recovery`, and calls on items if `has_items`.
+    /// The entries of the comparison report. An undecided entry is added if no recovery was compared although `has_recovery` is set, or
+    /// no item call although `has_items` is set.
     pub async fn entries(&self, has_recovery: bool, has_items: bool) -> Vec<Entry> {
         let mut reasons = Vec::new();
         for build in [self.change, self.baseline] {
@@ -160,7 +169,7 @@ impl<'a> Builds<'a> {
         let state = self.state();
         let mut entries: Vec<Entry> = state.entries.values().cloned().collect();
         if !reasons.is_empty() {
-            // A clock that has stopped makes right items look wrong.
+            // If a service's clock no longer advances as told, correct items look wrong, so no regression can be trusted.
             entries.retain(|it| it.standing != Standing::Worse);
         }
         // Once a cause is proven to be worse, its undecided or unsteady examples add nothing.

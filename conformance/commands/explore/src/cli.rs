@@ -1,5 +1,7 @@
 //! `lookback explore`: runs random programs on a service and on a reference, and compares the responses.
 //! Item programs read and write items; recovery programs back up, restore, export and import tables.
+//!
+//! [`run`] is the entry point. A *cause* is a class of differences with the same symptom. The *gate* decides which causes fail the run.
 
 pub mod args;
 mod aws;
@@ -101,7 +103,7 @@ struct Session<'a> {
     started: Instant,
 }
 
-/// What a search starts from.
+/// The inputs of a search, apart from the options.
 struct Inputs {
     seed: u64,
     /// The cases of `--regressions`.
@@ -111,7 +113,7 @@ struct Inputs {
 }
 
 impl Session<'_> {
-    /// `--report`: judges the report of an earlier run by today's options.
+    /// `--report`: reclassifies the report of an earlier run with the current options and known differences.
     fn classify_again(&mut self, path: &Path, matchers: &Matchers) -> Result<u8, CommandError> {
         let mut run = Exploration::read(path)?;
         run.classify(matchers);

@@ -1,4 +1,12 @@
 //! Draws recovery programs. Item programs come straight from [`lookback_traffic::program`].
+//!
+//! The search and the scheduler use these types, which hide the generator that a program came from.
+//!
+//! - To *draw* a program is to generate it from a seed.
+//! - An *origin* says which operation a step of the case belongs to, and what the step checks.
+//! - A *goal* is something that a run should try at least once, such as a kill during an export.
+//! - A *probe* is a short program that tests whether the service offers a feature.
+//! - A *path* is a way to recover items, and a *fault* is an injected failure.
 
 mod goals;
 pub(crate) mod queue;
@@ -120,7 +128,7 @@ impl Drawn {
         }
     }
 
-    /// What the runner takes, if the program has this position in its batch.
+    /// Converts the program to the runner's format. `position` is its index in its batch, and becomes part of its id.
     pub fn runnable(&self, position: usize) -> Program {
         match self.converted(position) {
             Ok(program) => program,
@@ -138,7 +146,7 @@ impl Drawn {
         let id = format!("recovery/0{position:05}");
         let mut program = match self {
             Self::Machine(script) => script.named(id),
-            // The frozen generator writes nothing but the text of a case.
+            // The frozen generator only produces the text of a case file, so parse that.
             Self::Frozen(frozen) => {
                 let text = frozen.script.case_file("A recovery program", "", "");
                 load::parse(&id, &id, &text)?.program()
@@ -161,7 +169,7 @@ pub(crate) struct Planned {
     pub probed: Option<Feature>,
     /// How much of `--steps` the program uses up.
     pub steps: u64,
-    /// Set for the probe of a path and for the first program of a fault, which run however short the time is.
+    /// Whether the program runs even after the time is up. Set for the probe of a path and for the first program of each fault.
     pub ignores_time_limit: bool,
 }
 

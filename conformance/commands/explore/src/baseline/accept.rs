@@ -1,4 +1,6 @@
-//! The regressions that `--accept` lets pass. They have the names that `check` gives them, so one list serves both commands.
+//! Implements `--accept`, which allows named regressions. They have the same names as in `check`, so one list serves both commands.
+//!
+//! A *loss* is a check that one build gets wrong and the other does not. Its *standing* is its status in the comparison report.
 
 use lookback_cases::baseline::cause::Cause;
 use lookback_cases::case::Case;
@@ -35,7 +37,7 @@ pub(super) fn cause_of(part: &WrongPart) -> Option<Cause> {
 }
 
 impl State {
-    /// What `run` gets wrong and `baseline` does not. A regression with an accepted name gets that standing.
+    /// What `run` gets wrong and `baseline` does not. A regression that `--accept` names gets the standing `Accepted`.
     pub(super) fn losses(&self, run: &Run, baseline: &Run, tier: Tier) -> Vec<Loss> {
         let mut losses = run.losses(baseline, tier);
         for loss in &mut losses {

@@ -1,4 +1,5 @@
-//! Runs either kind of program on one build.
+//! Runs samples on one build, for the comparison of a change with its baseline. A *sample* is a recovery program, an item program or a
+//! saved case.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -19,14 +20,14 @@ use crate::settings::Plan;
 
 /// One build of a service.
 pub struct Build {
-    /// What an error calls it.
+    /// The name of the build in error messages.
     pub name: &'static str,
     pub explorer: Explorer,
-    /// The build and the reference of item programs.
+    /// This build, paired with the reference service that gives the expected responses to item programs.
     pub pair: Pair,
 }
 
-/// What both builds are sent.
+/// A program or saved case that runs on both builds.
 #[derive(Clone)]
 pub(super) enum Sample {
     /// A recovery program, or a saved case.
@@ -69,7 +70,7 @@ impl Sample {
         }
     }
 
-    /// The sample without what follows a step. A saved case stays whole, and so does a program that the cut would make invalid.
+    /// The sample, truncated after `step`. A saved case is not truncated, nor is a program that would become invalid.
     pub fn up_to(&self, step: Option<usize>) -> Self {
         match self {
             Self::Case { program: None, .. } => self.clone(),
@@ -134,7 +135,8 @@ impl Build {
         CommandError(format!("{}: {why}", self.name))
     }
 
-    /// The build in a new process, if Lookback starts it. What varies from one process to the next is then chance too.
+    /// The same build in a new process, if Lookback starts it. Reruns use this so that behaviour which varies between processes is not
+    /// mistaken for a difference between the builds.
     pub(super) async fn renewed(&self, scope: Scope) -> Result<Self, CommandError> {
         let explorer = self
             .explorer
@@ -200,12 +202,12 @@ impl Build {
         }
     }
 
-    /// Runs an item program. A build that is gone and comes back leaves it without a verdict.
+    /// Runs an item program. If the build becomes unreachable and then responds again, the result is marked as indeterminate.
     pub(super) async fn run_items(
         &self,
         program: &program::Program,
     ) -> Result<ProgramResult, CommandError> {
-        // A name of fixed length, so that no size differs between the builds.
+        // Table names have a fixed length, so that sizes which include the name are equal on both builds.
         static NEXT_ID: AtomicU64 = AtomicU64::new(0);
         let name = format!("b{:07}", NEXT_ID.fetch_add(1, Ordering::Relaxed));
         let lease = self.explorer.instances.lease().await;

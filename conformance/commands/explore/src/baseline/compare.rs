@@ -1,4 +1,8 @@
-//! Sends the baseline what has run on the change, and raises a suspect for each result that is worse on the change.
+//! Runs on the baseline each sample that has run on the change, and records a suspect for each result that is worse on the change. The
+//! search calls this after its programs end.
+//!
+//! A *sample* is a program or saved case. A *loss* is a check that one build gets wrong and the other does not. A *suspect* is a loss
+//! of the change that [reruns](super::repeat) have yet to confirm.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -18,7 +22,7 @@ use crate::judge::items::results::CampaignResult;
 use crate::judge::recovery::Summary;
 use crate::run::recovery::{Execution, model_failure};
 
-/// How often a program runs again in which a time-out or a throttle has left the baseline without a verdict.
+/// The maximum number of retries on the baseline, if a timeout or throttling left it without a verdict where the change has wrong data.
 const RETRIES: usize = 2;
 
 /// A sample that has run on the change, and not yet on the baseline.
@@ -37,7 +41,7 @@ impl HalfRun {
     }
 
     fn of_execution(execution: &Execution, wait_s_max: u64) -> Self {
-        // The baseline gets no more of a program than the change had time for.
+        // If the run on the change was cut off, run the baseline only up to the last step that failed on the change.
         let last_step = if execution.is_cut_off {
             last_failed_step(execution)
         } else {
@@ -104,7 +108,7 @@ impl Builds<'_> {
         self.compare(half_runs.collect()).await
     }
 
-    /// Compares the builds in recovery programs that have run on the change with this limit of their waits.
+    /// Runs on the baseline the recovery programs that have run on the change, with the same wait timeout, and compares the results.
     pub(crate) async fn follow(
         &self,
         executions: &[&Execution],
@@ -116,7 +120,7 @@ impl Builds<'_> {
         self.compare(half_runs.collect()).await
     }
 
-    /// Compares the builds in item programs, and returns what the change alone has shown.
+    /// Runs item programs on both builds and compares them. Returns the results of the change against the reference service.
     ///
     /// # Errors
     /// A build cannot be reached.
@@ -139,14 +143,14 @@ impl Builds<'_> {
                 }
                 ended => ended?,
             };
-            // After a time-out, every further program would wait as long.
+            // Stop after a timeout, because every further program would probably time out too.
             let has_timed_out = on_change.timed_out.is_some();
             result.add(&self.change.pair, number, on_change);
             self.control.steps.store(result.steps, Ordering::Relaxed);
             if has_timed_out || result.steps >= shard.share(self.plan.steps) {
                 is_done.store(true, Ordering::Relaxed);
             }
-            // A service in this process never waits, so no suspect would get its turn.
+            // An in-process service never yields, so yield here to let the task that reruns suspects run.
             tokio::task::yield_now().await;
         }
         Ok(result)
@@ -204,6 +208,7 @@ impl Builds<'_> {
         let (worse, others): (Vec<_>, Vec<_>) = losses
             .into_iter()
             .partition(|it| it.standing == Standing::Worse);
+        // Before blaming the change, check that the reference model passes the generated program.
         let why_invalid = match sample {
             Sample::Case {
                 case,

@@ -1,4 +1,8 @@
-//! Compares two runs of one sample.
+//! Compares two runs of one sample (a program or saved case), one from each build, and describes their differences as losses. The
+//! search, the reruns and the shrinker all use this.
+//!
+//! A *check* is one judged result, such as the response to a step. A *loss* is a check that one run gets wrong where the other does
+//! not. A *tier* is a severity: data, behaviour or wording.
 
 use lookback_cases::baseline::cause::Cause;
 use lookback_cases::baseline::{CheckId, Defect, Results};
@@ -16,19 +20,19 @@ use crate::judge::items::difference::Kind;
 use crate::judge::items::execute::{Difference, ProgramResult, WrongPart};
 use crate::report::truncate;
 
-/// One result that a run gets wrong in places where another does not.
+/// A check that one run gets wrong in places where the other run does not. It need not be a loss of data.
 #[derive(Clone)]
 pub(super) struct Loss {
     pub standing: Standing,
-    /// `None` if the run was not judged as far as the other.
+    /// `None` if the loss is only that the run ended without a verdict, earlier than the other run.
     pub check: Option<CheckId>,
     /// The index of the step in its case or item program.
     pub step: Option<usize>,
     pub tier: Tier,
     pub title: String,
-    /// What `--accept` calls it.
+    /// The name by which `--accept` refers to this loss.
     pub name: String,
-    /// The step in words.
+    /// A description of the step, for the report.
     pub place: String,
     pub clause: Option<String>,
     pub sides: Sides,
@@ -106,7 +110,8 @@ impl Loss {
     }
 }
 
-/// One loss for each check in which `run` differs from the `other` run. `loss_of` describes a defect of their kind of sample.
+/// One loss for each check in which `run` differs from `other`. `loss_of` converts a defect of a case, or of an item program, to a
+/// loss.
 fn losses_of<D>(
     run: &Results<D>,
     other: &Results<D>,
@@ -170,7 +175,7 @@ impl Run {
         }
     }
 
-    /// Why it lacks results that the other run has, unless a defect is the reason.
+    /// Why this run ended earlier than the other. `None` if it did not, or if a defect ended it.
     pub fn why_behind(&self, other: &Self) -> Option<String> {
         match (self, other) {
             (Self::Case(run), Self::Case(other)) => run.is_behind(other).then(|| run.why_ended()),
@@ -194,7 +199,7 @@ impl Run {
             _ => Vec::new(),
         };
         losses.sort_by_key(|it| (it.tier, it.step));
-        // A defect that ends the run says more than that it has ended.
+        // Report an early end only if there is no regression, which would be more informative.
         let is_worse = losses.iter().any(|it| it.standing == Standing::Worse);
         if !is_worse && let Some(why) = self.why_behind(other) {
             let title = "a program ends without a verdict, and only on the change";
@@ -208,7 +213,8 @@ impl Run {
         losses
     }
 
-    /// How bad this repetition is in the check of `loss`, which the runs in `first` have shown. `None` if it was not judged there.
+    /// How badly this rerun fails the check of `loss`, beyond the baseline's first run. `first` holds the original runs that showed the
+    /// loss. Returns `None` if the rerun did not judge that check.
     pub fn badness(&self, loss: &Loss, first: &Sent, tier: Tier) -> Option<Badness> {
         let Some(check) = &loss.check else {
             let lacks_verdict = self.why_behind(&first.on_baseline).is_some();

@@ -1,4 +1,9 @@
-//! Repeats on both builds what the [trial](lookback_gate::baseline::Trial) asks for, one turn after the other.
+//! Reruns suspects on both builds, to separate regressions from flaky results. `Builds::decide` runs this beside the search.
+//!
+//! - A *sample* is a program or saved case, and a *loss* is a check that one build gets wrong and the other does not.
+//! - A *suspect* is a loss of the change that is not confirmed yet.
+//! - The [*trial*](lookback_gate::baseline::Trial) chooses what to rerun, and confirms a suspect or *acquits* it as chance.
+//! - A *turn* is one round of reruns: of each suspect's own sample, or of the whole search.
 
 use std::sync::atomic::Ordering;
 
@@ -13,7 +18,7 @@ use super::state::SuspectKey;
 use super::suspect::{Recipe, Suspect};
 use super::{Build, Builds};
 
-/// How often one turn runs the sample of a suspect that has failed to recur in an earlier turn. The worst run counts.
+/// How many times a turn runs the sample of an intermittent suspect, one that an earlier turn did not reproduce. The worst run counts.
 const RARE_RUNS: usize = 3;
 
 /// A suspect in one turn.
@@ -33,14 +38,14 @@ struct Renewed {
 }
 
 impl Renewed {
-    /// Whether either clock has stopped following its moves, which makes right results look wrong.
+    /// Whether the clock of either build no longer advances as told, which makes correct results look wrong.
     async fn has_clock_error(&self) -> bool {
         self.baseline.explorer.clock_error().await.is_some()
             || self.change.explorer.clock_error().await.is_some()
     }
 }
 
-/// What a repetition of the whole search keeps of a loss.
+/// The properties of a loss that are needed to count it in a rerun of the whole search.
 struct LossKind {
     /// `false` if a program has only ended without a verdict.
     is_of_check: bool,
@@ -52,7 +57,9 @@ fn badness_like(suspect: &Loss, losses: &[LossKind]) -> Badness {
     let alike = losses
         .iter()
         .filter(|it| it.is_of_check == suspect.check.is_some() && it.tier <= suspect.tier);
-    Badness([alike.count(), 0, 0])
+    // `Badness` holds three counts, the most important first. A rerun of the whole search needs only one.
+    let loss_count = alike.count();
+    Badness([loss_count, 0, 0])
 }
 
 impl Builds<'_> {
@@ -71,7 +78,7 @@ impl Builds<'_> {
         }
     }
 
-    /// Decides about every suspect, until the search has ended.
+    /// Runs turns until the search has ended and every suspect is decided, or until the run is interrupted.
     pub(super) async fn take_turns(&self) -> Result<(), CommandError> {
         while !self.control.ended.load(Ordering::Relaxed) {
             let has_searched = self.has_searched.load(Ordering::Relaxed);
@@ -85,7 +92,8 @@ impl Builds<'_> {
         Ok(())
     }
 
-    /// A likely regression gets every turn, and pauses a search that it would end.
+    /// Chooses the next turn. A suspect that is likely to be confirmed gets every turn. Without `--keep-going` its confirmation ends
+    /// the run, so the search is paused meanwhile.
     fn next_turn(&self, has_searched: bool) -> Option<Turn<SuspectKey>> {
         let keeps_going = self.plan.keeps_going;
         let mut state = self.state();
@@ -110,7 +118,7 @@ impl Builds<'_> {
             Scope::Alone => self.repeat_alone(&suspects).await?,
             Scope::WholeRun => self.repeat_search(&suspects).await?,
         };
-        // A turn that was cut short would acquit its suspects.
+        // Discard the results if the time limit cut the turn short. They would wrongly count as evidence that the suspects are chance.
         if self.has_given_up() {
             results.clear();
         }
@@ -138,7 +146,7 @@ impl Builds<'_> {
         suspects.collect()
     }
 
-    /// `None` if a build does not start, which leaves only this turn unjudged.
+    /// Starts both builds in new processes. Returns `None` if either fails to start, which makes only this turn inconclusive.
     async fn renewed(&self, scope: Scope) -> Option<Renewed> {
         match futures::try_join!(self.baseline.renewed(scope), self.change.renewed(scope)) {
             Ok((baseline, change)) => Some(Renewed { baseline, change }),
@@ -197,8 +205,8 @@ impl Builds<'_> {
 
     /// Repeats the search up to the last of these suspects. Returns one result for each, or none if the turn cannot be judged.
     ///
-    /// A service that wears out fails in other programs each time. So every loss of a build counts that is as severe as the
-    /// suspect's, and has not been acquitted.
+    /// A service that degrades over a long run fails in different programs each time. So count all losses of a build that are at least
+    /// as severe as the suspect, except those already found to be chance.
     async fn repeat_search(&self, suspects: &[Repeated]) -> Result<Vec<TurnResult>, CommandError> {
         let differences = counted(suspects.len(), "difference");
         print_diagnostic(&format!(
@@ -252,7 +260,7 @@ impl Builds<'_> {
         Ok(results.collect())
     }
 
-    /// What is worse in `run` than in the `other` run of the sample with this number.
+    /// The losses of `run` against `other`, two runs of the same sample, without those that are accepted or already found to be chance.
     fn unacquitted_losses(&self, sample_number: usize, run: &Run, other: &Run) -> Vec<LossKind> {
         let state = self.state();
         state

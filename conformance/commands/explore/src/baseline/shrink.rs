@@ -1,4 +1,8 @@
-//! Shrinks what got worse to the smallest case that the baseline gets right and the change gets wrong.
+//! Shrinks each confirmed regression to a small case that the baseline passes and the change fails, and saves it. `cli/baseline.rs`
+//! calls this after it has printed the comparison.
+//!
+//! A *loss* is a check that one build gets wrong and the other does not. A *suspect* is a loss of the change with the program that
+//! showed it; here, reruns have already confirmed it.
 
 use std::path::PathBuf;
 use std::sync::atomic::Ordering;
@@ -22,11 +26,11 @@ use crate::save::{Entry, Options, Progress, clauses, internal_error};
 use crate::shrink::Shrunk;
 use crate::shrink::assertion::Gaps;
 
-/// A case that shows a cause.
+/// A saved case that reproduces one regression.
 pub struct Saved {
     pub title: String,
     pub path: PathBuf,
-    /// What it has shrunk to, and the file of its test.
+    /// The shrunk case and the path of its pytest file, if there is one.
     pub test: Option<(Reproduction, PathBuf)>,
 }
 
@@ -44,7 +48,7 @@ impl Builds<'_> {
     ) -> Result<Vec<Saved>, CommandError> {
         let mut worse = std::mem::take(&mut self.state().worse);
         worse.sort_by_key(|it| it.suspect.loss.tier);
-        // No single program shows what needs the whole run.
+        // Skip regressions that reproduce only in a full run.
         let shrinks = worse
             .iter()
             .filter(|it| !it.needs_whole_run)
@@ -55,7 +59,7 @@ impl Builds<'_> {
         saved.into_iter().filter_map(Result::transpose).collect()
     }
 
-    /// `None` if no case can show the suspect.
+    /// Shrinks and saves one regression. Returns `None` if it cannot be expressed as a case.
     async fn save_one(
         &self,
         suspect: &Suspect,
@@ -99,9 +103,10 @@ impl Builds<'_> {
         Ok(Some(saved))
     }
 
-    /// The result of one of the shrinker's cases on the change. Its last step fails only if it is worse than on the baseline.
+    /// Runs a candidate of the shrinker and returns its result on the change. Failures of the last step are removed unless they are
+    /// worse than on the baseline, so that shrinking cannot drift to a defect that both builds have.
     async fn run_on_both(&self, case: Program, suspect: &Suspect) -> Option<CaseResult> {
-        // An item program and its case may put one difference into different tiers.
+        // Accept every severity, because a difference may get another tier once its item program is converted to a case.
         const ANY_TIER: Tier = Tier::Wording;
         let last_step = case.steps.len().checked_sub(1);
         let sample = Sample::saved(case);
@@ -113,7 +118,8 @@ impl Builds<'_> {
             is_worse = losses
                 .iter()
                 .any(|it| it.standing == Standing::Worse && it.step == last_step);
-            // An item program tells more places of a response apart than its case, so it is enough to be wrong in another way.
+            // An item program compares responses in finer detail than the case made from it. So the case also counts as worse if the
+            // two builds return different wrong values.
             if matches!(suspect.sample(), Sample::Items { .. }) {
                 is_worse |= wrong_values(&change, last_step) != wrong_values(&baseline, last_step);
             }
@@ -132,7 +138,12 @@ impl Builds<'_> {
         let Sample::Items { program } = suspect.sample() else {
             return Entry::of_finding(&finding_of(suspect)?, command);
         };
-        let whole = Shrunk::up_to(suspect.loss.difference.clone()?, program.clone(), 0);
+        let shrink_tries = 0;
+        let whole = Shrunk::up_to(
+            suspect.loss.difference.clone()?,
+            program.clone(),
+            shrink_tries,
+        );
         let lease = self.change.explorer.instances.lease().await.ok()?;
         let pair = Pair {
             target: lease.factory(),
@@ -142,7 +153,7 @@ impl Builds<'_> {
     }
 }
 
-/// What a run of a case has returned in this step, wherever that was wrong.
+/// The wrong values that a run of a case returned in this step.
 fn wrong_values(run: &Run, step: Option<usize>) -> Vec<&Got> {
     let Run::Case(examined) = run else {
         return Vec::new();
@@ -154,7 +165,7 @@ fn wrong_values(run: &Run, step: Option<usize>) -> Vec<&Got> {
         .collect()
 }
 
-/// The suspect of a recovery program, as the finding that a run without a baseline would make of it.
+/// Converts a suspect of a recovery program to the finding that a run without a baseline would report.
 fn finding_of(suspect: &Suspect) -> Option<Finding> {
     let loss = &suspect.loss;
     let program = suspect.sample().recovery_program()?;

@@ -1,6 +1,9 @@
-//! What is known so far about the differences between two builds.
+//! The mutable state of a comparison of two builds, shared by the search and the task that reruns suspects.
 //!
-//! A suspect first *waits*, then is *open* while the trial repeats it, and at last becomes an entry of the comparison.
+//! A *sample* is a program or saved case. A *suspect* is a result that was worse on the change once. The *trial* decides from reruns
+//! whether it is a regression, or is *acquitted* as chance. Its *standing* is that decision.
+//!
+//! A suspect is first in `waiting`, then in `open` while it is rerun, and finally becomes an entry of the report.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -34,7 +37,7 @@ pub(super) struct State {
     last_key: SuspectKey,
     /// The names of the regressions that `--accept` lets pass.
     pub accepted: BTreeSet<String>,
-    /// The checks whose results are unsteady, each with the position of its sample in `sent`.
+    /// The checks that reruns have shown to be flaky, each with the position of its sample in `sent`.
     pub acquitted: BTreeSet<(usize, Option<CheckId>)>,
     /// What is decided, by standing, tier and title.
     pub entries: BTreeMap<(Standing, Tier, String), Entry>,
@@ -88,7 +91,7 @@ impl State {
         self.waiting.sort_by_key(|it| (it.loss.tier, it.cost_ms()));
         for suspect in std::mem::take(&mut self.waiting) {
             if self.has_promising_suspect(&suspect.loss.title) {
-                // A second suspect with this cause would only cost time, unless the first is acquitted.
+                // Hold back a second suspect with the same title. It is needed only if the first turns out to be chance.
                 self.waiting.push(suspect);
             } else if !self.is_needless(&suspect, keeps_going) {
                 self.last_key += 1;
@@ -99,7 +102,7 @@ impl State {
         }
     }
 
-    /// Whether an open suspect with this title may soon be proven by its program alone.
+    /// Whether an open suspect with this title is still likely to be confirmed by rerunning only its own program.
     fn has_promising_suspect(&self, title: &str) -> bool {
         self.open.iter().any(|(key, suspect)| {
             let may_recur = !self.trial.is_rare(key) || self.trial.recurs(key);
@@ -119,8 +122,8 @@ impl State {
         self.has(standing_if_proven, &suspect.loss.title)
     }
 
-    /// The cheapest suspect that is likely to be the first to fail the gate. The others wait, because they need only two turns
-    /// after its proof.
+    /// The open suspect to confirm first: one that recurs, preferring consistent and then quick ones. Returns `None` once a regression
+    /// is confirmed. The other suspects wait, because after the first confirmation each needs only two rounds of reruns.
     pub fn likely_regression(&self) -> Option<SuspectKey> {
         if self.trial.is_red() {
             return None;

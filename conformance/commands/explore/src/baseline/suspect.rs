@@ -1,4 +1,7 @@
-//! A suspect is a result that was worse on the change once. Only its repetitions show whether that was chance.
+//! The data that the comparison of two builds keeps in order to rerun a difference.
+//!
+//! A *sample* is a program or saved case. A *loss* is a check that one build gets wrong and the other does not. A *suspect* is a loss
+//! that the change has shown once. The *trial* decides from reruns whether it is a regression or chance.
 
 use std::sync::{Arc, OnceLock};
 
@@ -15,7 +18,7 @@ pub(super) struct Sent {
     pub on_change: Run,
 }
 
-/// Makes a sample again. The search keeps no more of a sample without a suspect, so that its memory does not grow with its steps.
+/// Regenerates a sample for a rerun of the whole search. Only this is kept of a sample that has no suspect, which saves memory.
 #[derive(Clone)]
 pub(super) struct Recipe {
     /// The limit of the sample's waits, if that is not `--max-wait`.
@@ -43,7 +46,7 @@ pub(super) struct Suspect {
     pub first: Arc<Sent>,
     /// The position of that sample in the search.
     pub sample_number: usize,
-    /// One defect raises hundreds of suspects, and only the few that are repeated need this copy.
+    /// Caches the result of `sample()`. It is built lazily, because one defect can raise hundreds of suspects and only a few are rerun.
     cut_sample: OnceLock<Sample>,
 }
 
@@ -57,7 +60,7 @@ impl Suspect {
         }
     }
 
-    /// The sample that repeats the suspect. It ends at the suspect's step, unless the loss is not bound to that step.
+    /// The sample to rerun. It is truncated after the suspect's step, unless the loss is not tied to that step.
     pub fn sample(&self) -> &Sample {
         let last_step = match &self.loss.check {
             Some(check) if !check.is_incidental() => self.loss.step,
@@ -81,7 +84,7 @@ impl Suspect {
         (1000.0 * share * on_change.run.took_s) as u64
     }
 
-    /// What the trial is to prove.
+    /// The kind of failure, which determines how much evidence the trial needs.
     pub fn charge(&self) -> Charge {
         match (&self.loss.check, self.loss.tier) {
             (None, _) => Charge::NoVerdict,
@@ -96,6 +99,7 @@ impl Suspect {
             .loss
             .entry(standing, &self.first.sample)
             .with("evidence", evidence);
+        // Standings are ordered worst first.
         let keeps_from_passing = standing <= Standing::Undecided;
         if keeps_from_passing {
             entry.with("accept", format!("--accept {}", self.loss.name))
@@ -109,7 +113,7 @@ impl Loss {
     /// The entry of the comparison for a loss in this sample.
     pub(super) fn entry(&self, standing: Standing, sample: &Sample) -> Entry {
         let mut sides = self.sides.clone();
-        // An improvement is a loss of the baseline.
+        // An improvement is computed as a loss of the baseline against the change, so its two sides are reversed.
         if standing == Standing::Better {
             std::mem::swap(&mut sides.baseline, &mut sides.change);
         }

@@ -90,7 +90,7 @@ impl Session<'_> {
 fn metered_model(estimate: Estimate) -> Service {
     let factory: TargetFactory = Arc::new(move || plan::metered_model(&estimate));
     let mut setup = TargetSetup::on_target(factory());
-    // As on AWS, its item programs have no waits.
+    // Report a real clock, as AWS has, so that the estimate uses the same item programs, which have no waits.
     setup.description.movable_clock = false;
     Service {
         setup,

@@ -1,4 +1,6 @@
-//! `lookback explore` as the gate of a change against its baseline.
+//! Runs `lookback explore` with a baseline: opens both builds, compares them with [`crate::baseline`], and writes the reports.
+//!
+//! The *change* is the build under test, and the *baseline* is the build that it must not be worse than.
 
 use std::sync::atomic::Ordering;
 use std::time::Instant;
@@ -84,7 +86,7 @@ impl Session<'_> {
         })
     }
 
-    /// A service as one of the two builds. Its item programs are compared with the reference of `pair`.
+    /// Wraps a service as one of the two builds. Its item programs are compared with the reference service of `pair`.
     fn build(
         &self,
         name: &'static str,
@@ -93,7 +95,7 @@ impl Session<'_> {
         seed: u64,
     ) -> Result<Build, CommandError> {
         let mut settings = self.recovery_settings(seed, service)?;
-        // A loss that both builds have must not hide a later one that only the change has.
+        // Keep judging after the first wrong data, so that a defect of both builds cannot hide a later one that only the change has.
         settings.gate.judges_whole_programs = true;
         let pair = Pair {
             target: service.item_factory(),
@@ -118,7 +120,7 @@ impl Session<'_> {
         let seed = inputs.seed;
         let (pair, mut plan) =
             self.plan_item_programs(&services.change, &services.reference, inputs.matchers, seed)?;
-        // Once the job is red, the rest of `--minutes` is better spent on shrinking.
+        // `--minutes` does not imply `--keep-going` here. Once a regression has failed the run, the time is better spent on shrinking.
         plan.keeps_going = args.keep_going;
         let change = self.build("the change", &services.change, &pair, seed)?;
         let baseline = self.build("the baseline", &services.baseline, &pair, seed)?;
@@ -179,6 +181,7 @@ impl Session<'_> {
     ) -> Result<Summary, CommandError> {
         let args = self.args;
         let mut summary = Summary::default();
+        // The default, for when no recovery program runs. The recovery search overwrites it with the real coverage of each path.
         summary.leave_out_paths("--focus");
         let search = builds.decide(async {
             builds.accept(&args.accept, self.accepted_cases()?).await?;
@@ -242,6 +245,7 @@ impl Session<'_> {
             &searched.recovery,
             searched.items.programs,
         ));
+        // Standings are ordered worst first, so this selects the entries that prevent a pass.
         for entry in &mut comparison.entries {
             if entry.standing <= Standing::Undecided {
                 entry.repeat = Some(args.repeat_command(seed));
@@ -277,7 +281,7 @@ impl Session<'_> {
                 entry.repeat = Some(repeat);
             }
         }
-        // The end of a log is what a CI system shows.
+        // Repeat the result after the saved cases, because CI systems show the end of the log.
         if !saved.is_empty() {
             print(&format!("\nresult         {}\n", comparison.conclusion()));
         }
@@ -314,7 +318,8 @@ impl Session<'_> {
 }
 
 impl Services {
-    /// An entry if only the change has crashed. That may have been in a clean-up, for which no step is blamed.
+    /// Returns an undecided entry if the change has crashed and the baseline has not. A crash during clean-up fails no step, so it
+    /// would otherwise go unreported.
     fn crashes_of_change(&self) -> Option<Entry> {
         let crash_count = |service: &Service| service.instance().map_or(0, Instance::crash_count);
         let count = crash_count(&self.change);

@@ -1,4 +1,6 @@
 //! Shows the progress of `lookback explore` on standard error, and handles Ctrl-C.
+//!
+//! The search runs each of its phases through a [`Monitor`]: recovery programs, item programs and shrinking.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -104,7 +106,8 @@ impl Monitor {
     }
 }
 
-/// Steps count when their program ends, which may take a minute. Until then, the requests show that the run is not stuck.
+/// The progress line of the recovery programs. Steps are counted only when their program ends, which may take a minute, so the line
+/// also has the number of requests to show that the run is not stuck.
 pub fn recovery_progress(explorer: &Explorer, total: u64) -> String {
     let untested_count = explorer.untested_count.load(Ordering::Relaxed);
     let mut line = if untested_count > 0 && explorer.progress.load(Ordering::Relaxed) == 0 {
@@ -116,7 +119,7 @@ pub fn recovery_progress(explorer: &Explorer, total: u64) -> String {
         ", {}",
         counted(explorer.instances.request_count(), "request")
     );
-    // A service may offer no path at all.
+    // Omit the count until a recovery path is judged, because the service may offer none.
     let (judged, all) = explorer.judged_paths();
     if judged > 0 {
         line += &format!(", {judged} of {all} paths judged");

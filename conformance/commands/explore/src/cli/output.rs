@@ -1,4 +1,6 @@
 //! Prints the report of a run without a baseline, and writes the files that its options name.
+//!
+//! The *expectations* are the file of a service's known failures. The *gate* writes that file and the JUnit report.
 
 use lookback_command::{CommandError, EXIT_ERROR, columns, print};
 use lookback_gate::outcome::FAILED;
@@ -51,7 +53,7 @@ impl Session<'_> {
         Ok(())
     }
 
-    /// Has the gate write the new expectations, and judges the run by them.
+    /// Passes the updated expectations to the gate, which writes them, and reclassifies the run's differences against them.
     fn update_expectations(&mut self, run: &mut Exploration) -> Result<(), CommandError> {
         let updated = self.expectations.updated(run);
         self.gate.set_update(updated.text(), updated.cause_count());

@@ -1,4 +1,7 @@
-//! Tells the failures of a run, with what shrinking has made of them and the commands that run their files.
+//! Formats the failures of a run without a baseline, with their shrunk cases and the commands that rerun them. `cli/output.rs` prints
+//! the text.
+//!
+//! A *cause* is a class of failures with one symptom, a *story* is its description in the report, and a *clause* is a rule of DynamoDB.
 
 use std::path::PathBuf;
 
@@ -16,7 +19,7 @@ use crate::save::{Event, Saver};
 struct Failure {
     cause: String,
     has_fault: bool,
-    /// How it is told if it has no test.
+    /// The description to print if the failure has no pytest file.
     story: Story,
     clause: String,
     case: Option<PathBuf>,
@@ -32,7 +35,7 @@ struct Test {
 #[derive(Default)]
 pub struct Failures {
     all: Vec<Failure>,
-    /// The cases of differences that no clause decides, and that so do not fail the run.
+    /// The saved cases of differences that violate no clause, and therefore do not fail the run.
     unconfirmed_cases: Vec<PathBuf>,
 }
 
@@ -55,7 +58,7 @@ impl Failures {
         failures
     }
 
-    /// Takes note of what saving has made of a cause.
+    /// Records the outcome of shrinking and saving one cause.
     pub fn note(&mut self, event: Event<'_>) {
         let (cause, path) = match event {
             Event::NotReproduced { cause, .. } => (cause.to_string(), None),
@@ -92,7 +95,8 @@ impl Failures {
         }
     }
 
-    /// The stories, the worst first, and what is left for a later run. `command` repeats this one.
+    /// Formats the failures, followed by what was not shrunk or saved. `command` repeats this run. Failures that need a fault come
+    /// first, then the most severe; probable duplicates come last.
     pub fn text(
         mut self,
         args: &ExploreArgs,
@@ -159,14 +163,14 @@ impl Failure {
                 story = test.shrunk.story(clause);
                 story.command("test", &args.pytest_command(&test.path));
             }
-            // The clause of a path is about its items, and says nothing about a rejection.
+            // Cite no clause for a rejected request: the clause of a recovery path is only about the items that it returns.
             None if story.severity == Severity::Rejection => {}
             None => story.fact("promise", &clause.map(Clause::citation).unwrap_or_default()),
         }
         let case_command = self.case.as_deref().map(|case| args.check_command(case));
         story.command("repeat", case_command.as_deref().unwrap_or(run_command));
         story.title = format!("FAIL  {}", story.title);
-        // The note of a repetition already names its twin.
+        // A probable duplicate keeps its note, which names the file of the failure that it duplicates.
         let file = self.test.map(|test| test.path).or(self.case);
         if let Some(file) = file
             && !story.is_repetition

@@ -1,4 +1,7 @@
 //! `lookback explore` on one service: replays saved cases, runs recovery programs and item programs, reports, and shrinks.
+//!
+//! `cli.rs` and `cli/aws.rs` call this when there is no baseline. A *path* is a way to recover items, and a *probe* is a short program
+//! that tests whether the service offers a feature. A *draft* is a failing case that is saved before it is shrunk.
 
 use std::cell::RefCell;
 use std::sync::Arc;
@@ -37,7 +40,7 @@ impl Session<'_> {
         let supervisor_signals = listen()?;
         let reference = self.connect_reference(&target).await?;
         let owned: Vec<_> = target.owned.iter().chain(&reference.owned).collect();
-        // These never end with `Some` on a service that they do not apply to.
+        // Each of these futures returns `None` if it does not apply to the service, which disables its `select!` branch.
         let expired = async { Some(target.owned.as_ref()?.until_expired().await) };
         let no_tables =
             async |service: &Service| Some(service.table_watch.as_ref()?.problem().await);
@@ -116,7 +119,7 @@ impl Session<'_> {
             });
             saved = monitor.watch(|| saver.progress(), saving).await;
         }
-        // The failures are told even if one of them could not be saved.
+        // Print the failures even if one of them could not be saved.
         self.conclude(&run, failures.into_inner(), Some(&saver), location)?;
         saved?;
 
@@ -173,6 +176,7 @@ impl Session<'_> {
         sdk: &SdkCheck,
     ) -> Result<Summary, CommandError> {
         let mut summary = Summary::default();
+        // The default, for when no recovery program runs. The recovery search overwrites it with the real coverage of each path.
         summary.leave_out_paths("--focus");
         explorer
             .replay_noting(saved_cases, &mut summary, drafts)
@@ -184,11 +188,13 @@ impl Session<'_> {
             summary.not_compared.push(GIVEN_UP.to_owned());
         }
         sdk.report(&mut summary, &explorer.settings().gate);
-        // On AWS, a probe ends before its restores do. The final clean-up waits for them, and names what it leaves.
+        // On AWS, a probe ends before its restores finish, so its tables are not really left over. The final clean-up waits for them,
+        // and reports anything that it cannot delete.
         if self.args.aws.aws {
             summary.leftovers.clear();
         }
-        // Expectations have to list every cause, whether or not a later run has this folder.
+        // Do not merge findings when there are expectations. That file must list every cause, because a later run may not have the
+        // folder of `--regressions`.
         if let Some(drafts) = drafts
             && self.args.expectations.is_none()
         {
@@ -205,7 +211,7 @@ fn may_continue(explorer: &Explorer, summary: &Summary) -> bool {
         && (explorer.settings().keeps_going || !summary.ends_search())
 }
 
-/// Why nothing can be judged, if some process of the service has stopped following its moved clock.
+/// Returns an error message if the clock of any process of the service no longer advances as told. No result can be trusted then.
 async fn clock_error(target: &Service, explorer: &Explorer) -> Option<String> {
     let of_first = match target.instance() {
         Some(instance) => instance.prove_clock_again().await.err(),

@@ -1,4 +1,4 @@
-//! Connects to, or starts, the services that the options name.
+//! Connects to, or starts, the services that the options name, for runs with and without a baseline.
 
 use std::sync::Arc;
 
@@ -22,7 +22,7 @@ use crate::settings;
 /// One side of the comparison: the service under test, or the one it is compared with.
 pub struct Service {
     pub setup: TargetSetup,
-    /// Creates the target on which one program runs, behind the guard of `owned`.
+    /// Creates the target on which one program runs. If `owned` is set, its guard protects the resources that the run did not create.
     pub factory: TargetFactory,
     pub name: String,
     /// The prefix of the names of all resources of the run.
@@ -52,7 +52,7 @@ impl Service {
             && let Some((launcher, first)) = &mut service.setup.started
         {
             launcher.allow_restarts(first, args.clean_stops);
-            // A service that cannot be restarted is an error of the command line, and no result.
+            // Try one restart now, so that a service that cannot restart is reported as a usage error and not as a failed test.
             first.crash_and_restart().await?;
         }
         Ok(service)

@@ -1,4 +1,6 @@
 //! Makes the settings of a run from its options, its expectations, and what its services can do.
+//!
+//! Runs with and without a baseline both use this. The *expectations* are the file of a service's known failures.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,7 +18,7 @@ use crate::judge::items::message::EquivalentMessages;
 use crate::run::Explorer;
 use crate::settings::{CampaignControl, Plan, Settings};
 
-/// How many item programs run at once by default, unless they would move each other's clock.
+/// The default number of concurrent item programs. Programs that share a movable clock run one at a time instead.
 const ITEM_JOBS: usize = 8;
 
 impl Session<'_> {
@@ -43,7 +45,8 @@ impl Session<'_> {
         let mut settings =
             args.recovery_settings(seed, target.has_movable_clock(), Some(&target.prefix))?;
         settings.gate = self.expectations.gate(args.tier);
-        // Expectations are compared with the programs that they were written from, until they are written again.
+        // An older expectations file was written from simpler programs and fewer checks. Keep those settings, so that no new causes
+        // appear, unless `--update-expectations` is rewriting the file.
         settings.gate.judges_whole_programs |= args.update_expectations;
         settings.gate.omits_probes &= !args.update_expectations;
         settings.programs.has_situations =
@@ -60,7 +63,7 @@ impl Session<'_> {
         Ok(settings)
     }
 
-    /// Gives shrinking its own share of `--minutes`, however late the search has ended.
+    /// With `--minutes`, restarts the time limit for shrinking, so that a search that overran does not take time from it.
     pub(super) fn begin_time_of_shrinking(&self, explorer: &Explorer) {
         let time = self.args.save_options().duration_max;
         if let (Some(budget), Some(time)) = (self.args.budget_of_time(), time) {
@@ -101,7 +104,7 @@ impl Session<'_> {
             reference: reference.factory.clone(),
             permitted: Arc::new(EquivalentMessages::load(&self.corpus_source)?),
             matchers: Arc::new(matchers),
-            // Programs of backups and restores are numbered from 1.
+            // The suffix 0 keeps these table names apart from those of recovery programs, which are numbered from 1.
             prefix: format!("{}-0", target.prefix),
             tears_down: !(target.is_in_process() && reference.is_in_process()),
         };

@@ -1,8 +1,9 @@
-//! Keeps track of the goals that no program has taken yet, so that new programs aim at those.
+//! Tracks which goals are covered, so that the [queue](super::queue) can aim new programs at the others. A *goal* is something that a
+//! run should try at least once, such as a kill during an export.
 //!
-//! A goal is taken when a program is drawn for it. It is open again if that program ends before it has read the result. Each goal
-//! belongs to a group, and the programs of a group run one after the other. So the same results lead to the same programs, in
-//! whichever order the programs of other groups end.
+//! A goal is *taken* when a program is generated for it, and is released if that program ends before checking the result. Each goal
+//! belongs to a group, and the programs of a group run one at a time. The generated programs therefore do not depend on the order in
+//! which programs of other groups finish.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -56,7 +57,7 @@ impl Goals {
         planned
     }
 
-    /// Opens the goals again that the program with this number has taken, but has not `reached`.
+    /// Releases the goals that the program with this number had taken but has not `reached`, so that later programs can try them.
     pub fn note_end(&mut self, number: u64, reached: &BTreeSet<Goal>) {
         let Some(program) = self.running.remove(&number) else {
             return;

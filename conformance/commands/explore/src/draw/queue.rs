@@ -1,10 +1,13 @@
-//! Holds the programs of the state machine until they can start.
+//! Holds the programs of the state machine until they can start. The [schedule](super::schedule) adds and takes them.
 //!
-//! On a movable clock, a program waits for the probes of its own features only, so a probe that waits for a real timer does not
-//! hold up all programs. On a real clock, quick probes of all features have ended before the queue is made.
+//! A *probe* is a short program that tests whether the service offers a feature. A *plan* holds the parameters from which a random
+//! program is generated. A *path* is a way to recover items, and is *open* unless a probe has shown that it need not be judged.
 //!
-//! A program depends on the results of the probes and on the [goals](super::goals) that others have reached, but not on the order
-//! in which they end. The first program of each fault needs no feature, and precedes the probes.
+//! On a movable clock, a program waits only for the probes of the features that it uses, so one slow probe does not block all programs.
+//! On a real clock, quick probes of all features have ended before the queue is created.
+//!
+//! A program depends on the results of the probes and on the [goals](super::goals) that other programs have reached, but not on the
+//! order in which they end. The first program of each fault needs no feature, and runs before the probes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,13 +19,13 @@ use crate::settings::Settings;
 
 /// One in this many programs still uses the features that are broken, because they may have a second defect.
 const BROKEN_INTERVAL: u64 = 6;
-/// The position of the first such program. It is neither sparse nor a burst.
+/// The position of that program in each interval. It is chosen to be an ordinary program, not a sparse one or a burst.
 const FIRST_WITH_BROKEN: u64 = 4;
 /// How many programs may wait for a probe.
 const WAITING_MAX: usize = 256;
 /// How many programs with a time to live may run at once. Each may hold its process for a minute without using it.
 const EXPIRING_MAX: usize = 5;
-/// A service that has none of these has no recovery.
+/// A service that offers none of these features cannot recover items at all.
 const BASIC_FEATURES: [Feature; 3] = [Feature::Backups, Feature::PointInTime, Feature::Imports];
 
 /// What a probe has shown of its feature.
@@ -37,7 +40,7 @@ pub(crate) enum Support {
 enum Clock {
     #[default]
     Movable,
-    /// A program may wait for this long in all.
+    /// `wait_s_max` limits the total time that a program waits.
     Real { wait_s_max: u64 },
 }
 
@@ -70,7 +73,8 @@ impl Queue {
         }
     }
 
-    /// The probes of the `open_paths`, and the quick probes that have failed, run again with the time that any program has.
+    /// The queue for a real clock. `support` holds the results of the quick probes. The probes of the `open_paths`, and the quick
+    /// probes that failed, are queued to run again with the normal wait limit.
     pub fn on_real_clock(
         settings: &Settings,
         support: BTreeMap<Feature, Support>,
@@ -83,7 +87,7 @@ impl Queue {
                 repeated.push(*feature);
             }
         }
-        // Higher numbers belong to the random programs.
+        // Probes are numbered below the count of features, because random programs use the numbers from there on.
         repeated.truncate(Feature::all().count());
         Self {
             clock: Clock::Real {
@@ -204,7 +208,8 @@ impl Queue {
         }
     }
 
-    /// Whether the probes have ended that decide if a feature's probe is needed, and what it looks like.
+    /// Whether the probe of `feature` can start. It must wait for the probes that determine whether it is needed and which steps it
+    /// has.
     fn can_probe(&self, feature: Feature) -> bool {
         let is_due = BASIC_FEATURES.contains(&feature)
             || self.open_paths.contains(&feature)

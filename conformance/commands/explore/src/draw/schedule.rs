@@ -4,6 +4,9 @@
 //! [queue](super::queue) holds them until they can start.
 //!
 //! With `--expectations`, they are those of [`lookback_traffic::recovery`], which stay the same from one release to the next.
+//!
+//! A *probe* is a short program that tests whether the service offers a feature. A *path* is a way to recover items. The recovery
+//! search calls `Schedule::next` whenever it can start a program.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -51,7 +54,7 @@ impl<'a> Schedule<'a> {
         Self::of_queue(settings, queue)
     }
 
-    /// However few its steps, a run and each of its shards has the first program of each fault.
+    /// Creates the schedule, and queues the first program of each fault. Every shard runs those, unless the step limit is 0.
     fn of_queue(settings: &'a Settings, mut queue: Queue) -> Self {
         // The lowest numbers belong to the probes.
         let mut next_number = Feature::all().count() as u64;
@@ -88,7 +91,7 @@ impl<'a> Schedule<'a> {
         }
     }
 
-    /// `None` for frozen programs, which depend on no result.
+    /// `None` for the frozen generator, whose programs never wait for the results of other programs.
     pub fn queue(&self) -> Option<&Queue> {
         match &self.source {
             Source::Machine(queue) => Some(queue),

@@ -1,4 +1,9 @@
 //! The causes (classes of differences from the model) that a service is known to have (`--expectations`).
+//!
+//! This module reads, applies and updates that file. A *probe* is a short program that tests whether the service offers a feature.
+//!
+//! The boolean fields record which generator features and checks existed when the file was written. Later runs leave out the newer
+//! ones, so that upgrading Lookback does not produce unexpected causes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -133,7 +138,7 @@ impl Expectations {
             self.every_state = self.situations;
             self.probes = run.has_probes;
         }
-        // A withdrawn feature is a finding of the run, and from now on `left_out` lists it.
+        // A feature that is no longer offered appears among the run's findings. `left_out` now records it, so remove the duplicate.
         for name in run.left_out.keys() {
             self.recovery.remove(&not_offered(name));
         }

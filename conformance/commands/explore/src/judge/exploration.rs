@@ -9,6 +9,8 @@
 //! - item programs made 10,000 calls or more, and less than a quarter were accepted, or some parameter was in no accepted call.
 //!
 //! With `--focus all`, a service that has no backups, recovery or imports is judged by item programs alone.
+//!
+//! A *path* is a way to recover items, such as a backup or an export. A *fault* is an injected failure.
 
 use std::path::Path;
 
@@ -97,7 +99,7 @@ impl Exploration {
         }
     }
 
-    /// What the run was asked for, has judged and has found.
+    /// Collects what decides the exit status: the coverage, the new causes, and the reasons why the run is inconclusive.
     pub(crate) fn evidence(&self) -> Evidence {
         let Self {
             items, recovery, ..

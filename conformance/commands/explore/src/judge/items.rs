@@ -1,4 +1,7 @@
 //! Compares each response to an item program with that of a reference service.
+//!
+//! An *item program* is a random sequence of reads, writes and table operations. The search and the shrinker run one with
+//! [`Pair::run`].
 
 pub mod coverage;
 pub mod difference;

@@ -2,8 +2,9 @@
 //!
 //! A program asserts only guaranteed behaviour, so a failing one can be saved unchanged.
 //!
-//! Once a recovery has returned wrong items of its own, a later difference of the program may be a mere consequence. It is reported
-//! only if a path is blamed for it. With expectations all are, so that a known loss does not hide a new one.
+//! After a recovery has returned wrong items, later differences in the same program may be mere consequences. They are reported only if
+//! a recovery path (such as a backup or an export) is blamed for them. With `--expectations`, all are reported, so that a known loss of
+//! data does not hide a new one.
 
 mod coverage;
 mod differences;

@@ -1,4 +1,7 @@
-//! The cases that need attention as stories: the plainest case of each cause, and the worst cause first.
+//! Builds the stories that the terminal report of `check` prints: the simplest case of each cause, with the worst cause first.
+//!
+//! A *story* is the description of one failure. A *finding* is one wrong result in a case, and a *cause* is the symptom by which
+//! findings are grouped. A *path* is a way to recover items, such as a backup or an export.
 #![warn(
     clippy::too_many_lines,
     clippy::many_single_char_names,
@@ -25,10 +28,10 @@ use super::case::label;
 use crate::finding::{Finding, Kind, Tier};
 use crate::report::{JudgedCase, causes};
 
-/// How many findings of other steps a story names.
+/// The maximum number of findings from other steps that a story mentions.
 const OTHER_TITLES_MAX: usize = 2;
 
-/// The place of a story in the report. The fields are in the order of their weight, and the lowest rank comes first.
+/// The sort key of a story. Fields are compared in this order, and the lowest rank is printed first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Rank {
     /// An earlier story has the same cause.
@@ -38,8 +41,8 @@ struct Rank {
     severity: Severity,
 }
 
-/// The stories of the failures, and then those of the cases that have no finding. `blocked_ids` are the cases that have kept a
-/// path from being judged, whose causes are among the worst.
+/// Returns the stories of the failures, and the stories of the cases that have no finding. `blocked_ids` are the cases whose failure
+/// prevented a recovery path from being judged. Their causes are ranked like wrong items.
 pub(in crate::report) fn of(cases: &[&JudgedCase], blocked_ids: &[String]) -> [Vec<Story>; 2] {
     let tells_every_case = cases.len() <= super::FEW_CASES;
     let mut untold = Vec::from(cases);
@@ -106,13 +109,16 @@ pub(in crate::report) fn of_case(case: &JudgedCase, case_count: usize) -> Story 
     story
 }
 
-/// The most important new finding of a case. Where no items came back, the response that has prevented them says more.
+/// The most important new finding of a case. If it says only that no items were returned, prefer a less severe finding in the first
+/// failed step, because that response explains why.
 fn leading_finding(case: &JudgedCase) -> Option<Finding> {
     let findings = case.new_findings();
     let mut leading = causes::most_important(&findings)?;
     let main_step = &case.failure.as_ref()?.first()?.step;
     if leading.kind == Kind::NotReturned {
-        let is_blocking = |it: &&Finding| it.step == *main_step && it.tier() > Some(Tier::Data);
+        let is_less_severe_than_wrong_data = |it: &Finding| it.tier() > Some(Tier::Data);
+        let is_blocking =
+            |it: &&Finding| it.step == *main_step && is_less_severe_than_wrong_data(it);
         leading = findings
             .iter()
             .copied()
@@ -149,7 +155,7 @@ fn of_failure(case: &JudgedCase, finding: &Finding) -> Story {
     story
 }
 
-/// What else is wrong in a case, apart from the finding that is `told` under `title`.
+/// The titles of the findings in other steps than `told`, the finding that the story describes under `title`.
 fn titles_of_other_steps(findings: &[&Finding], told: &Finding, title: &str) -> Vec<String> {
     let mut titles = BTreeSet::new();
     for finding in findings {
@@ -162,7 +168,8 @@ fn titles_of_other_steps(findings: &[&Finding], told: &Finding, title: &str) -> 
     titles.into_iter().take(OTHER_TITLES_MAX).collect()
 }
 
-/// Whether the clause of a case is about this finding, and not about one that the case would have made later.
+/// Whether this finding violates the clause (the rule of DynamoDB) that the case cites. A case can fail in an unrelated step before it
+/// tests its clause, and the story must not cite the clause then.
 fn breaks_clause(case: &JudgedCase, finding: &Finding) -> bool {
     if case.statement.is_empty() || finding.blamed.is_live_table() || !case.changes.is_empty() {
         return false;

@@ -1,4 +1,4 @@
-//! The command lines that a report offers: to repeat the run, to shrink its cases, and to run what it has saved.
+//! Builds the command lines that reports print: to repeat the run, to shrink its cases, and to run the files that it has saved.
 
 use std::path::Path;
 
@@ -55,7 +55,7 @@ impl ExploreArgs {
         self.command_line("check", &options, may_restart)
     }
 
-    /// The command that shrinks so many cases of a folder, without a new search.
+    /// The command that shrinks up to `count` of the cases saved in `folder`, without a new search.
     pub(in crate::cli) fn shrink_command(&self, folder: &Path, count: usize) -> String {
         let options = [
             ("endpoint", self.at.endpoint.clone()),

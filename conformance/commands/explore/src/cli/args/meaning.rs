@@ -1,4 +1,5 @@
-//! What the options mean together: their defaults, their contradictions, and the settings of each stage of a run.
+//! Interprets the options of `lookback explore` for the rest of `cli`: applies defaults, rejects contradictions, and derives the
+//! settings of each stage. A *fault* is an injected failure, such as a lost response or a restart.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,21 +19,31 @@ pub(in crate::cli) struct TimeBudget {
     pub for_recovery: Duration,
     pub for_search: Duration,
     pub whole: Duration,
-    /// How much longer the work may take that a verdict needs.
+    /// How far the run may overrun `whole` to finish the work that its verdict needs.
     pub excess_max: Duration,
 }
 
-/// The share of `--minutes` that is kept for shrinking, and the share of the rest that recovery programs get beside item programs.
+/// The share of `--minutes` that is reserved for shrinking.
 const SHARE_OF_SHRINKING: f64 = 0.2;
+/// The share of the search time that recovery programs get if item programs run too.
 const SHARE_OF_RECOVERY: f64 = 0.75;
-/// The limit on all shrinking without `--minutes`, and the least that it gets with that option.
+/// The time limit for all shrinking without `--minutes`.
 const SHRINKING_MAX: Duration = Duration::from_secs(600);
+/// The minimum time limit for shrinking with `--minutes`.
 const SHRINKING_MIN: Duration = Duration::from_secs(60);
-/// Even a short run has this much time beyond `--minutes` to reach its verdict. On a real clock, that takes several waits of a minute.
+/// The minimum overrun allowed beyond `--minutes`. On a real clock, even a short run needs several one-minute waits for its verdict.
 const EXCESS_MIN: Duration = Duration::from_secs(600);
-/// More than any run reaches.
+/// A step count that no run reaches, used when only `--minutes` limits the run.
 const STEPS_WITHOUT_LIMIT: u64 = 1 << 56;
 const DEFAULT_STEPS: u64 = 10_000;
+/// The divisor of the step count for recovery programs, if item programs run too or the clock is real.
+const RECOVERY_STEPS_DIVISOR: u64 = 10;
+/// The divisor of the default step count for recovery programs with faults, because restarts take time.
+const FAULT_STEPS_DIVISOR: u64 = 3;
+/// The default of `--shrink` with `--regressions`.
+const SHRINK_COUNT_WITH_REGRESSIONS: usize = 8;
+/// The default of `--shrink` with `--minutes`, faults or a baseline.
+const SHRINK_COUNT_OF_LONG_RUN: usize = 3;
 /// The default of `--max-wait` on AWS, where a restore may take hours.
 const AWS_WAIT_S_MAX: u64 = 7200;
 
@@ -78,7 +89,7 @@ impl ExploreArgs {
         faults
     }
 
-    /// Whether the run judges the service by itself, and not by another service, another build or an earlier run.
+    /// Whether the service is compared with the model only, and not with another service, a baseline or a file of expectations.
     pub(in crate::cli) fn stands_alone(&self) -> bool {
         self.against == MODEL && self.expectations.is_none() && self.baseline.name().is_none()
     }
@@ -95,7 +106,8 @@ impl ExploreArgs {
         self.keep_going || self.update_expectations || self.keeps_going_by_default()
     }
 
-    /// A run with `--minutes` uses all its time. One with faults must not be kept from them by a failure that needs none.
+    /// Whether the run continues after a failure even without `--keep-going`. With `--minutes` it should use all its time. With faults,
+    /// an ordinary failure must not end it before the faults are tested.
     fn keeps_going_by_default(&self) -> bool {
         self.minutes.is_some() || !self.faults().is_empty()
     }
@@ -129,9 +141,9 @@ impl ExploreArgs {
     /// Which findings are minimised and saved as cases, and where.
     pub(in crate::cli) fn save_options(&self) -> save::Options {
         let findings_max = self.shrink.unwrap_or(if self.regressions.is_some() {
-            8
+            SHRINK_COUNT_WITH_REGRESSIONS
         } else if self.keeps_going_by_default() || self.baseline.name().is_some() {
-            3
+            SHRINK_COUNT_OF_LONG_RUN
         } else {
             usize::from(!self.keep_going)
         });
@@ -178,8 +190,8 @@ impl ExploreArgs {
         // Recovery programs get a tenth of the steps if item programs run too, and by default on a real clock.
         // With faults they get a third, because restarts take time.
         let divisor = match (self.focus()?, self.steps, has_movable_clock) {
-            (_, None, true) if !self.faults().is_empty() => 3,
-            (Focus::All, ..) | (_, None, false) => 10,
+            (_, None, true) if !self.faults().is_empty() => FAULT_STEPS_DIVISOR,
+            (Focus::All, ..) | (_, None, false) => RECOVERY_STEPS_DIVISOR,
             _ => 1,
         };
         let defaults = settings::Settings::default();

@@ -1,4 +1,6 @@
 //! Counts the operations, parameters and errors that item programs exercise.
+//!
+//! The report uses the counts to find gaps in coverage, which make a run inconclusive.
 
 use std::collections::{BTreeMap, BTreeSet};
 

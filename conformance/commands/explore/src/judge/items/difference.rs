@@ -144,7 +144,8 @@ pub fn between(
         .collect()
 }
 
-/// The first thing in which two rejections may differ.
+/// Classifies two rejections by the first thing that differs: the status or error type, then the message. If both match, returns
+/// `Kind::Body`, so that the caller compares the rest of the bodies.
 fn kind_of_rejections(
     equivalent: &EquivalentMessages,
     expected: &Outcome,

@@ -1,4 +1,6 @@
 //! The operations that must work for a run of random item operations to be meaningful.
+//!
+//! `Exploration::not_compared` uses this to make a run inconclusive if one of them is missing or mostly fails.
 
 use lookback_protocol::wire::Operation;
 

@@ -23,6 +23,9 @@ use crate::run::side::{Outcome, Side};
 #[allow(deprecated)]
 pub use crate::compat::Executed;
 
+/// The read number of a step's own call. The read-backs after it are numbered from 1.
+const OWN_CALL: usize = 0;
+
 /// One step whose responses differed.
 #[derive(Clone, Debug)]
 pub struct Difference {
@@ -38,7 +41,7 @@ pub struct Difference {
     pub found: String,
 }
 
-/// One of the smallest wrong parts of a response, in which two builds are compared.
+/// One wrong part of a response, such as a single attribute. Two builds are compared part by part.
 #[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct WrongPart {
@@ -67,7 +70,8 @@ pub struct ProgramResult {
     /// Why the rest of the program was not judged, if a wait ran out.
     #[doc(hidden)]
     pub timed_out: Option<String>,
-    /// The responses that were judged. A position is the index of a step, and 0 for its call or the number of a read after it.
+    /// The judged responses, for comparing two builds. Each id is `STEP/READ`: the index of the step, and then 0 for the step's own
+    /// call or the number of a read-back after it.
     #[doc(hidden)]
     pub results: Results<WrongPart>,
 }
@@ -205,7 +209,12 @@ impl<'a> Comparison<'a> {
             _ => {}
         }
         let causes = between(self.program, step, self.equivalent, expected, found);
-        self.note_judged(index, step, 0, wrong_parts(self.program, &causes, exchange));
+        self.note_judged(
+            index,
+            step,
+            OWN_CALL,
+            wrong_parts(self.program, &causes, exchange),
+        );
         if !causes.is_empty() {
             self.result.different += 1;
         }
@@ -244,7 +253,8 @@ impl<'a> Comparison<'a> {
         });
     }
 
-    /// A missing operation is no difference from the reference, but it may be one between two builds.
+    /// Records that the target lacks an operation. That does not count as a difference from the reference service, but it is a
+    /// regression if the baseline has the operation.
     fn note_missing_operation(&mut self, index: usize, exchange: Exchange<'_>) {
         let step = exchange.request;
         self.result.missing.insert(step.operation.clone());
@@ -258,7 +268,7 @@ impl<'a> Comparison<'a> {
         self.note_judged(
             index,
             step,
-            0,
+            OWN_CALL,
             wrong_parts(self.program, &[cause], exchange),
         );
     }
@@ -272,7 +282,7 @@ impl<'a> Comparison<'a> {
         read_number: usize,
         parts: Vec<Part>,
     ) {
-        let is_read_back = read_number > 0;
+        let is_read_back = read_number != OWN_CALL;
         let id = CheckId::of_step(format!("{index}/{read_number}"));
         let checked = self.result.results.checks.entry(id).or_default();
         for part in parts {
@@ -303,7 +313,7 @@ impl<'a> Comparison<'a> {
     }
 }
 
-/// The cause of a difference in reading an item back, as that of the step which wrote it.
+/// Attributes a difference that was found by reading an item back to the step that wrote the item.
 fn as_read_back(step: &ProgramStep, cause: Cause) -> Cause {
     Cause {
         operation: step.operation.clone(),

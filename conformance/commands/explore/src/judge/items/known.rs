@@ -23,7 +23,8 @@ use crate::settings::Gate;
 #[allow(deprecated)]
 pub use crate::compat::{Judged, Known, Measured};
 
-/// In place of the index of a classification: the response differs from the model's, and nothing says that it is wrong.
+/// A sentinel for the index of a classification: the response differs from the model's, but no clause or record shows it to be wrong.
+/// JSON reports store this value, so it must not change.
 pub(crate) const WITHOUT_EVIDENCE: usize = 1_000_000;
 
 /// The kind of evidence that shows who is right where a target and the model differ.
@@ -149,7 +150,7 @@ impl KnownCauses {
             let name = path
                 .trim_start_matches("exploration/")
                 .trim_end_matches(".json");
-            // These belong to no target.
+            // These two files hold shared data, not the known differences of a target.
             if !["evidence", "messages"].contains(&name) {
                 all.extend(Self::load(source, name)?);
             }
@@ -255,7 +256,8 @@ impl Matchers {
         if !gate.fails(cause.tier(), &cause.to_string()) {
             return Some(patterns.len());
         }
-        // Looking for evidence uses a `Matchers` too, whose gate needs none.
+        // `Cause::evidence` calls `find` on another `Matchers`, whose gate is strict. Skipping the lookup when strict ends that
+        // recursion.
         let is_strict = !gate.needs_evidence;
         let difference = Difference {
             has_evidence: !is_strict && cause.evidence(request).is_some(),

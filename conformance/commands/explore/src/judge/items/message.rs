@@ -15,6 +15,9 @@ use lookback_cases::corpus::{CorpusError, Source};
 #[allow(deprecated)]
 pub use crate::compat::Permitted;
 
+/// The newest supported format version of `exploration/messages.json`.
+const FILE_VERSION: u32 = 1;
+
 /// Sets of messages with the same meaning.
 #[derive(Debug, Default)]
 pub struct EquivalentMessages {
@@ -52,8 +55,8 @@ impl EquivalentMessages {
             path: source.display(path),
             reason,
         };
-        let file: File =
-            lookback_files::read(&text, 1).map_err(|error| malformed(error.to_string()))?;
+        let file: File = lookback_files::read(&text, FILE_VERSION)
+            .map_err(|error| malformed(error.to_string()))?;
         let mut sets = Vec::new();
         for set in file.sets {
             let texts: Result<Vec<Regex>, _> =

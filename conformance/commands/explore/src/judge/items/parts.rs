@@ -1,6 +1,7 @@
-//! Finds the smallest parts of a response to an item program that are wrong, so that two builds can be compared in each.
+//! Splits a wrong response to an item program into its smallest wrong parts, so that two builds can be compared part by part.
+//! `execute.rs` calls this for each judged response.
 //!
-//! A part's address lies below that of every larger whole: a build that returns the wrong error is not right about its message.
+//! An *address* is the path of a part within the response. Addresses are nested: a wrong `error` also makes `error/message` wrong.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +20,7 @@ use super::difference::{
 use super::normalise;
 use crate::run::side::{Outcome, Side, operation_of};
 
-/// The members that tell the elements of a description's lists apart.
+/// The members that identify an element in the lists of a response, such as the indexes or tags of a table.
 const NAMES: [&str; 4] = ["IndexName", "AttributeName", "TableName", "Key"];
 /// The last segment of the address of a list whose elements are in a wrong order.
 const ORDER: &str = "(order)";
@@ -46,9 +47,11 @@ pub(crate) struct Part {
 }
 
 impl Part {
-    /// The row of the gate's table. `is_read_back` says that the response is to a read of what `step` has written.
+    /// Selects the row of the table of rules that decides whether this part is worse on one build. `is_read_back` is set if the
+    /// response is to a read of what `step` has written.
     pub fn row(&self, step: &ProgramStep, is_read_back: bool) -> Row {
-        // `depth` is the length of the address of a whole item.
+        // `depth` is the number of address segments that identify a whole item: 1 for `Item`, 2 for `Items/ID`, and 3 for
+        // `Responses/TABLE/ID` in a BatchGetItem.
         let depth = match self.address.first().map(String::as_str) {
             Some(
                 "Count" | "ScannedCount" | "LastEvaluatedKey" | "ConsumedCapacity"
@@ -114,8 +117,8 @@ pub(super) fn wrong_parts(
         parts: Vec::new(),
     };
     walk.compare(Some(&expected), Some(&found));
-    // The causes name the spelling of numbers only if nothing else differs. Here it is always a part, so that it does not look
-    // new once another defect is fixed.
+    // `causes` mentions the formatting of numbers only if nothing else differs. Here it is always recorded, so that it does not look
+    // like a regression once another defect in the same response is fixed.
     if walk.parts.is_empty() || found != found_as_written {
         let cause = Cause {
             at: NUMBER_SPELLING.to_owned(),
@@ -222,7 +225,8 @@ impl Walk<'_> {
         }
     }
 
-    /// The id of an element is its key or name. Where that is repeated or absent, the number of such earlier elements is added.
+    /// Gives each element an id: its key or name. If that is absent or not unique, the count of earlier elements with the same name is
+    /// appended.
     fn identify<'v>(&self, list: &'v [Value]) -> Vec<Element<'v>> {
         let mut counts: BTreeMap<String, usize> = BTreeMap::new();
         let mut elements = Vec::new();

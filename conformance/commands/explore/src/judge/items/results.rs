@@ -1,4 +1,7 @@
-//! The results of many item programs: as they are collected, and as a report stores them.
+//! The results of many item programs: [`CampaignResult`] collects them during the search, and [`Report`] is their form in JSON.
+//!
+//! A *cause* is a class of differences. A *classification* is an entry in a target's file of known differences. In this file, `judged`
+//! and `unjudged` mean "classified" and "new": an unjudged cause was compared like any other, and fails the run.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -57,7 +60,7 @@ pub struct CampaignResult {
     /// Why the run ended early without a judgement, if a wait ran out.
     #[doc(hidden)]
     pub timed_out: Option<String>,
-    /// Why some differences are not among the causes: they did not come again.
+    /// Notes on the differences that were left out of `causes` because a rerun did not reproduce them.
     #[doc(hidden)]
     pub unconfirmed: BTreeSet<String>,
 }
@@ -175,7 +178,7 @@ pub struct RunInfo<'a> {
 impl Report {
     /// Builds the report from the results of all programs of a run.
     pub fn new(info: RunInfo<'_>, result: CampaignResult) -> Self {
-        // After a time-out nearly everything is a gap, and only the reason matters.
+        // A run that timed out has covered little, so report the timeout instead of every gap in coverage.
         let mut gaps = match result.timed_out {
             Some(why) => vec![why],
             None => result.coverage.gaps(&result.missing),

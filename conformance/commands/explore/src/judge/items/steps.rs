@@ -1,4 +1,4 @@
-//! The calls that are made beside the steps of an item program, and what kind of call a step is.
+//! Builds the extra requests that running an item program needs (table creation and read-backs), and tells writes from reads.
 
 use lookback_cases::json::Json as _;
 use lookback_protocol::wire::Operation;

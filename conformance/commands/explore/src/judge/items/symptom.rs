@@ -35,7 +35,7 @@ impl Cause {
                 return "returns wrong items".to_owned();
             }
             Some(INDEX_ORDER) => return "returns items in a wrong order".to_owned(),
-            // Only the way in which a number is written has no path.
+            // The only body difference without a path is one in the formatting of a number.
             None => return "writes a number in another form".to_owned(),
             Some(name) => name,
         };
@@ -64,7 +64,7 @@ impl Cause {
 
     pub(crate) fn severity(&self) -> Severity {
         match self.kind {
-            // A condition decides whether an item is written.
+            // A wrongly evaluated condition makes or skips a write, so it is as severe as wrong items.
             Kind::Accepted | Kind::Refused if self.is_of_condition() => Severity::WrongItems,
             _ if self.tier() == Tier::Data => Severity::WrongItems,
             Kind::Unanswered => Severity::Crash,

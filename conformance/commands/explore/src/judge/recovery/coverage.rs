@@ -1,4 +1,7 @@
-//! Whether a run has judged each recovery path. Where it has not, the way in which the path's probe has ended says why.
+//! Determines whether a run has judged each recovery path, and if not, why. The recovery search calls this.
+//!
+//! A *path* is a way to recover items, such as a backup or an export. A *probe* is a short program that tests whether the service
+//! offers a feature; its result explains why a path was not judged.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,7 +16,7 @@ use super::Summary;
 use crate::run::recovery::{Execution, explanation};
 use crate::settings::Gate;
 
-/// How the probes have ended that did not pass.
+/// The verdict and its reason for each probe that did not pass.
 #[derive(Default)]
 pub(crate) struct Endings(BTreeMap<Feature, Ending>);
 
@@ -69,7 +72,7 @@ impl Endings {
         None
     }
 
-    /// The features of the paths that have no excuse so far.
+    /// The features of the paths that must still be judged, because no probe has shown that they can be skipped.
     pub fn open_paths(&self) -> BTreeSet<Feature> {
         RecoveryPath::ALL
             .into_iter()
@@ -78,7 +81,7 @@ impl Endings {
             .collect()
     }
 
-    /// Why no program has judged a path. `narrowed_by` is the option that may have kept them from it.
+    /// Why no program has judged a path. `narrowed_by` is the command-line option, if any, that may have excluded it.
     fn why_unjudged(&self, path: RecoveryPath, narrowed_by: Option<&str>) -> Coverage {
         if let Some(excuse) = self.excuse(path) {
             return excuse;
@@ -96,7 +99,7 @@ impl Endings {
 }
 
 impl Summary {
-    /// Settles the coverage of each path. `narrowed_by` is the option that may have kept all programs from one.
+    /// Sets the final coverage of each path. `narrowed_by` is the command-line option, if any, that may have excluded paths.
     pub(crate) fn cover(&mut self, endings: &Endings, narrowed_by: Option<&str>) {
         for path in RecoveryPath::ALL {
             let coverage = if self.paths.contains_key(path.display_name()) {
@@ -108,7 +111,7 @@ impl Summary {
         }
     }
 
-    /// Notes that `option` has left out every path.
+    /// Marks every path as left out by `option`. Callers set this as the default, and `cover` overwrites it after a recovery search.
     pub(crate) fn leave_out_paths(&mut self, option: &str) {
         self.coverage = RecoveryPath::ALL
             .map(|it| (it, Coverage::left_out(option)))

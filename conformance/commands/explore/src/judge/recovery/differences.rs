@@ -1,4 +1,5 @@
-//! Names the differences of a program with literal items in the words that are used for generated data, and leaves out repetitions.
+//! Describes the differences of a recovery program whose steps list their expected items literally. It gives them the same cause names
+//! as differences in generated data, such as "missing items", and removes duplicates.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +9,7 @@ use lookback_protocol::wire::Operation;
 
 use crate::draw::Drawn;
 
-/// One difference for each step, culprit and cause.
+/// One difference for each combination of step, blamed component and cause.
 pub(crate) fn of_literal_items(failure: &Findings, program: &Drawn) -> Vec<StepDifference> {
     let findings = failure.counted();
     let steps_with_wrong_items: BTreeSet<usize> = findings
@@ -19,7 +20,7 @@ pub(crate) fn of_literal_items(failure: &Findings, program: &Drawn) -> Vec<StepD
     let mut differences = Vec::new();
     let mut seen = BTreeSet::new();
     for mut difference in by_step(failure) {
-        // A further read of items that were wrong at first says nothing new.
+        // Skip a repeated read if the first read of the same items was already wrong.
         let first_read = difference
             .step
             .and_then(|it| program.origin(it)?.first_read);
@@ -34,7 +35,7 @@ pub(crate) fn of_literal_items(failure: &Findings, program: &Drawn) -> Vec<StepD
     differences
 }
 
-/// Gives a difference its cause if it is about wrong items, or about a Scan that has failed.
+/// Replaces the cause of a difference with a standard name, if it is about wrong items or a failed Scan.
 fn rename(difference: &mut StepDifference, findings: &[&Finding]) {
     let step = difference.step;
     let of_step = || findings.iter().filter(|finding| finding.step.index == step);

@@ -1,4 +1,8 @@
-//! Makes a finding of one step that has differed: how severe it is, what is blamed, and which clause it breaks.
+//! Converts one failed step of a recovery program to a finding: its severity (*tier*), what is blamed, and the rule of DynamoDB
+//! (*clause*) that it violates.
+//!
+//! A *path* is a way to recover items, such as a backup. The *live table* is the one that clients write to. The *subject* is the first
+//! part of a finding's cause, such as "live table" or the name of a path.
 
 use std::sync::Arc;
 
@@ -25,7 +29,7 @@ pub(super) struct FailedStep<'a> {
     origin: Origin,
 }
 
-/// What a finding is reported under.
+/// The subject and the clause under which a finding is reported.
 struct Heading<'a> {
     subject: &'a str,
     clause: &'a str,
@@ -41,8 +45,8 @@ impl<'a> FailedStep<'a> {
         }
     }
 
-    /// A failure in a step that is needed to recover items loses data. The exception is a read that follows a Scan with the
-    /// right items: it keeps the severity that the runner has given it.
+    /// The severity. A failure in a step that is needed to recover items counts as lost data. The exception is a step that compares
+    /// items, such as a read after a correct Scan: wrong items there keep the severity that the runner assigned.
     pub fn tier(&self) -> Tier {
         let is_follow_up_read = self.origin.compares_items && self.difference.is_about_items;
         if self.origin.is_needed_for_recovery && !is_follow_up_read {
@@ -70,14 +74,14 @@ impl<'a> FailedStep<'a> {
         if self.difference.step.is_some_and(|it| it < steps.len()) {
             return &self.origin.subject;
         }
-        // Expectations have recorded the word "preparation" for a finding without a step.
+        // For a finding without a step, frozen programs keep the word "preparation", because existing expectations files contain it.
         match self.execution.program.frozen() {
             Some(_) => "preparation",
             None => "any step",
         }
     }
 
-    /// The path by which the items came that the step compares.
+    /// The recovery path that produced the items which this step compares.
     fn own_path(&self) -> Option<RecoveryPath> {
         let case = &self.execution.case;
         let index = self.difference.step?;
@@ -94,7 +98,8 @@ impl<'a> FailedStep<'a> {
             clause: LIVE_TABLE_CLAUSE,
         };
         match self.difference.blamed {
-            // An earlier path may have lost the items. A program calls its copy a live table once it writes to it.
+            // Report the blamed path if it is not the step's own, because an earlier recovery lost the items. Do the same if the step's
+            // subject is the live table, because a restored copy gets that subject once the program writes to it.
             Blamed::Path(path) if self.own_path() != Some(path) || own.subject == LIVE_TABLE => {
                 Heading {
                     subject: path.display_name(),
@@ -134,7 +139,7 @@ impl<'a> FailedStep<'a> {
             .min_by_key(|it| words::difference(&it.0) != difference.detail)
     }
 
-    /// `failures` are those of the whole program.
+    /// Builds the finding for this step. `failures` are those of the whole program.
     pub fn finding(&self, failures: &[Failure]) -> Finding {
         let difference = &self.difference;
         let program = &self.execution.program;

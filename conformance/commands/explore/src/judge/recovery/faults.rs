@@ -1,4 +1,7 @@
-//! Says which findings need the fault of their program: those that the same program does not have without it.
+//! Attributes findings to the *fault* (an injected failure, such as a lost response or a kill) of their recovery program. A finding
+//! needs the fault if it does not occur when the same program runs without faults.
+//!
+//! A *harm* is a known kind of damage from a fault, such as an outage. The *live table* is the one that clients write to.
 
 use std::collections::BTreeMap;
 
@@ -25,7 +28,8 @@ impl Execution {
         }
         let is_harm = describe_harm(finding);
         self.blame_live_table(finding);
-        // A store that is sound at rest may still fail while a job writes to it. Each of these defects needs its own case.
+        // A service may survive a stop while idle, but not during a job such as a restore. Give the two defects different causes, so
+        // that each is saved as a case.
         if fault.shutdown().is_some()
             && finding.has_wrong_items
             && !is_harm
@@ -43,8 +47,8 @@ impl Execution {
         finding.former_cause = None;
     }
 
-    /// Blames the live table for wrong items that were read from it, even if it began as a copy. The runner blames the copy's
-    /// path if the same writes are right in a new table, but that table has had no fault.
+    /// Blames the live table for wrong items that were read from it, even if it began as a restored copy. The runner blames the copy's
+    /// recovery path if the same writes succeed in a new table, but that is no evidence here: the new table had no fault.
     fn blame_live_table(&self, finding: &mut Finding) {
         let origin = finding.step.and_then(|it| self.program.origin(it));
         if origin.is_none_or(|it| it.subject != LIVE_TABLE) {
@@ -64,14 +68,14 @@ impl Execution {
         }
     }
 
-    /// Whether the last fault before a finding has struck during a call, and not at rest.
+    /// Whether the last fault before a finding was injected during a call, and not while the service was idle.
     fn follows_fault_in_call(&self, finding: &Finding) -> bool {
         let earlier_steps = self.case.steps.iter().take(finding.step.unwrap_or(0));
         let last_with_fault = earlier_steps.rev().find(|it| it.fault().is_some());
         last_with_fault.is_some_and(|it| it.call().is_some())
     }
 
-    /// How many faults of each kind the program has injected and got past, or has found a defect with.
+    /// Counts the faults of each kind that were really tested: the program continued past the fault's step, or found a harm in it.
     pub(crate) fn injected(&self) -> BTreeMap<Fault, u64> {
         let harms = self.all_findings().iter().filter(|it| it.harm().is_some());
         let harmed_steps: Vec<usize> = harms.filter_map(|it| it.step.index).collect();
@@ -108,8 +112,8 @@ fn also_occurs_in(run: &CaseResult, finding: &Finding) -> bool {
     others.any(|it| it.step.index == failure.0.step.index && it.has_place_of(&failure.0))
 }
 
-/// If the finding is a harm that faults are known to do, such as an outage, describes it as that, whichever step has met it.
-/// Returns whether it is one.
+/// If the finding is a known harm of faults, such as an outage, renames it after that harm, regardless of the step that saw it. Returns
+/// whether it did so.
 fn describe_harm(finding: &mut Finding) -> bool {
     let Some(failure) = finding.failure.clone() else {
         return false;

@@ -1,4 +1,5 @@
-//! The findings about the fields of a recovery's responses and files.
+//! Makes findings of wrong fields, such as an item count or a size, in the responses and files of a recovery program. A *topic*
+//! identifies a field across responses, so that each wrong field is reported once.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -11,7 +12,7 @@ use lookback_reproduce::Failure;
 use super::{Finding, Summary};
 use crate::run::recovery::Execution;
 
-/// The items of a copy are read within this many steps after its job is described.
+/// A program reads the items of a restored copy within this many steps after it describes the job that made the copy.
 const STEPS_UNTIL_READ: usize = 3;
 
 impl Execution {
@@ -25,7 +26,7 @@ impl Execution {
             let Some(assertion) = &wrong.assertion else {
                 continue;
             };
-            // A count or a size is wrong anyway if items were lost.
+            // Skip a wrong count or size if wrong data was found before it or shortly after, because it is then only a consequence.
             let follows_from_loss = assertion.may_follow_loss
                 && first_loss.is_some_and(|step| step <= assertion.step + STEPS_UNTIL_READ);
             let is_reported = others
@@ -75,7 +76,7 @@ impl Finding {
 }
 
 impl Summary {
-    /// Whether a new finding ends the search. A wrong field does not, because it would keep lost data from being found.
+    /// Whether any new finding ends the search. A wrong field does not, because stopping for it could hide a loss of data.
     pub(crate) fn ends_search(&self) -> bool {
         self.new_findings().any(|it| !it.is_of_field())
     }
