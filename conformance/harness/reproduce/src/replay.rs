@@ -1,4 +1,4 @@
-//! What has become of known failures, in the same words for `explore --regressions` and `check --failed`.
+//! Formats the results of rerunning known failures, for both `explore --regressions` and `check --failed`.
 
 use std::fmt;
 
@@ -37,7 +37,7 @@ impl Outcome {
         Self::New,
     ];
 
-    /// What so many cases with this outcome do.
+    /// The phrase for this outcome, in the singular or plural according to `count`.
     fn words(self, count: usize) -> &'static str {
         match (self, count) {
             (Self::Passes, 1) => "now passes",

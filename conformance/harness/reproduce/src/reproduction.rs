@@ -1,4 +1,8 @@
-//! The result of shrinking.
+//! `Reproduction`, the result of shrinking. `check` and `explore` make their reports, case files and pytest files from it.
+//!
+//! - The *check* is the step that fails, which is the last step of a shrunk case.
+//! - A *try* is one run of an edited case on the service.
+//! - A case is *minimal* if no further edit keeps its failure.
 
 use lookback_cases::case::Case;
 use lookback_cases::corpus::Clause;
@@ -15,7 +19,7 @@ use crate::sequence::Sequence;
 use crate::step::{Action, Step};
 use crate::symptom::Failure;
 
-/// The most lines of a test that somebody would read: if it needs them all, and if it may not.
+/// The longest test body that is worth writing: for a minimal case, and for one whose shrinking ran out of tries.
 const MINIMAL_LINES_MAX: usize = 100;
 const UNFINISHED_LINES_MAX: usize = 40;
 /// The longest part of an observation.
@@ -26,11 +30,11 @@ const OUTLINE_LINE_CHARS_MAX: usize = 160;
 /// Why shrinking has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ending {
-    /// The user has asked for no tries.
+    /// The limit on tries was zero, so the case was not shrunk.
     AsFound,
     Minimal,
     OutOfTries,
-    /// By a signal or a time limit, so that another run would have come further, or less far.
+    /// A signal or a time limit stopped it, so the result may differ between runs.
     Stopped,
 }
 
@@ -54,9 +58,9 @@ pub struct Reproduction {
     pub is_minimal: bool,
     /// Whether the failure depends on chance.
     pub is_flaky: bool,
-    /// How often it has to run in order to fail.
+    /// How many times the test must repeat to show the failure reliably.
     pub runs: u16,
-    /// The other defects that its edits have met, which are not shrunk.
+    /// Other defects that edits exposed during shrinking. They are not shrunk themselves.
     pub others: Vec<Reproduction>,
 }
 
@@ -91,7 +95,7 @@ impl Reproduction {
         Operation::from_name(self.operation())
     }
 
-    /// Whether a field or a value has survived every edit, so that the failure needs it.
+    /// Whether the failure needs this field name or string, which is known only if it is still present in a minimal case.
     pub(crate) fn needs(&self, text: &str) -> bool {
         self.is_minimal && self.sequence.mentions(text)
     }
@@ -143,7 +147,7 @@ impl Reproduction {
         self.rejection.as_deref()
     }
 
-    /// Its story, apart from the commands. `clause` is the promise that it breaks.
+    /// The description of the failure for a report, without the commands to rerun it. `clause` is the rule that it violates.
     pub fn story(&self, clause: Option<&Clause>) -> Story {
         let mut story = lookback_cases::story::of(self.finding());
         story.title = self.title();
@@ -193,7 +197,7 @@ impl Reproduction {
         self.sequence.select_setup(|it| !is_wait(it)).count() + 1
     }
 
-    /// What the service has returned in place of what.
+    /// Describes what the service returned, and what was expected instead.
     pub fn observation(&self) -> String {
         let finding = self.finding();
         let is_of_import = matches!(finding.insight, Some(Insight::FailedImport { .. }));
@@ -203,7 +207,7 @@ impl Reproduction {
         if !has_import_failed {
             parts.push(words::difference(finding));
         }
-        // The title already has the words of a harm, and an import that is meant to fail explains nothing.
+        // The title already describes the damage done by a fault. An import that is expected to fail does not explain the failure.
         if finding.harm().is_none() && (has_import_failed || !is_of_import) {
             parts.extend(words::insight(finding));
         }
@@ -215,14 +219,14 @@ impl Reproduction {
         }
         let text =
             Vec::from_iter(parts.iter().map(|it| shortened(it, OBSERVATION_CHARS_MAX))).join("; ");
-        // A message quotes the names of this run, which would make the file of each run another one.
+        // Error messages contain names that are unique to this run. Mask them, so that every run writes the same file.
         if finding.got.is_error() || self.failure.job_failure().is_some() {
             return mask_volatile(&text);
         }
         text
     }
 
-    /// The body of its test, for a page. Of a long one, the middle is left out.
+    /// The body of its test, for display in a report. The middle of a long one is omitted.
     pub fn outline(&self) -> String {
         let body = self.body();
         let mut lines = Vec::from_iter(

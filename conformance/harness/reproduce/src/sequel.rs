@@ -1,7 +1,12 @@
-//! The steps of a test, which may go on after the check of its case.
+//! Makes a generated test stricter than its shrunk case, so that an incomplete fix does not pass. Called by `Shrinker::finish`.
 //!
-//! A case ends where the service has first gone wrong. A fix that merely reports success would pass that, so the test also reads
-//! what a write, an import or a filtered export has stored. And shrinking removes the items that only a wrong fix would show.
+//! A case ends at the service's first wrong response. A fix that merely reports success would pass it, so the test also reads what a
+//! write, an import or a filtered export stored. These reads are the *sequel*.
+//!
+//! Shrinking also removes items that matter only for detecting a wrong fix. A *control* is such an item, added back.
+//!
+//! - The *check* is the step that fails, which is the last step of a shrunk case.
+//! - The *oracle* computes a sequence's expected results by running it on the reference model.
 
 use lookback_cases::margins::BAND_S;
 use lookback_cases::program::build;
@@ -48,8 +53,8 @@ pub async fn extended(sequence: &Sequence) -> Result<Option<Sequence>, Broken> {
     Ok(Some(followed_by(&reads)))
 }
 
-/// Makes each wait for an import demand that it completes. A case goes on after a failed import, to see which items it has lost,
-/// but a test should say that it has failed.
+/// Makes each wait for an import require the status COMPLETED. A case continues after a failed import to see which items are lost, but a
+/// test should report the failed import itself.
 pub fn demand_completion(sequence: &mut Sequence) {
     for step in &mut sequence.steps {
         step.change_call(|call| {
@@ -82,7 +87,7 @@ fn after_last_action(sequence: &Sequence, end: usize) -> Option<usize> {
     Some(sequence.iter().take(end).rposition(|it| !it.is_wait())? + 1)
 }
 
-/// Gives a filtered export an item. A response that repeats a filter does not show that it is applied.
+/// Writes an item before a filtered export of an empty table. A response that echoes the filter does not prove that it is applied.
 fn with_filtered_item(sequence: &Sequence) -> Option<Sequence> {
     if sequence.writes_items()
         || sequence.mentions("INCREMENTAL_EXPORT")
@@ -104,7 +109,8 @@ fn with_filtered_item(sequence: &Sequence) -> Option<Sequence> {
     Some(longer)
 }
 
-/// Adds an early write. An export that ignores its period would pass without one, and so would an index that is never filled.
+/// Adds a control: a write before the export period, or before the index is read. Without it, an export that ignores its period would
+/// pass, and so would an index that is never filled.
 fn with_control(sequence: &Sequence) -> Option<Sequence> {
     let check = sequence.check();
     let setup = sequence.setup();
@@ -128,7 +134,7 @@ fn with_control(sequence: &Sequence) -> Option<Sequence> {
     Some(controlled)
 }
 
-/// Puts a new item that every index has, and waits until every recovery has it too.
+/// A PutItem of a new item with every index key, and a wait long enough that any later backup or export must include it.
 fn settled_put(sequence: &Sequence) -> Option<[Step; 2]> {
     let table = sequence.definitions().next()?;
     let used = Vec::from_iter(edit::sent_attributes(sequence).map(|(_, value)| value));

@@ -1,4 +1,8 @@
-//! A case as a flat list of literal steps.
+//! `Sequence`: a case as a flat list of literal steps, with loops and generated data expanded. The shrinker edits sequences, and
+//! `pytest` writes them as tests.
+//!
+//! - The *check* is the step that fails, which is the last step of a shrunk case.
+//! - A *scenario* is a hand-written case for one clause.
 
 use std::collections::BTreeSet;
 
@@ -22,7 +26,7 @@ pub struct Sequence {
     pub buckets: Vec<String>,
     /// Whether its calls were chosen to test one clause, which might not apply without them.
     pub is_scenario: bool,
-    /// What its check has to find wrong.
+    /// The item that the check must find wrong, if shrinking tracks one.
     pub subject: Option<Subject>,
 }
 
@@ -70,7 +74,7 @@ impl Sequence {
         self.iter().enumerate().filter(move |(_, step)| holds(step))
     }
 
-    /// The same, without the check.
+    /// Like `select`, but excludes the check.
     pub fn select_setup(
         &self,
         holds: impl Fn(&Step) -> bool,
@@ -191,7 +195,7 @@ impl Sequence {
         Vec::from_iter(self.buckets.iter().filter(|it| used.contains(*it)))
     }
 
-    /// The steps in runs that are sent at once. Most have one step.
+    /// Splits the steps into groups that are sent concurrently. A sequential step is a group of one.
     pub fn groups(&self) -> impl Iterator<Item = &[Step]> {
         self.steps
             .chunk_by(|one, next| one.group().is_some() && one.group() == next.group())

@@ -1,4 +1,4 @@
-//! Shrinks a failing case to the calls that its failure needs.
+//! Shrinks a failing case to the calls that its failure needs. `check` and `explore` call `reproduce`.
 //!
 //! | module | job |
 //! | --- | --- |
@@ -9,6 +9,13 @@
 //! | `service` | runs one candidate |
 //!
 //! Nothing here reads a clock, so a busy machine arrives at the same case.
+//!
+//! - The *check* is the step that fails, which is the last step of a shrunk case.
+//! - A *candidate* is an edited case that may replace the *best* one, the smallest so far that still fails.
+//! - A *try* is one run of an edited case on the service.
+//! - The *oracle* computes a sequence's expected results by running it on the reference model.
+//! - A *variant* is the reference model with one set of choices for what DynamoDB leaves open.
+//! - A *hasty* run has shortened waits and timeouts.
 
 mod chance;
 mod first;
@@ -33,13 +40,13 @@ use chance::Rate;
 use service::Likeness;
 pub use service::Service;
 
-/// On a real clock, no try starts once the earlier ones have waited for so long in all.
+/// On a real clock, shrinking ends once the waits of all tries add up to this many seconds.
 const WAITS_S_MAX: u32 = 1500;
-/// Nor once they have restarted the service so often, which takes seconds each time.
+/// Shrinking also ends after this many restarts of the service, because each takes seconds.
 const RESTARTS_MAX: u32 = 100;
 /// How many candidates run at once on a real clock, so that their waits overlap.
 const REAL_CLOCK_WIDTH: usize = 6;
-/// The model is asked about a larger program only in two of its variants.
+/// A program of this size or more runs on only two variants of the model. See `is_worth_asking`.
 const SMALL_PROGRAM_BYTES: usize = 8_000;
 
 /// How much work shrinking may take.
@@ -52,7 +59,7 @@ pub struct Limits<'a> {
     pub has_forced_clock: bool,
     /// Whether to end early. The smallest case so far then gets no test.
     pub stops: &'a (dyn Fn() -> bool + Sync),
-    /// Gets the number of tries, and that of the steps which are left.
+    /// Called with the number of tries so far, and the number of steps in the current candidate.
     pub progress: &'a (dyn Fn(u32, usize) + Sync),
 }
 
@@ -109,7 +116,7 @@ struct Shrinker<'a, S> {
     tried: BTreeSet<u64>,
     /// The variants of the model that pass the first candidate, and so have to pass all.
     variants: Vec<u64>,
-    /// How often a candidate may run until it fails.
+    /// The most runs of one candidate. It is more than 1 only for a flaky failure.
     repeats: u32,
     /// Whether candidates run with shortened waits.
     is_hasty: bool,
@@ -136,12 +143,13 @@ pub async fn reproduce<F: Future<Output = Option<CaseResult>>>(
     let mut hasty = Shrinker::new(&service, limits, clause);
     hasty.is_hasty = limits.tries_max > 0 || limits.has_movable_clock;
     let mut result = hasty.reproduce(&whole, failure).await;
-    // Haste can hide a failure, and can make one.
+    // Shortened waits can hide a failure or cause a false one, so start again with full waits.
     if matches!(result, Err(NotReproduced::ByService)) && hasty.was_hasty.into_inner() {
         let mut patient = Shrinker::new(&service, limits, clause);
         result = patient.reproduce(&whole, failure).await;
     }
-    // The oracle corrects a wrong expectation, which a correct service then meets. So it may be the case that is wrong.
+    // The oracle replaces the case's expectations with the model's results. If the model fails the original case too, the service may
+    // have passed only because a wrong expectation was corrected.
     if matches!(result, Err(NotReproduced::ByService))
         && let Some(on_model) = oracle::on_model(case).await
         && on_model.failure.is_some()
@@ -218,8 +226,8 @@ impl<'a, S: Service> Shrinker<'a, S> {
         })
     }
 
-    /// Shrinks a case, and again if it turns out to have an earlier origin, or to be flaky. Returns whether no edit is left, and
-    /// how often the result fails.
+    /// Shrinks a case. Shrinks again if an earlier step turns out to be the real failure, or if the failure turns out to be flaky.
+    /// Returns whether the result is minimal, and its failure rate.
     async fn minimise(&mut self, best: &mut Failing) -> Result<(bool, Rate), NotReproduced> {
         self.repeats = self.measure(best, chance::FIRST_RUNS).await?.repeats();
         let mut has_origin = false;
@@ -234,7 +242,7 @@ impl<'a, S: Service> Shrinker<'a, S> {
             if self.repeats > 1 || !rate.is_flaky() {
                 return Ok((is_minimal, rate));
             }
-            // Each candidate has had only one run, which it may have passed by chance.
+            // The failure is flaky, but each candidate ran only once and may have passed by chance. Try them again with reruns.
             self.repeats = rate.repeats();
             self.tried.clear();
         }
@@ -276,11 +284,11 @@ impl<'a, S: Service> Shrinker<'a, S> {
         ending: Ending,
         runs: Option<u16>,
     ) -> Reproduction {
-        // The run that has seen the failure may have had more waits or fewer, and a replay looks for it at its step.
+        // The run that saw the failure may have had a different number of waits. Correct the step index, which a replay relies on.
         if let Some(index) = &mut failing.failure.0.step.index {
             *index = failing.sequence.check_position();
         }
-        // A race that is always lost here may be won on another machine.
+        // A race that always fails here may sometimes pass on another machine, so its test is repeated too.
         let is_race = failing.sequence.is_race();
         let runs = runs.or(is_race.then_some(chance::TEST_RUNS_MIN));
         Reproduction {
@@ -316,7 +324,7 @@ impl<'a, S: Service> Shrinker<'a, S> {
             || self.is_stopped()
     }
 
-    /// How many runs of a sequence go on at once.
+    /// How many tries run concurrently for a sequence like this one.
     fn width(&self, sequence: &Sequence) -> usize {
         if self.limits.has_movable_clock || sequence.waits_s() == 0.0 {
             1
@@ -325,17 +333,18 @@ impl<'a, S: Service> Shrinker<'a, S> {
         }
     }
 
-    /// The answer of the oracle. If it has none, that is noted, and shrinking stops.
+    /// Unwraps a result of the oracle. An error is recorded in `broken`, which stops shrinking.
     fn unless_oracle_failed<T>(&self, answer: Result<T, Broken>) -> Option<T> {
         answer.map_err(|why| self.broken.get_or_init(|| why)).ok()
     }
 
-    /// A candidate that expects what the model returns. `None` if it is invalid, or the oracle has failed.
+    /// Fills in a candidate's expectations from the model. `None` if the candidate is invalid, or the oracle has failed.
     async fn completed(&self, candidate: Sequence) -> Option<Completed> {
         self.unless_oracle_failed(oracle::completed(candidate).await)?
     }
 
-    /// Whether every legal service passes a sequence that the exact model passes.
+    /// Whether the sequence expects only what DynamoDB guarantees: it must pass on the model's variants, and whichever write wins a
+    /// race.
     async fn is_legal(&self, sequence: &Sequence) -> bool {
         let Some(program) = sequence.program(self.clause) else {
             return false;
@@ -351,7 +360,8 @@ impl<'a, S: Service> Shrinker<'a, S> {
     }
 }
 
-/// A large case is costly, and is about to shrink anyway, so only the exact variant and one adversarial one run it.
+/// Whether to run a program on this variant of the model. A large program is slow and will shrink further anyway, so it runs only on the
+/// exact variant and the first adversarial one.
 fn is_worth_asking(variant: u64, program: &Program) -> bool {
     matches!(variant, oracle::EXACT | oracle::FIRST_ADVERSARIAL)
         || program.file().to_string().len() < SMALL_PROGRAM_BYTES

@@ -1,4 +1,5 @@
-//! Reads the lines of an import's source as items, and writes them again, so that every edit of items applies to each format.
+//! Decodes the lines of an import's source file into items, and encodes them again. The shrinker's edits of items then work for CSV, Ion
+//! and JSON alike. A `put` is the step that uploads such a file, and its marks record the original format.
 
 pub use lookback_cases::case::files::FLUSH;
 use lookback_cases::case::ion_line;
@@ -29,8 +30,8 @@ fn cells(row: &str, delimiter: u8) -> Option<Vec<String>> {
     Some(record.iter().map(str::to_owned).collect())
 }
 
-/// A `put` with items in place of its text. `None` unless it has text, and all of that is in the format which the request `import`
-/// names.
+/// Decodes the text lines of a `put` into items. `None` if it has no text, or if any line is not in the format that the ImportTable
+/// request `import` specifies.
 pub fn decoded(put: &Step, import: &Value) -> Option<Step> {
     if !put.sent().iter().any(Value::is_string) {
         return None;
@@ -44,7 +45,7 @@ pub fn decoded(put: &Step, import: &Value) -> Option<Step> {
         "DYNAMODB_JSON" => decoded_lines(put.sent(), from_json)?,
         _ => return None,
     };
-    // The mark makes JSON pure ASCII. Without it, other characters are written as they are.
+    // With the format mark set, `encoded` escapes all non-ASCII characters. So do not set it if the original has them unescaped.
     let is_ascii = put
         .sent()
         .iter()
@@ -115,7 +116,7 @@ fn from_json(line: &str) -> Option<Value> {
     line.parse::<Value>().ok().filter(|it| it.has("Item"))
 }
 
-/// A step with the text that its marks stand for.
+/// The inverse of `decoded`: writes the items of a step as text, in the format that its marks record.
 pub fn encoded(step: &Step) -> Step {
     let mut encoded = step.clone();
     let lines = match step.marks.format.as_deref() {

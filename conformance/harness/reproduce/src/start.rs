@@ -1,4 +1,9 @@
-//! Ends a sequence with the one check that has failed, and takes the checks out of the steps before it.
+//! Builds the sequence from which shrinking starts, for `shrink::first`. It ends with the one check that failed, and the assertions of
+//! the earlier steps are removed. An *ending* is a choice of that check and of its position.
+//!
+//! - A *sequence* is a case as a flat list of literal steps.
+//! - The *check* is the step that fails, which is the last step of a shrunk case.
+//! - The *oracle* computes a sequence's expected results by running it on the reference model.
 
 mod narrow;
 
@@ -16,7 +21,7 @@ use crate::tidy::tidied;
 
 pub use narrow::unchecked;
 
-/// How many places are tried for a finding that names no step.
+/// The most positions to try for a finding that could come from several steps.
 const PLACES_MAX: usize = 6;
 
 /// A check, and how many steps precede it.
@@ -70,7 +75,7 @@ pub fn endings(whole: &Sequence, positions: &[usize], failure: &Failure) -> Vec<
         );
     }
     let mut endings = Vec::new();
-    // What the live table has wrong needs no recovery to show.
+    // If the live table is already wrong, a scan after its last write may show that without any backup or restore.
     if finding.blamed.is_live_table() && finding.is_of_scan() && failure.mismatch().is_some() {
         for table in whole.tables() {
             let writes_it =
@@ -106,8 +111,8 @@ pub fn endings(whole: &Sequence, positions: &[usize], failure: &Failure) -> Vec<
     endings
 }
 
-/// The reads of the one key that a lookup of generated items has got wrong. The oracle fills in the item, or rejects the read that
-/// expects the wrong one of presence and absence.
+/// Single-key reads that may reproduce a failed lookup of generated items. One GetItem expects the item and one expects none, because it
+/// is not yet known which is right. The oracle rejects the wrong one, and fills in the item.
 fn lookups_of_wrong_key(step: &Step, failure: &Failure) -> Vec<Step> {
     let is_of_lookup = match &failure.finding().place {
         Place::Read(read) => matches!(read.by, ReadBy::GetItem | ReadBy::BatchGetItem),
@@ -132,7 +137,8 @@ fn lookups_of_wrong_key(step: &Step, failure: &Failure) -> Vec<Step> {
     ]
 }
 
-/// The check of a field that the runner has demanded by itself: for a later step, or by a relation between calls.
+/// An explicit check of a field that the runner verified implicitly: because a later step uses it, or because it must be consistent with
+/// another call.
 fn field_check(step: &Step, position: usize, finding: &Finding) -> Option<Ending> {
     let wanted = match (&finding.wanted, &finding.got) {
         (Wanted::Binding(_), _) => json!({ "$any": true }),
@@ -206,7 +212,8 @@ impl Ending {
         }
         let previous = whole.steps.get(self.position.saturating_sub(1));
         check.marks.at_s = previous.and_then(|step| step.marks.at_s);
-        // If the check is the read that follows a race, no variable holds the winner of that race any more.
+        // If the check replaces the read after a race, nothing binds the winner's variable any more. Clear the marks, or `tidied` would
+        // remove the racing writes.
         for racing in steps
             .iter_mut()
             .rev()

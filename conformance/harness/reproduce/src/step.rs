@@ -1,6 +1,8 @@
-//! One literal step: an action of a program, and what shrinking knows about it.
+//! `Step`, the element of a `Sequence`: one action of a program, and its *marks*, the metadata that shrinking keeps about it.
 //!
-//! Any text in an action may have variables.
+//! Any string in an action may contain `${name}` variables. A step *binds* a variable by storing a part of its response in it.
+//!
+//! The *oracle* computes a sequence's expected results by running it on the reference model.
 
 mod checks;
 mod lists;
@@ -136,7 +138,7 @@ impl Step {
         self.change_call(|call| call.group = None);
     }
 
-    /// Does nothing to a restart, which is its fault.
+    /// Removes the fault from a call. A restart step is left unchanged, because it is itself the fault.
     pub fn remove_fault(&mut self) {
         self.change_call(|call| call.fault = None);
     }
@@ -182,7 +184,7 @@ impl Step {
         self.action.templates_mut().values.into_iter()
     }
 
-    /// `None` if it sends no request, or one that the enum lacks, such as a statement of PartiQL.
+    /// `None` if the step sends no request, or one that `Operation` does not list, such as a PartiQL statement.
     pub fn known_operation(&self) -> Option<Operation> {
         Operation::from_name(self.operation()?)
     }

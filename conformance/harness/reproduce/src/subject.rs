@@ -1,7 +1,9 @@
-//! The item that was reported, which shrinking follows so that it does not slide to another defect.
+//! The *subject*: the wrong item that was reported. Shrinking tracks it, so that it does not drift to another defect.
 //!
-//! If the service has returned other items as they should be, one of those has to stay as a control. An edit that exposes a second
-//! defect, such as one of tables with a single item, then shows by making the control wrong.
+//! If the service returned other items correctly, one of them must stay as a *control*. If an edit exposes a second defect, such as one
+//! that affects only single-item tables, the control becomes wrong too, and the edit is rejected.
+//!
+//! The *check* is the step that fails, which is the last step of a shrunk case.
 
 use lookback_cases::bind::Bindings;
 use lookback_cases::finding::Mismatch;
@@ -14,7 +16,7 @@ use crate::sequence::Sequence;
 use crate::step::Lists;
 use crate::symptom::Failure;
 
-/// Its parts have the form of items, so that an edit which renames attributes or values applies to them too.
+/// The tracked item. Its fields are stored as items, so that edits which rename attributes or values apply to them too.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Subject {
     /// The item's key, as the sequence spells it.
@@ -25,7 +27,7 @@ pub struct Subject {
     pub needs_control: bool,
 }
 
-/// An item with the texts in place of their templates. `None` if it depends on the run.
+/// Expands the templates in an item. `None` if it has a variable that is bound only at run time.
 fn resolved(item: &Item) -> Option<Value> {
     Bindings::new().value(&item.clone().into()).ok()
 }
@@ -73,7 +75,7 @@ impl Subject {
     /// Whether a failure is about this item and attribute, beside a right item if it needs one.
     pub fn is_shown_by(&self, failure: &Failure) -> bool {
         let Some(key) = failure.key() else {
-            // A read by key names no item.
+            // The failure of a read by key does not report a key, so there is nothing to compare.
             return true;
         };
         if let Some(attribute) = &self.attribute

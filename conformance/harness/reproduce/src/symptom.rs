@@ -1,4 +1,7 @@
-//! What has to stay the same about a failure while its case shrinks, so that one bug does not turn into another.
+//! Decides whether two failures show the same defect, so that the shrinker does not turn one bug into another.
+//!
+//! A *finding* is one difference that the runner reports. Its *insight* is the runner's explanation, such as a failed job. Its *symptom*
+//! is the part that must stay the same during shrinking.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::{Discriminant, discriminant};
@@ -20,7 +23,7 @@ pub struct Failure(pub Finding, Arc<Comparison>);
 /// All that one read has got wrong.
 #[derive(Debug, Default)]
 struct Comparison {
-    /// Of many generated items, only the first.
+    /// The keys of the wrong items. A finding about many generated items lists only the first.
     wrong_keys: Vec<Value>,
     /// How many generated items are missing or changed.
     lost_count: u64,
@@ -159,7 +162,7 @@ impl Failure {
 
     /// How an item is wrong, if the finding is about one.
     pub fn mismatch(&self) -> Option<Mismatch> {
-        // Where the difference is within the item. That is nowhere if the whole item is wrong.
+        // The path to the difference within the item. It is empty if the whole item is wrong.
         let within = self
             .finding()
             .parts
@@ -275,7 +278,7 @@ impl Failure {
             && self.job_failure() == other.job_failure()
     }
 
-    /// Whether another kind of step may have seen the same defect.
+    /// A looser comparison than `is_like`, for failures that different kinds of step have seen.
     pub(crate) fn resembles(&self, other: &Self) -> bool {
         match (self.finding().got.reply(), other.finding().got.reply()) {
             (Some(one), Some(other)) => one.is_like(other),

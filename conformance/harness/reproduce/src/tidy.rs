@@ -1,4 +1,7 @@
-//! Removes what an edit has left without a purpose, or without what it needs.
+//! Cleans up a sequence after an edit by the shrinker. Removes the steps that have become useless, or that use a table or variable which
+//! no longer exists.
+//!
+//! The *check* is the step that fails, which is the last step of a shrunk case.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,7 +21,7 @@ pub fn without(sequence: Sequence, positions: &BTreeSet<usize>) -> Option<Sequen
     Some(tidied(sequence.without(positions)?, &tables))
 }
 
-/// `tables` are those that the sequence created before the edit.
+/// Cleans up an edited sequence. `tables` are those that it created before the edit.
 pub fn tidied(mut sequence: Sequence, tables: &[String]) -> Sequence {
     let Some(mut check) = sequence.steps.pop() else {
         return sequence;
@@ -34,7 +37,7 @@ pub fn tidied(mut sequence: Sequence, tables: &[String]) -> Sequence {
     sequence
 }
 
-/// Without the read that tells who has won a race, the result of that race is unknown.
+/// Removes racing writes if the read that determines their winner has been removed, because their result is then unknown.
 fn remove_races_without_winner(steps: &mut Vec<Step>) {
     let defined = steps.iter().flat_map(|step| step.defined_variables());
     let defined = BTreeSet::from_iter(defined.cloned());
@@ -74,7 +77,7 @@ fn needed_tables(step: &Step) -> BTreeSet<String> {
     }
     let mut tables = BTreeSet::new();
     for (name, value) in step.input().fields("") {
-        // A backup or a token may be called like a table.
+        // A backup name or a token can look like a table name.
         if !name.ends_with("Token") && name != "BackupName" {
             tables.extend(step::tables(value));
         }
@@ -87,7 +90,7 @@ fn needed_tables(step: &Step) -> BTreeSet<String> {
 
 /// Removes a poll if the same one has ended before, and nothing has given its table or job work since.
 fn remove_idle_polls(steps: &mut Vec<Step>) {
-    // The goals that have been reached, by the template of a table's name or of a job's ARN.
+    // The states that earlier polls have waited for, keyed by the template of the table name or job ARN.
     let mut reached = BTreeMap::<String, Vec<Value>>::new();
     steps.retain(|step| {
         if let Some(table) = step.created_table() {
@@ -141,7 +144,8 @@ fn dissolve_groups(steps: &mut [Step]) {
     }
 }
 
-/// Steps overlap only while there are several, and writes only with the call that they were meant to disturb.
+/// Whether a concurrent group is still meaningful. It needs at least two steps. Writes that run during another call also need that call,
+/// which is the first step of the group.
 fn is_intact_group(steps: &[Step]) -> bool {
     let [first, _, ..] = steps else {
         return false;

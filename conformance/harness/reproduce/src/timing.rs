@@ -1,7 +1,15 @@
-//! Finds out how much of each wait a shrunk failure needs.
+//! Finds out how far each wait of a shrunk case can be shortened, so that its pytest file runs fast. `Shrinker::finish` calls `mark`.
 //!
-//! Most waits are margins, which only DynamoDB's tolerances need, but a defect may need time too. A test may cut a wait short only
-//! if the service then still fails, and an emulator without delays still passes. Both are tried here, and marks tell the writer.
+//! Most waits exist only for DynamoDB's tolerances, such as the minute around a backup, but a defect may need time too. A wait may be
+//! shortened only if the service still fails, and the reference model without lag still passes. This module runs both, and records the
+//! results in `Marks::timing` for the test writer.
+//!
+//! A *cut* is a shorter length for one wait. An *instant* is the point in time that a restore or an export reads. The *period* is the
+//! time range of an incremental export.
+//!
+//! - The *check* is the step that fails, which is the last step of a shrunk case.
+//! - *Full waits* allow for DynamoDB's delays. On an emulator, a test shortens them by default.
+//! - The *lag* is how far the latest restorable time is behind the clock.
 
 mod window;
 
@@ -16,9 +24,9 @@ use crate::step::{self, Step};
 pub use window::awaited_tables;
 use window::{Window, is_early};
 
-/// What a check that polls gets without full waits, as `patience` in `helpers.py` has it.
+/// The polling timeout when waits are shortened. It must equal the default of `patience` in `helpers.py`.
 pub const PATIENCE_S: f64 = 2.0;
-/// The lengths to which waits are cut. A test that needs more is skipped on a plain emulator.
+/// The wait lengths to try, shortest first. If none is enough, the waits keep their full length.
 const LENGTHS_S: [f64; 4] = [0.0, 2.0, 10.0, 30.0];
 
 /// A shorter length for the wait at a position.
@@ -34,8 +42,8 @@ struct Period {
     longest_wait: usize,
 }
 
-/// Marks the waits of a sequence, and adds those that its instants need. `reproduces` tells whether the `service` fails a variant of
-/// the sequence as before.
+/// Records the shortened length of each wait. Also adds a wait before each restore or export whose instant may not be restorable yet.
+/// `reproduces` runs a modified sequence, and tells whether the service still fails in the same way.
 pub async fn mark<F: Future<Output = bool>>(
     sequence: &mut Sequence,
     limits: Limits<'_>,
@@ -99,7 +107,7 @@ fn period(sequence: &Sequence) -> Option<Period> {
     })
 }
 
-/// Cuts every wait to about this length.
+/// The cuts that shorten every wait to `length_s`. No wait gets longer, and one that separates timestamps keeps up to a second.
 fn cuts_to(sequence: &Sequence, length_s: f64) -> Vec<Cut> {
     let has_times = sequence.any(|step| {
         step::variables(step).contains("now") || any_string(step, |text| text.ends_with("Time"))
@@ -108,7 +116,7 @@ fn cuts_to(sequence: &Sequence, length_s: f64) -> Vec<Cut> {
     let mut cuts = Vec::new();
     for (position, wait) in sequence.select(|step| step.length_s() > 0.0) {
         let is_only_for_lag = !has_period && !awaited_tables(sequence, position).is_empty();
-        // An emulator may keep its times in whole seconds.
+        // An emulator may store times in whole seconds, so timestamps must be a second apart to differ.
         let length_s_min = if has_times && !is_only_for_lag {
             1.0
         } else {
@@ -128,7 +136,7 @@ fn with_cuts(sequence: &Sequence, cuts: &[Cut]) -> Sequence {
     shorter
 }
 
-/// Tries other waits on the service.
+/// Reruns a sequence on the service with different waits.
 struct Timer<'a, R> {
     /// Whether the service fails the check of a sequence as before.
     reproduces: R,
@@ -137,7 +145,7 @@ struct Timer<'a, R> {
 }
 
 impl<R: Fn(Sequence) -> F, F: Future<Output = bool>> Timer<'_, R> {
-    /// Whether the service fails the check as before, with the patience that a test has by default.
+    /// Whether the service still fails the check, with the polling timeout that a test has when waits are shortened.
     async fn fails(&self, mut sequence: Sequence) -> bool {
         if let Some(check) = sequence.steps.last_mut()
             && (check.polls() || check.index().is_some())
@@ -148,14 +156,16 @@ impl<R: Fn(Sequence) -> F, F: Future<Output = bool>> Timer<'_, R> {
         !(self.limits.stops)() && (self.reproduces)(sequence).await
     }
 
-    /// Makes each restore or export of an instant wait until that is restorable.
+    /// Inserts a wait for the lag before each restore or export whose instant may not be restorable yet, if the failure persists with
+    /// it.
     async fn await_instants(&self, sequence: &mut Sequence) {
-        // Each step may get one wait before it, which moves the later ones.
+        // Each step may get one wait inserted before it, so the sequence can grow to twice its length.
         for position in 0..2 * sequence.steps.len() {
             if position >= sequence.check_position() || !is_early(sequence, position) {
                 continue;
             }
-            // On a real clock, such a service would never get past this wait in the case. So only the test gets one.
+            // The latest restorable time of this service was not seen to advance, so a case that waits for it might never continue. Only
+            // the generated pytest file waits, for a fixed time.
             if self.window == Window::Stuck {
                 sequence.change(position, |step| step.marks.timing.is_stuck = true);
                 continue;
@@ -163,7 +173,8 @@ impl<R: Fn(Sequence) -> F, F: Future<Output = bool>> Timer<'_, R> {
             let mut patient = sequence.clone();
             patient.change(position, Step::remove_checks);
             patient.steps.insert(position, build::wait_for_lag().into());
-            // Without a lag, this wait changes nothing, and a try on a real clock would take all the margins.
+            // If the service has no lag, the new wait changes nothing. Skip the rerun, which on a real clock would sleep through all the
+            // full waits.
             let needs_no_try = self.window == Window::Follows && !self.limits.has_movable_clock;
             if oracle::passes_without_lag(&patient).await
                 && (needs_no_try || self.fails(patient.clone()).await)
@@ -176,13 +187,15 @@ impl<R: Fn(Sequence) -> F, F: Future<Output = bool>> Timer<'_, R> {
     /// Whether, with these cuts, the test passes on a correct emulator and still fails on the service.
     async fn suffice(&self, sequence: &Sequence, cuts: &[Cut]) -> bool {
         let mut on_model = with_cuts(sequence, cuts);
-        // The model insists on a whole period. On such a service, the test skips instead of failing.
+        // The model rejects a period below DynamoDB's minimum, so restore that length for the model. On a service that is as strict, the
+        // generated test is skipped instead of failing.
         if let Some(Period { longest_wait, .. }) = period(sequence) {
             on_model.change(longest_wait, |wait| {
                 wait.action = build::wait(PERIOD_S_MIN + 1.0);
             });
         }
-        // On a service with a lag, the test waits for the window, however short its waits are.
+        // On a service with a lag, the test polls until the instant is restorable even when waits are shortened. So do not cut those
+        // waits.
         let mut cuts_on_service = cuts.to_vec();
         if self.window == Window::Lags {
             cuts_on_service.retain(|cut| awaited_tables(sequence, cut.position).is_empty());
@@ -191,7 +204,7 @@ impl<R: Fn(Sequence) -> F, F: Future<Output = bool>> Timer<'_, R> {
             && self.fails(with_cuts(sequence, &cuts_on_service)).await
     }
 
-    /// The shortest length of each wait. Nothing if one needs a long time.
+    /// The shortest length of each wait that still shows the failure. Empty if no length in `LENGTHS_S` is enough.
     async fn shortest(&self, sequence: &Sequence) -> Vec<Cut> {
         let mut previous = Vec::new();
         for length_s in LENGTHS_S {
@@ -207,7 +220,7 @@ impl<R: Fn(Sequence) -> F, F: Future<Output = bool>> Timer<'_, R> {
         Vec::new()
     }
 
-    /// Most likely only one wait needs the length of these cuts, so this tries each with the least.
+    /// Refines `cuts`, which shorten all waits alike. Usually only one wait needs that length, so try each wait at its minimum.
     async fn cut_one_by_one(&self, sequence: &Sequence, mut cuts: Vec<Cut>) -> Vec<Cut> {
         let least = cuts_to(sequence, 0.0);
         for (index, shortest) in least.iter().enumerate() {

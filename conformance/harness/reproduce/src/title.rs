@@ -1,6 +1,8 @@
-//! Says what is wrong in a shrunk case, as a sentence and as the name of its test.
+//! Describes the failure of a `Reproduction`, as a title for reports and as the name of its test.
 //!
-//! A title has up to three parts: the symptom, its trigger, and the error.
+//! A title has up to three parts: the *symptom* (what goes wrong), the *trigger* (what the failure needs), and the error.
+//!
+//! The *check* is the step that fails, which is the last step of a shrunk case.
 
 pub mod request;
 mod symptom;
@@ -16,7 +18,7 @@ use request::Trigger;
 /// The most characters of a name.
 const NAME_CHARS_MAX: usize = 80;
 
-/// Words as a name of Python, without articles. A field says more than the way to it, and an error more than its status.
+/// Turns a phrase into a Python identifier. To keep it short, drops articles, "HTTP 400", and all but the last field of a path.
 fn identifier(text: &str) -> String {
     let text = text.replace("with HTTP 400 ", "with ");
     let mut words = Vec::new();
@@ -65,13 +67,13 @@ impl Reproduction {
         self.finding().got.reply().map(words::outcome)
     }
 
-    /// Whether the service rejects a valid request of the check itself, and not one by which that waits or reads.
+    /// Whether the service rejected the check's own valid request, as opposed to one that the runner sends to poll or to read items.
     fn rejects_call(&self) -> bool {
         self.finding().is_wrong_rejection()
             && (self.check().operation().is_some() || self.check().is_restart())
     }
 
-    /// The symptom. If that begins with the failing operation, it gains what the request needs for it, as in `Query with Limit`.
+    /// The symptom. If it starts with the failing operation, the triggers in the request are inserted, as in `Query with Limit`.
     fn what(&self) -> String {
         let symptom = self.symptom();
         let check = self.check();

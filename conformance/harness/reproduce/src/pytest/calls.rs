@@ -1,6 +1,8 @@
-//! The statements of a `call` or `pages` step.
+//! Writes the Python statements of a `call` or `pages` step, for `Writer::step`.
 //!
 //! A request is a plain call of boto3 wherever that sends and shows what the case needs. The others are written by `wire`.
+//!
+//! The *check* is the step that fails, which is the last step of a shrunk case.
 
 use std::collections::BTreeMap;
 
@@ -20,11 +22,11 @@ use super::writer::Writer;
 use crate::json::{Json, any_string, only_field, operator};
 use crate::step::{IMPORT_STATUS, Step};
 
-/// The time limit of a poll that states none.
+/// The timeout of a polling step that specifies none.
 const POLL_S: f64 = 60.0;
 /// A longer request gets a line of its own, even if only one field of its response is used.
 const INLINE_CHARS_MAX: usize = 63;
-/// This path is too long to repeat in each condition.
+/// The path to the description of point-in-time recovery. It is too long to repeat in each assertion.
 const RECOVERY: [&str; 2] = [
     "ContinuousBackupsDescription",
     "PointInTimeRecoveryDescription",
@@ -74,7 +76,7 @@ fn awaited_job(step: &Step) -> Option<&'static Job> {
     (step.polls() && !status.is_null() && !any_string(status, is_no_end)).then_some(job)
 }
 
-/// For how long a test repeats a request until it gets the expected response.
+/// The timeout for polling until the response is as expected. `None` if the step needs no polling of its own.
 fn poll_limit_s(step: &Step) -> Option<f64> {
     if step.polls() && !is_retry(step) {
         return Some(step.within_s().unwrap_or(POLL_S));
@@ -116,7 +118,8 @@ impl Writer<'_> {
             && let Some((always, until)) = step.always().zip(step.expectation())
         {
             let within_s = step.within_s().unwrap_or(POLL_S);
-            // A wrong response on the way ends the poll by itself, so only a poll that never ends needs less patience.
+            // An invalid intermediate response fails the test at once, so the timeout can stay. Otherwise the failure is that polling
+            // never ends, and `patience` shortens the timeout.
             let limit = if breaks_invariant {
                 within_s.to_string()
             } else {
@@ -126,7 +129,7 @@ impl Writer<'_> {
         }
         let success = Expectation::default();
         let (expectation, within_s) = if step.is_repeated_batch() {
-            // Its helper does the polling.
+            // The helper `write_batch` does the polling.
             (&success, delay_s)
         } else {
             (
@@ -137,7 +140,7 @@ impl Writer<'_> {
         self.polling(step, within_s, |writer| writer.call_once(step, expectation));
     }
 
-    /// Whether a poll has failed by a response before its last one.
+    /// Whether a polling step failed because an intermediate response violated its `always` expectation.
     fn breaks_invariant(&self, step: &Step) -> bool {
         let Some(finding) = self.finding_of(step) else {
             return false;
@@ -208,7 +211,7 @@ impl Writer<'_> {
         self.check_as(name, step, request, expectation, encoding);
     }
 
-    /// The same, with the result in the variable `name` if it needs one.
+    /// Like `check_body`, but stores the result in the Python variable `name` if it needs a variable.
     fn check_as(
         &mut self,
         name: &str,

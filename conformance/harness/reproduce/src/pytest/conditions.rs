@@ -1,4 +1,6 @@
-//! The expectations of a case as lists of Python conditions, all of which have to hold.
+//! Translates the expectations of a case into lists of Python conditions, all of which must hold. The `Writer` asserts them.
+//!
+//! A *response* is what boto3 returns. A *reply* is the raw HTTP response that the helper `send` returns.
 
 mod patterns;
 mod subject;
@@ -12,7 +14,7 @@ use crate::json::segments;
 
 pub use subject::{Absence, Subject};
 
-/// Each comparison with its opposite. One that begins like another comes first.
+/// Each comparison operator with its negation. The first match wins, so ` is not ` must precede ` is `.
 const OPPOSITES: [(&str, &str); 6] = [
     (" == ", " != "),
     (" != ", " == "),
@@ -63,7 +65,7 @@ fn texts(texts: &OneOrMany) -> Vec<Value> {
     texts.texts().map(Value::from).collect()
 }
 
-/// The HTTP status that an expectation implies if it states none. With alternatives, those say it.
+/// The HTTP status that an expectation implies if it states none. `None` if its `any_of` alternatives determine the status.
 fn implied_status(expectation: &Expectation) -> Option<u16> {
     if expectation.error.is_some() {
         return Some(400);
@@ -89,7 +91,7 @@ impl Python<'_> {
         conditions
     }
 
-    /// `None` for the empty pointer.
+    /// The condition that the body has nothing at `pointer`. `None` for the empty pointer.
     fn is_absent(&self, body: &Subject, pointer: &str) -> Option<String> {
         let mut path = segments(pointer);
         let last = path.pop()?;

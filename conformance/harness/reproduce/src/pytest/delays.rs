@@ -1,4 +1,9 @@
-//! The errors after which a test repeats a request.
+//! Decides which transient errors a generated test retries. The `Writer` asks before it writes a request.
+//!
+//! Normally the test's client retries such an error for every request. Where that would hide an error that the test looks for, only the
+//! affected step gets a polling loop.
+//!
+//! The *check* is the step that fails, which is the last step of a shrunk case.
 
 use lookback_protocol::wire::Operation::{
     self, CreateBackup, CreateTable, DeleteTable, ExportTableToPointInTime, RestoreTableFromBackup,
@@ -14,7 +19,7 @@ pub const THROTTLES: [&str; 3] = [
     "ProvisionedThroughputExceededException",
     "RequestLimitExceeded",
 ];
-/// An error by which a correct service asks for patience.
+/// A transient error that a correct service may return while an earlier call is still taking effect.
 struct Delay {
     error: &'static str,
     /// The operations that may get it.
@@ -65,7 +70,7 @@ const DELAYS: [Delay; 8] = [
         causes: &[DeleteTable],
     },
 ];
-/// The runner waits out such an error for so many seconds.
+/// How long the case runner retries such an error.
 const DELAY_S: f64 = 90.0;
 /// For how long `retry` in `helpers.py` repeats a request.
 const RETRY_S: f64 = 800.0;
@@ -76,14 +81,14 @@ pub fn is_retry(step: &Step) -> bool {
 }
 
 impl Writer<'_> {
-    /// Notes the errors after which the client repeats this step's request. If it must not, or not for long enough, returns the
-    /// seconds for which the step has to poll.
+    /// Registers the errors that the client should retry for this step. Returns a timeout in seconds if the step needs its own polling
+    /// loop, because the client must not retry an error or would give up too soon.
     pub(super) fn note_delays(&mut self, step: &Step) -> Option<f64> {
         let within_s = match step.within_s() {
             Some(limit_s) if !step.marks.timing.is_stuck => limit_s,
             _ => DELAY_S,
         };
-        // A short period is a lasting reason for this error, so the helper `export_period` skips the test instead.
+        // Retrying does not help if the export period is too short. The helper `export_period` skips the test instead.
         let may_pass = |error: &&str| {
             !(step.marks.timing.has_short_period && *error == "InvalidExportTimeException")
         };
@@ -115,12 +120,12 @@ impl Writer<'_> {
         possible.map(|delay| delay.error).collect()
     }
 
-    /// Lets the client repeat every request that gets an error, and returns true. It must not if the test looks for that error,
-    /// because it would repeat that call with all its patience.
+    /// Makes the client retry `error` on every request, and returns true. Returns false instead if the test expects that error or is
+    /// about it, because the client would then retry that call until its timeout.
     fn leave_to_client(&mut self, step: &Step, error: &str) -> bool {
         let is_expected = self.sequence.any(|other| {
             let takes_any_error = other.operation() == step.operation() && allows_any_error(other);
-            // That a new table is not ready for backups is never the rejection that a step is about.
+            // A step that accepts any error never means "the new table is not ready for backups", so that can be retried.
             other.expects(error) || (takes_any_error && !error.starts_with("ContinuousBackups"))
         });
         if is_expected || self.is_under_test(error) {

@@ -1,4 +1,8 @@
-//! The statements of a step with a fault. Where the fault has done its harm by itself, the test asserts that in its own body.
+//! Writes the Python statements of a step with an injected fault, for `Writer::step`. If the fault itself caused the failure, the
+//! assertion is in the test's body instead of a helper.
+//!
+//! - The *check* is the step that fails, which is the last step of a shrunk case.
+//! - A *harm* is damage that a fault caused, such as a lost table or a stuck job.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +20,7 @@ use crate::json::{Json, only_field, segments};
 use crate::sequence::Sequence;
 use crate::step::{self, OWN, Step};
 
-/// The variable with the command that restarts the emulator.
+/// The environment variable with the command that restarts the emulator.
 pub const RESTART_VARIABLE: &str = "DYNAMODB_RESTART";
 
 /// The name of the signal that stops the service, as a Python string.
@@ -55,7 +59,7 @@ fn restart_statement(stop: Fault) -> String {
 }
 
 impl<'s> Writer<'s> {
-    /// What the fault of a step has done, if that step is the check.
+    /// The damage that the step's fault caused. `None` unless the step is the check.
     fn harm_of(&self, step: &Step) -> Option<&'s Harm> {
         self.finding_of(step)?.harm()
     }
@@ -87,7 +91,8 @@ impl<'s> Writer<'s> {
         }
     }
 
-    /// A call that is followed by a restart. If that has done harm, the body shows the restart, instead of leaving it to a helper.
+    /// Writes a call that is followed by a restart. If the restart caused the failure, it appears in the test's body instead of a
+    /// helper.
     fn interrupted_call(&mut self, step: &Step, stop: Fault) {
         let plain = step.clone().with(Step::remove_fault);
         match self.harm_of(step) {
@@ -134,8 +139,8 @@ impl<'s> Writer<'s> {
         }
     }
 
-    /// Asserts that a restart leaves one field of a description as it was. `pointer` is empty if the subject of the read has gone,
-    /// or come back, so that it is the error which differs.
+    /// Asserts that a restart leaves one field of a description unchanged. `pointer` is empty if the described resource disappeared or
+    /// reappeared. The error codes are then compared.
     fn restart_between_reads(&mut self, read: &Step, pointer: &str, stop: Fault) {
         let response = self.invocation(read).catching_errors();
         let path = segments(if pointer.is_empty() {

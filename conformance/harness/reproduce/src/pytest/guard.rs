@@ -1,6 +1,9 @@
-//! Keeps a test from changing what it has not created, by the same reading of requests as the guard of `check`.
+//! Keeps a generated test from changing resources that it did not create. It analyses requests as the guard of `lookback check` does.
 //!
-//! Most names have the test's prefix, and need nothing. Before any other, the test makes sure that nothing foreign has it.
+//! Most names start with the test's prefix, and are safe. For any other name, `mark` adds a `Guard` to the step. The `Writer` turns that
+//! into a run-time check that the name does not belong to someone else's resource.
+//!
+//! A *template* is a string with `${name}` variables.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +18,7 @@ use crate::json::{Json, as_text, template};
 use crate::sequence::Sequence;
 use crate::step::{Action, Guard, OWN, Step};
 
-/// Stands for `${case}`, because a statement is understood only if its table has a legal name.
+/// Replaces `${case}` during the analysis, because a PartiQL statement parses only if its table name is valid.
 const PREFIX: &str = "lookback-own-prefix";
 /// Where the response about a table has that table's ARN, or that of its new backup.
 const OWN_ARNS: [&str; 3] = [
@@ -38,7 +41,7 @@ fn request(step: &Step, operation: &str, body: &str) -> Request {
 
 /// Gives each step its guards. The error says which request is not understood.
 pub fn mark(sequence: &Sequence, steps: &mut [Step]) -> Result<(), String> {
-    // The templates that are known to stand for something of the test.
+    // The templates, such as `${bucket}`, that are known to name a resource of the test.
     let mut own = BTreeSet::from_iter(sequence.buckets.iter().map(|name| template(name)));
     for step in steps {
         step.marks.guards = guards_of(step, &own).map_err(|why| {
@@ -94,7 +97,7 @@ fn reached_by(step: &Step, body: &str) -> Result<Vec<Reached>, String> {
     if body.contains(PREFIX) {
         return Err(format!("it has the text {PREFIX}"));
     }
-    // `check` would delete the backup by its ledger, but could not undo that a foreign table was read into it.
+    // `lookback check` allows this and deletes the backup afterwards. A test must not back up someone else's table at all.
     if step.calls(CreateBackup) && step.raw().is_none() {
         let table = step.input().text("TableName");
         return Ok(Vec::from_iter(
@@ -104,7 +107,7 @@ fn reached_by(step: &Step, body: &str) -> Result<Vec<Reached>, String> {
     reach::of(&request(step, operation, body))
 }
 
-/// Whether a variable may turn out to be the field that names a table.
+/// Whether a field name or the raw body contains a variable, so that the affected table is known only at run time.
 fn has_variable_fields(step: &Step) -> bool {
     match step.raw().and_then(|raw| raw.body.as_ref()) {
         Some(text) => text.contains("${"),
@@ -112,7 +115,7 @@ fn has_variable_fields(step: &Step) -> bool {
     }
 }
 
-/// A name that the guard has read, as the step spells it. `None` if it is known to be the test's own.
+/// Turns a name from the analysed request back into the step's template. `None` if it is known to belong to the test.
 fn unless_own(name: &str, own: &BTreeSet<String>) -> Option<String> {
     let name = name.replace(PREFIX, "${case}");
     let plain_name = if name.starts_with("arn:") {
@@ -126,7 +129,7 @@ fn unless_own(name: &str, own: &BTreeSet<String>) -> Option<String> {
     Some(name)
 }
 
-/// `own` are the templates that are known to stand for something of the test.
+/// The guards that a step needs. `own` has the templates that are known to name a resource of the test.
 fn guards_of(step: &Step, own: &BTreeSet<String>) -> Result<Vec<Guard>, String> {
     let input = step.wire_body();
     let body = as_text(&input);

@@ -1,4 +1,4 @@
-//! Picks from `helpers.py` what a test uses.
+//! Selects the imports and definitions of `helpers.py` and `faults.py` that a generated test uses, so that its file is self-contained.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +9,7 @@ use super::layout::code_of;
 const SOURCE: &str = include_str!("helpers.py");
 /// Further definitions, in the same form.
 const FAULTS: &str = include_str!("faults.py");
-/// Begins a comment with the words for which the statement below it is needed.
+/// Starts a comment that lists words. The statement below it is kept only if the test uses or selects one of those words.
 const CONDITION: &str = "# only with: ";
 const QUOTES: &str = "\"\"\"";
 
@@ -19,7 +19,7 @@ pub struct Used {
     pub definitions: String,
 }
 
-/// The names in Python code, without attributes, comments and docstrings. Of its strings, only `{prefix}` counts.
+/// The identifiers in Python code, excluding attributes, comments and docstrings. Strings are ignored, except for `{prefix}`.
 pub fn identifiers(code: &str) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     let mut is_in_docstring = false;
@@ -89,7 +89,7 @@ fn indentation(line: &str) -> usize {
     line.len() - line.trim_start().len()
 }
 
-/// A definition without the statements that none of these words needs.
+/// Removes each `# only with:` statement from a definition, unless one of its words is in `words`.
 fn specialised(definition: &str, words: &BTreeSet<String>) -> String {
     let mut lines = definition.lines().peekable();
     let mut kept = Vec::new();
@@ -133,7 +133,7 @@ pub fn used_by(test: &str, body: &Body) -> Used {
     }
 }
 
-/// The definition of a constant keeps its comment, and takes its assignment from `constants`. Any other stays as it is.
+/// If `constants` assigns the constant that `definition` defines, substitutes that assignment and keeps the comment.
 fn with_value(definition: &str, constants: &[String]) -> String {
     let name = defined_name(definition);
     let Some(assignment) = constants.iter().find(|it| defined_name(it) == name) else {
@@ -143,7 +143,7 @@ fn with_value(definition: &str, constants: &[String]) -> String {
     format!("{comment}\n{}", assignment.trim_end())
 }
 
-/// The imports of these names, with the empty lines between them. Of a package, only the modules count that `code` uses.
+/// The import lines for `names`, with the blank lines between them. A submodule is imported only if `code` uses it.
 fn imports(names: &BTreeSet<String>, code: &str) -> String {
     let head = SOURCE.split("\n\n\n").next().unwrap_or_default();
     let mut text = String::new();

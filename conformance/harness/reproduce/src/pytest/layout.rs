@@ -1,4 +1,6 @@
-//! Breaks the lines of Python, and quotes text. Every string has double quotes and only printable ASCII.
+//! Wraps long lines of generated Python, and escapes text, for the other modules of `pytest`.
+//!
+//! The line parser relies on every string literal having double quotes and only printable ASCII.
 
 use std::ops::Range;
 
@@ -12,7 +14,7 @@ pub struct Code {
     pub letter: char,
     /// Its place in the line, in bytes.
     pub offset: usize,
-    /// The number of brackets around it. A bracket is not within itself.
+    /// The number of bracket pairs around it. For a bracket, its own pair does not count.
     pub depth: usize,
 }
 
@@ -133,7 +135,7 @@ fn lines_of_bracket(inside: &str, level: usize) -> Vec<String> {
     vec![inside.to_owned()]
 }
 
-/// A statement at a level of indentation. If it is too long, its longest bracket is opened.
+/// Indents a statement. If it is too long, the contents of its longest bracket pair move to lines of their own.
 pub fn wrapped(line: &str, level: usize) -> String {
     let indent = INDENT.repeat(level);
     let opened = if fits(line, level) {

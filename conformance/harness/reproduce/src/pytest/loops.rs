@@ -1,4 +1,6 @@
-//! Finds runs of values that differ only in numbers which count up.
+//! Finds consecutive values or steps that differ only in evenly spaced numbers, so that `steps` and `values` can write them as a loop.
+//!
+//! A *round* is one iteration. The *period* is the number of values in a round.
 
 use serde_json::Value;
 
@@ -14,7 +16,7 @@ pub struct Loop<T> {
     pub count: usize,
 }
 
-/// A number in a loop. A text has it as the variable `count:START:STEP:WIDTH`.
+/// A number that changes with each round. In a string, it is written as the variable `${count:START:STEP:WIDTH}`.
 pub struct Counter {
     start: i64,
     step: i64,
@@ -38,7 +40,7 @@ impl Counter {
         })
     }
 
-    /// Reads the name of its variable.
+    /// Parses a variable name of the form `count:START:STEP:WIDTH`.
     pub fn parse(name: &str) -> Option<Self> {
         let parts = Vec::from_iter(name.strip_prefix("count:")?.split(':'));
         let [start, step, width] = parts[..] else {
@@ -89,7 +91,7 @@ pub fn is_counted(text: &str) -> bool {
     text.contains("${count:")
 }
 
-/// Guesses the round of a loop from its first two. The caller has to verify the guess.
+/// Guesses the template of a loop's body from the first two rounds. The caller must verify it against every round.
 fn template(first: &Value, second: &Value) -> Option<Value> {
     match (first, second) {
         _ if first == second => Some(first.clone()),
@@ -155,7 +157,7 @@ pub fn leading_loop(values: &[Value], period: usize) -> Option<Loop<Value>> {
     Some(Loop { round, count })
 }
 
-/// The same for steps. `forms` are those as JSON, with their marks.
+/// Like `leading_loop`, for steps. `forms` are the steps serialised as JSON, including their marks.
 pub fn leading_steps(forms: &[Value], period: usize) -> Option<Loop<Step>> {
     let Loop { round, count } = leading_loop(forms, period)?;
     let round = serde_json::from_value(round.into()).ok()?;

@@ -1,4 +1,4 @@
-//! The Python names that a test gives to the tables and variables of its case.
+//! Chooses the Python names for the tables and variables of a case, avoiding keywords and helpers. The `Writer` owns one `Names`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,14 +12,14 @@ const RESERVED: &str = "abs all and any as assert async attempt await bool break
 
 #[derive(Default)]
 pub struct Names {
-    /// By the name of a variable, or the template of a table's name.
+    /// The Python names, keyed by the name of a case variable or the template of a table name.
     by_key: BTreeMap<String, String>,
     /// The variables that may be null.
     pub optional: BTreeSet<String>,
 }
 
 impl Names {
-    /// The name for a variable or a table. If it has none yet, that is made from `wish`.
+    /// Returns the Python name for `key`. On first use, derives an unused name from `wish`.
     pub fn define(&mut self, key: &str, wish: &str) -> String {
         let mut name = snake_case(wish);
         if !name.starts_with(|it: char| it.is_ascii_alphabetic()) {

@@ -1,4 +1,4 @@
-//! The expression that sends the request of a step by boto3.
+//! Builds the Python expression that sends a step's request through boto3, for `calls`, `faults` and `steps`.
 
 use lookback_protocol::wire::Operation::{BatchWriteItem, CreateTable, ImportTable};
 use serde_json::Value;
@@ -27,7 +27,7 @@ impl Invocation {
         format!("{}({})", self.function, self.arguments.join(", "))
     }
 
-    /// The call of a helper that makes this call. It gets its own arguments, then this function, and then the arguments of that.
+    /// Wraps this call in a helper: `f(args)` becomes `helper(own_arguments, f, args)`.
     pub fn through(self, helper: &str, own_arguments: &[&str]) -> Self {
         let mut arguments = Vec::from_iter(own_arguments.iter().copied().map(str::to_owned));
         arguments.push(self.function);
@@ -37,7 +37,7 @@ impl Invocation {
 
     /// The expression that returns an error as a response, instead of raising it.
     pub fn catching_errors(self) -> String {
-        // `response_of` passes on only keywords.
+        // `response_of` forwards only keyword arguments, so any other call needs a lambda.
         let is_keyword = |it: &String| it.starts_with("**") || it.starts_with(char::is_uppercase);
         if self.arguments.iter().all(is_keyword) {
             return self.through("response_of", &[]).text();
@@ -134,7 +134,7 @@ impl Writer<'_> {
         Invocation::new(&method, self.keywords(input))
     }
 
-    /// Whether the token that boto3 makes up is as good as the step's.
+    /// Whether the test can omit the step's `ClientToken`, and let boto3 generate one.
     fn may_leave_token_to_boto3(&self, step: &Step) -> bool {
         let is_about_tokens = self
             .sequence
@@ -146,7 +146,7 @@ impl Writer<'_> {
         token_count == 1 && !is_about_tokens && step.fault().is_none() && shapes::is_known(step)
     }
 
-    /// The fields of a request as keyword arguments: what it addresses first, and the placeholders of its expressions last.
+    /// The fields of a request as keyword arguments: table names and ARNs first, then the key, and the `Expression*` fields last.
     fn keywords(&self, input: &Value) -> Vec<String> {
         let mut fields = Vec::from_iter(input.fields(""));
         fields.sort_by_key(|(name, _)| {

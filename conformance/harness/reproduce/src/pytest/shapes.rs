@@ -1,4 +1,4 @@
-//! Whether boto3 can send a request as it is written.
+//! Decides whether boto3 can send a request unchanged, by comparing it with the API model. Used by `requests` and `wire`.
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use lookback_protocol::shape::{Kind, Shape, api};
@@ -24,7 +24,7 @@ pub fn is_known(step: &Step) -> bool {
     if let Some(operation) = operation {
         return fits(&operation.input, step.input());
     }
-    // The API model lacks the operations of PartiQL, whose requests are only ever valid ones.
+    // The API model has no PartiQL operations. Their requests in cases are well-formed, so checking the field names is enough.
     let mut fields = step.input().fields("");
     step.is_statement() && fields.all(|(name, _)| STATEMENT_FIELDS.contains(&name.as_str()))
 }
@@ -50,7 +50,7 @@ fn fits(shape: &Shape, value: &Value) -> bool {
         (Kind::String { .. }, _) => value.is_string(),
         (Kind::Boolean, _) => value.is_boolean(),
         (Kind::Integer(_) | Kind::Long(_) | Kind::Double, _) => value.is_number(),
-        // boto3 would change a fraction, and cannot convert a time that is far off.
+        // boto3 would alter fractional seconds, and cannot convert a time that is far out of range.
         (Kind::Timestamp, _) => value.as_u64().is_some_and(|it| u32::try_from(it).is_ok()),
         _ => false,
     }

@@ -1,4 +1,6 @@
-//! The statements of each kind of step. Similar steps become one call or a loop.
+//! Writes the Python statements for the steps of a test's body. Similar consecutive steps are merged into one call or a loop.
+//!
+//! A *guard* verifies at run time that a step will not change someone else's resource.
 
 mod data;
 mod time;
@@ -36,7 +38,7 @@ fn batch_of_puts(step: &Step) -> Option<(&str, Vec<Value>)> {
     Some((table, items))
 }
 
-/// A call or a restart that is made twice, which is clearer as a loop although it has few rounds.
+/// A loop of two rounds, if the first two steps are the same call or restart. A loop makes it obvious that they are identical.
 fn leading_pair(steps: &[Step]) -> Option<Loop<Step>> {
     let [first, second, ..] = steps else {
         return None;
@@ -95,7 +97,7 @@ impl Writer<'_> {
         let Loop { round, count } = (1..=PERIOD_MAX)
             .find_map(|period| loops::leading_steps(forms, period))
             .or_else(|| leading_pair(steps))?;
-        // The path to a bound value cannot have a counter.
+        // The pointer of a binding is written as literal subscripts, so it cannot contain a loop counter.
         let mut bindings = round.iter().flat_map(|step| step.bound());
         if bindings.any(|(_, pointer)| loops::is_counted(pointer)) {
             return None;
@@ -137,7 +139,7 @@ impl Writer<'_> {
         self.check_body(first, &call, None, Encoding::Boto3);
     }
 
-    /// A request that raises no exception if it may rightly fail.
+    /// The expression for a concurrent request. If a correct service may reject it, the error is returned instead of raised.
     fn racing_request(&self, step: &Step) -> String {
         let request = self.request(step);
         if step.wants_error() || step.observes() || (step.has_alternatives() && !step.polls()) {

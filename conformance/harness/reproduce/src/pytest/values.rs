@@ -1,4 +1,5 @@
-//! The values of a case as Python expressions. Text only ever becomes a string literal.
+//! Translates the values of a case into Python expressions, for the `Writer`. Text from a case only ever becomes a string literal, never
+//! code.
 
 mod strings;
 
@@ -38,7 +39,7 @@ pub fn joined(parts: impl IntoIterator<Item = String>) -> String {
     Vec::from_iter(parts).join(", ")
 }
 
-/// The name of the variable that is all of a text.
+/// The variable's name, if the text consists of exactly one plain `${name}`.
 fn only_variable(text: &str) -> Option<&str> {
     match pieces(text)[..] {
         [Piece::Name(name)] if !name.contains(':') => Some(name),
@@ -61,7 +62,7 @@ impl Python<'_> {
         self.names.get(name).unwrap_or(built_in).to_owned()
     }
 
-    /// A text of a case. One that is only a variable has the type of that variable.
+    /// The expression for a string of a case. If the string is exactly one variable, the expression keeps that variable's type.
     pub fn text(&self, text: &str) -> String {
         if text.contains("${")
             && let Some(table) = self.names.get(text)
@@ -105,7 +106,7 @@ impl Python<'_> {
         }
     }
 
-    /// The bytes that a text in base64 stands for. Only a few are written as a literal.
+    /// The expression for the bytes that a base64 string encodes. Only short values are written as a bytes literal.
     fn bytes(&self, base64: &Value) -> String {
         let text = base64.as_str().unwrap_or_default();
         if let Ok(bytes) = BASE64_STANDARD.decode(text)
@@ -214,7 +215,7 @@ impl Python<'_> {
     }
 }
 
-/// The variable in the arguments `["${time}.", "."]`, by which a case takes the whole seconds of a time.
+/// Recognises the arguments `["${time}.", "."]` of `$first`, which truncate a time to whole seconds. Returns the variable's name.
 fn truncated_time(arguments: &Value) -> Option<&str> {
     match pieces(arguments.text("/0")?)[..] {
         [Piece::Name(time), Piece::Text(".")] if arguments.is("/1", ".") => Some(time),

@@ -1,4 +1,5 @@
-//! The requests that boto3 cannot send, or whose responses it would not show faithfully. They go through the helper `send`.
+//! Writes the requests that boto3 cannot send, or whose responses it would alter, for `calls`. They use the helper `send`, which returns
+//! the raw HTTP response as `reply`.
 
 use lookback_cases::case::{Expectation, Quantity};
 use lookback_cases::finding::{Got, Wanted};
@@ -36,7 +37,7 @@ fn looks_at_wire(step: &Step) -> bool {
 
 /// Whether boto3 would reject a request, or send another one.
 fn is_beyond_boto3(step: &Step) -> bool {
-    // boto3 makes up a missing token.
+    // boto3 generates a `ClientToken` if the request has none.
     let is_about_missing_token =
         step.calls(ImportTable) && !step.input().has("ClientToken") && step.wants_error();
     step.raw().is_some()
@@ -63,7 +64,7 @@ impl Writer<'_> {
             || self.has_hidden_failure(step)
     }
 
-    /// boto3 hides unknown fields, nulls, wrong types and the HTTP status of an error.
+    /// Whether boto3 would hide the failure of this step. It hides unknown fields, nulls, wrong types and the HTTP status of an error.
     fn has_hidden_failure(&self, step: &Step) -> bool {
         let Some(finding) = self.finding_of(step) else {
             return false;
@@ -86,7 +87,8 @@ impl Writer<'_> {
         self.bind(step, "reply.body");
     }
 
-    /// A poll that also checks the responses before its last one: they have to be as `always` says.
+    /// Writes a loop that polls until the response matches `until`, and asserts that each earlier response matches `always`. `limit` is
+    /// the Python expression for the timeout.
     pub(super) fn watch(
         &mut self,
         step: &Step,
@@ -105,7 +107,7 @@ impl Writer<'_> {
         self.assert(&self.wire().of_reply(until, Absence::Raises));
     }
 
-    /// Leaves the result in `reply`, unless nothing looks at that.
+    /// Writes the call of `send`, and assigns its result to `reply` unless the result is unused.
     fn send(&mut self, step: &Step) {
         let python = self.wire();
         let mut arguments = vec![

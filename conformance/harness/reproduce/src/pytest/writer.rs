@@ -1,4 +1,7 @@
-//! The state of a test that is being written, and the statements that every kind of step needs.
+//! The `Writer`, which accumulates the body of a generated test, and the statements that all kinds of step share. The other modules of
+//! `pytest` add methods to it.
+//!
+//! The *check* is the step that fails, which is the last step of a shrunk case.
 
 use std::collections::BTreeSet;
 
@@ -23,7 +26,7 @@ pub struct Writer<'s> {
     pub reads_times: bool,
     /// The errors after which the client repeats a request.
     pub transient_errors: BTreeSet<String>,
-    /// The words for the optional statements of `helpers.py` that no step has by itself.
+    /// Extra words that select `# only with:` statements of `helpers.py`, in addition to the identifiers in the test.
     pub words: BTreeSet<String>,
     used_variables: BTreeSet<String>,
     /// The indentation of the next line.
@@ -89,7 +92,8 @@ impl<'s> Writer<'s> {
         self.words.insert(word.to_owned());
     }
 
-    /// If the check is about work that never ends, neither it nor the clean-up may wait for as long as the service says.
+    /// If the failure is a table or job that stays in progress forever, selects the helper code that stops waiting for it early.
+    /// Otherwise the check and the clean-up would each wait until their full timeout.
     pub fn note_stuck(&mut self, step: &Step) {
         let Some(finding) = self.finding_of(step) else {
             return;
@@ -116,12 +120,12 @@ impl<'s> Writer<'s> {
         self.level -= levels;
     }
 
-    /// Repeats what `write` adds for a step until it holds, if there is a time limit.
+    /// Wraps what `write` adds in a loop that retries until its assertions pass or `within_s` expires. Adds no loop if that is `None`.
     pub fn polling(&mut self, step: &Step, within_s: Option<f64>, write: impl FnOnce(&mut Self)) {
         let Some(within_s) = within_s else {
             return write(self);
         };
-        // Earlier steps have succeeded on the service, so only the check may use up its time.
+        // Only the check is expected to time out, so only its timeout is shortened with `patience`.
         if step.marks.is_check && within_s > PATIENCE_S {
             self.line(&format!("for attempt in attempts(patience({within_s})):"));
         } else {
@@ -137,7 +141,7 @@ impl<'s> Writer<'s> {
         }
     }
 
-    /// Asserts the conditions, or skips the test if they fail and the step only sets its scene.
+    /// Asserts the conditions. If the step has an excuse (see `Step::excuse`) and does not poll, a mismatch skips the test instead.
     pub fn require(&mut self, step: &Step, conditions: &[String]) {
         match step.excuse() {
             Some(reason) if !step.polls() && !conditions.is_empty() => {

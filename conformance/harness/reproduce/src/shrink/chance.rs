@@ -1,22 +1,29 @@
-//! Measures how often a case fails, which says how often a candidate and a test have to run.
+//! Measures the failure rate of a case. The shrinker derives from it how often to rerun each candidate, and the generated test.
+//!
+//! A *candidate* is an edited case that may replace the *best* one, the smallest so far that still fails.
 
 use super::service::Likeness;
 use super::{Failing, NotReproduced, Service, Shrinker};
 use crate::sequence::Sequence;
 use crate::symptom::Failure;
 
-/// So many failures in a row make a case reliable: before it is shrunk, and afterwards.
+/// A failure counts as reliable after this many consecutive failing runs: `FIRST_RUNS` before shrinking, and `LAST_RUNS` after it.
 pub const FIRST_RUNS: u32 = 2;
 pub const LAST_RUNS: u32 = 6;
-/// The most runs of one candidate. They miss a bug of one run in ten with a chance of 1.5 %.
+/// The most runs of one candidate. A bug that shows in one run out of ten is then missed with a probability of 1.5%.
 pub const REPEATS_MAX: u32 = 40;
 /// The most runs of one measurement.
 const RUNS_MAX: u32 = 80;
-/// How often a test may run.
+/// The smallest repeat count for the test of a flaky failure. `TEST_RUNS` lists all the counts to choose from.
 pub const TEST_RUNS_MIN: u16 = 20;
 const TEST_RUNS: [u16; 5] = [TEST_RUNS_MIN, 50, 100, 200, 500];
 
-/// How many of so many runs have shown the failure.
+/// A flaky candidate gets enough runs to fail this many times on average.
+const EXPECTED_FAILURES: u32 = 4;
+/// The accepted probability that the test of a flaky failure passes although the bug is present.
+const MISS_PROBABILITY_MAX: f64 = 0.01;
+
+/// A measured failure rate.
 #[derive(Clone, Copy, Default)]
 pub struct Rate {
     runs: u32,
@@ -33,18 +40,19 @@ impl Rate {
         if !self.is_flaky() {
             return 1;
         }
-        // Four times the runs that one failure takes on average.
-        let repeats = (4 * self.runs).div_ceil(self.failures.max(1));
+        // `runs / failures` is the mean number of runs per failure.
+        let repeats = (EXPECTED_FAILURES * self.runs).div_ceil(self.failures.max(1));
         repeats.min(REPEATS_MAX)
     }
 
-    /// How many runs miss the bug with a chance of 1 %, even if it is half as frequent as measured. `None` if one is enough.
+    /// How many runs the test needs to miss the bug at most 1% of the time, even at half the measured failure rate. The count is capped
+    /// at the last of `TEST_RUNS`. `None` if the failure is not flaky.
     pub fn runs_of_test(self) -> Option<u16> {
         if !self.is_flaky() {
             return None;
         }
         let chance_to_pass = 1.0 - f64::from(self.failures) / f64::from(2 * self.runs);
-        let is_enough = |runs: &u16| chance_to_pass.powi(i32::from(*runs)) <= 0.01;
+        let is_enough = |runs: &u16| chance_to_pass.powi(i32::from(*runs)) <= MISS_PROBABILITY_MAX;
         let enough = TEST_RUNS.into_iter().find(is_enough);
         enough.or(TEST_RUNS.last().copied())
     }

@@ -1,4 +1,11 @@
-//! Finds the first literal sequence that shows a failure, from which shrinking starts.
+//! Finds the first literal sequence that shows a failure, from which the `Shrinker` starts.
+//!
+//! An *ending* is a choice of check and of its position. A *guess* is a part of the case that may be enough to show the failure. A
+//! *detour* is a rerun without the steps that the service gets wrong for unrelated reasons.
+//!
+//! - A *sequence* is a case as a flat list of literal steps.
+//! - The *check* is the step that fails, which is the last step of a shrunk case.
+//! - A *variant* is the reference model with one set of choices for what DynamoDB leaves open.
 
 use std::collections::BTreeSet;
 
@@ -14,10 +21,11 @@ use crate::subject::Subject;
 use crate::symptom::Failure;
 use crate::{edit, field, tidy};
 
-/// How often the first candidate is freed from steps that the service gets wrong for other reasons.
+/// The most runs in one series of detours.
 const DETOURS_MAX: usize = 12;
-/// A longer candidate is costly, and repeats more calls by itself, so it gets a quarter of the runs.
+/// A longer guess gets only a fraction of the reruns: it is slow, and its many calls already give a race more chances.
 const SHORT_STEPS_MAX: usize = 40;
+const LONG_GUESS_DIVISOR: u32 = 4;
 
 /// What a search assumes about a failure.
 #[derive(Clone, Copy, PartialEq)]
@@ -27,7 +35,7 @@ enum Assumed {
     Flaky,
 }
 
-/// The step of its case at which a failure can be checked. `None` if any later step may be needed.
+/// The index of the last step of the case that the failure needs. `None` if any later step may be needed.
 pub fn last_step(failure: &Failure) -> Option<usize> {
     if failure.is_changed_source() {
         return None;
@@ -51,7 +59,7 @@ fn guesses(sequence: Sequence, failure: &Failure, assumed: Assumed) -> Vec<Seque
     let mut guesses = Vec::new();
     for base in bases {
         let mut forms = Vec::new();
-        // A title names the fault of its case, even if that is never shrunk.
+        // Try without faults first. The title names any remaining fault as the trigger, even if the case is not shrunk further.
         if assumed == Assumed::Reliable && base.any(|step| step.fault().is_some()) {
             forms.extend(edit::applied(&base, &edit::without_faults(&base)));
         }
@@ -132,7 +140,7 @@ impl<S: Service> Shrinker<'_, S> {
         positions: &[usize],
         wanted: &Failure,
     ) -> Option<(usize, Failure)> {
-        // It replaces a step without moving the others.
+        // An empty wait replaces a removed step, so that the other steps keep their positions.
         let placeholder = || step::wait(0.0);
         let mut steps = Vec::new();
         for (position, step) in whole.iter().enumerate().take(positions.last()? + 1) {
@@ -174,7 +182,7 @@ impl<S: Service> Shrinker<'_, S> {
         let mut sequence = ending.of(whole, failure.finding());
         sequence.subject = match assumed {
             Assumed::Reliable => Subject::of(&sequence, failure),
-            // Chance may pick another item in each run.
+            // A flaky failure may affect a different item in each run, so track none.
             Assumed::Flaky => None,
         };
         let likeness = if ending.is_original {
@@ -213,7 +221,8 @@ impl<S: Service> Shrinker<'_, S> {
         Err(why)
     }
 
-    /// What the model rejects in a sequence that may be about a rejection. A guess must not turn that error into another one.
+    /// The errors that the model returns for a sequence that may be testing an error. A guess must not change them. `None` for any other
+    /// sequence.
     async fn intended_rejections(&self, sequence: &Sequence) -> Option<Rejections> {
         if !sequence.check().wants_error() && !sequence.is_scenario && !sequence.mentions("FAILED")
         {
@@ -228,7 +237,7 @@ impl<S: Service> Shrinker<'_, S> {
         } else if guess.steps.len() <= SHORT_STEPS_MAX {
             chance::REPEATS_MAX
         } else {
-            chance::REPEATS_MAX / 4
+            chance::REPEATS_MAX / LONG_GUESS_DIVISOR
         }
     }
 
@@ -286,8 +295,8 @@ impl<S: Service> Shrinker<'_, S> {
         tidy::without(sequence, wrong_steps)
     }
 
-    /// The variants of the model that pass a sequence. `None` if too few do: a guess needs all of them. Only the sequence that
-    /// `is_whole` needs just the exact one, since its case has then made that assumption.
+    /// The variants of the model that pass a sequence. `None` if too few do. A partial guess must pass on all of them. The whole case
+    /// (`is_whole`) need only pass on the exact variant, because any assumption that it makes was in the original too.
     async fn agreeing_variants(&self, sequence: &Sequence, is_whole: bool) -> Option<Vec<u64>> {
         let program = sequence.program(self.clause)?;
         let mut variants = Vec::new();

@@ -1,4 +1,7 @@
-//! Finds the first wrong step of a shrunk case, if its check has only seen a consequence.
+//! Finds the *origin* of a failure: an earlier wrong step, of which the check saw only a consequence. `Shrinker::minimise` then shrinks
+//! that failure instead. A *copy* is a restored or imported table.
+//!
+//! The *check* is the step that fails, which is the last step of a shrunk case.
 
 use super::service::Likeness;
 use super::{Failing, Service, Shrinker, first};

@@ -1,4 +1,11 @@
-//! Delta debugging: applies each kind of edit in ever smaller chunks, while the service fails in the same way.
+//! Delta debugging: applies each kind of edit in ever smaller chunks, while the service fails in the same way. Called by
+//! `Shrinker::minimise`.
+//!
+//! A *pass* generates the edits of one kind. A *miss* is an attempt that does not improve the best case. The *subject* is the wrong item
+//! that shrinking tracks.
+//!
+//! - The *check* is the step that fails, which is the last step of a shrunk case.
+//! - A *candidate* is an edited case that may replace the *best* one, the smallest so far that still fails.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
@@ -9,12 +16,13 @@ use crate::sequence::Sequence;
 use crate::symptom::Failure;
 use crate::{margins, oracle};
 
-/// Among more than so many edits, a size of chunks is given up after [`MISSES_MAX`] misses in a row: the bug needs the quantity.
+/// With more edits than this, a chunk size is abandoned after [`MISSES_MAX`] consecutive misses, because the bug probably needs a large
+/// amount of data.
 const MANY_EDITS: usize = 40;
 const MISSES_MAX: usize = 5;
-/// Among more than so many edits, even a chunk that is rejected without a run counts as a miss.
+/// With more edits than this, a chunk counts as a miss even if it was rejected without running on the service.
 const VERY_MANY_EDITS: usize = 10 * MANY_EDITS;
-/// How many other defects are kept of one failure.
+/// The most other defects that are recorded while shrinking one failure.
 const OTHERS_MAX: usize = 2;
 
 /// What has become of a candidate.
@@ -26,7 +34,7 @@ enum Judged {
 }
 
 impl<S: Service> Shrinker<'_, S> {
-    /// Applies all passes until none improves the case. Returns whether it has got that far.
+    /// Applies all passes until none improves the case. Returns false if a limit ended shrinking before that.
     pub(super) async fn shrink(&mut self, best: &mut Failing) -> bool {
         while !self.has_ended() {
             let before = best.sequence.clone();
@@ -44,11 +52,11 @@ impl<S: Service> Shrinker<'_, S> {
         false
     }
 
-    /// Whether shrinking may go on without following the reported item, so that the right item beside it can go too.
+    /// Whether shrinking may stop tracking the subject. That lets it also remove the control, the correct item kept beside the subject.
     fn may_forget_subject(&self, best: &Failing) -> bool {
-        // If an edit has made another item wrong, the case could slide to that second defect.
+        // If an edit has made another item wrong, shrinking could drift to that second defect.
         let has_second_loss = self.others.iter().any(|it| it.failure.key().is_some());
-        // A filter that selects nothing would pass a test without a right item.
+        // A filtered export keeps its control. Without it, a filter that selects nothing would pass the test.
         best.sequence.subject.is_some() && !has_second_loss && !best.sequence.has_filter()
     }
 
@@ -61,7 +69,7 @@ impl<S: Service> Shrinker<'_, S> {
         let mut size = pass.first_chunk_size(edits.len());
         let size_min = pass.chunk_size_min(edits.len());
         while size >= size_min {
-            // The edits are tried from the end, so that what remains of a numbered run is its beginning.
+            // Edits are tried from the end, so that a series of numbered items keeps its lowest numbers.
             let mut rejected_count = 0;
             let mut misses = 0;
             while rejected_count < edits.len() && !self.has_ended() {
@@ -115,7 +123,7 @@ impl<S: Service> Shrinker<'_, S> {
         let Some(better) = better else {
             return false;
         };
-        // In a case that is not minimal yet, an edit may expose the same defect in another item.
+        // Discard the other defects: they were seen before the case was minimal, so they may be the same defect in another item.
         self.others.clear();
         *best = better;
         true
@@ -131,7 +139,8 @@ impl<S: Service> Shrinker<'_, S> {
         }
     }
 
-    /// The result of some edits with its hash, unless it breaks a margin or has been tried.
+    /// Applies edits to `best`, and returns the candidate with its hash. `None` if it is invalid, unchanged or already tried, or if it
+    /// shortens a wait that DynamoDB's tolerances require.
     fn new_candidate(&mut self, best: &Sequence, edits: &[Edit]) -> Option<(u64, Sequence)> {
         let candidate = edit::applied(best, edits)?;
         if candidate.steps == best.steps || !margins::are_kept(&candidate) {

@@ -1,4 +1,8 @@
-//! Runs a candidate on the service, and sorts what that gets wrong.
+//! Runs a candidate on the service for the `Shrinker`, and classifies the failures of that run.
+//!
+//! - The *check* is the step that fails, which is the last step of a shrunk case.
+//! - A *candidate* is an edited case that may replace the *best* one, the smallest so far that still fails.
+//! - A *hasty* run has shortened waits and timeouts.
 
 use std::sync::atomic::Ordering;
 
@@ -12,8 +16,12 @@ use crate::sequence::Sequence;
 use crate::step::{self, Access};
 use crate::symptom::Failure;
 
-/// A hasty wait on a real clock. The times before and after it are still in different seconds.
+/// The length of a shortened wait on a real clock. It is over a second, so that timestamps before and after it still differ.
 const HASTY_WAIT_S: f64 = 1.5;
+/// The shortened polling timeout of a check on a movable clock, where a wait has already let the full timeout pass.
+const HASTY_VIRTUAL_TIMEOUT_S: f64 = 0.1;
+/// The shortened polling timeout of a check on a real clock.
+const HASTY_REAL_TIMEOUT_S: f64 = 1.0;
 
 /// The service under test.
 pub trait Service {
@@ -38,9 +46,9 @@ pub(super) enum Likeness {
 /// What a run has got wrong.
 #[derive(Default)]
 pub(super) struct Seen {
-    /// The failure of the check that is looked for.
+    /// The failure of the check that matches the wanted failure.
     pub same: Option<Failure>,
-    /// The failures of the check, if that one is not among them.
+    /// The failures of the check, if none matches the wanted failure.
     pub unlike: Vec<Failure>,
     /// The first failure of each step before the check.
     pub earlier: Vec<Failure>,
@@ -55,7 +63,7 @@ impl Seen {
             };
         }
         let failures = result.failure.iter().flat_map(Failure::all_of);
-        // Only the runner looks for a changed source, so that would not stop a test.
+        // Ignore a changed source table: only the case runner detects that, so it would not stop a generated test.
         let (of_check, mut earlier): (Vec<_>, Vec<_>) = failures
             .filter(|failure| !failure.is_changed_source())
             .partition(|failure| failure.position() == Some(sequence.check_position()));
@@ -82,7 +90,7 @@ impl Seen {
 }
 
 impl<S: Service> Shrinker<'_, S> {
-    /// Runs a sequence until its check shows the `wanted` failure, or as often as chance may need.
+    /// Runs a sequence up to `repeats` times, until its check shows the `wanted` failure. Returns the result of the last run.
     pub(super) async fn run(
         &self,
         sequence: &Sequence,
@@ -138,7 +146,7 @@ impl<S: Service> Shrinker<'_, S> {
         }
     }
 
-    /// Ends the haste. What is saved has to fail again with its full waits.
+    /// Switches to full waits. If the best case ran with shortened waits, verifies that it still fails.
     pub(super) async fn confirm_without_haste(
         &mut self,
         best: &Failing,
@@ -157,7 +165,7 @@ impl<S: Service> Shrinker<'_, S> {
         Err(NotReproduced::ByService)
     }
 
-    /// A form of a sequence that takes little real time. `None` if there is no haste, or nothing to shorten.
+    /// The sequence with shortened waits and timeouts. `None` if shortening is off, or there is nothing to shorten.
     fn hasty_form(&self, sequence: &Sequence) -> Option<Sequence> {
         if !self.is_hasty {
             return None;
@@ -165,15 +173,20 @@ impl<S: Service> Shrinker<'_, S> {
         let has_movable_clock = self.limits.has_movable_clock;
         let mut steps = sequence.setup().to_vec();
         let mut check = sequence.check().clone();
-        // Every failing try would poll its last read for the whole time limit. A movable clock skips that time in one wait.
+        // A failing check would poll until its timeout in every try, so shorten the timeout. With a movable clock, a wait before the
+        // check lets the same time pass at once.
         let is_repeated = check.polls() || check.index().is_some();
         if is_repeated && (check.reads_items() || check.access() == Some(Access::Listing)) {
             if has_movable_clock {
                 steps.push(step::wait(check.within_s().unwrap_or(INDEX_WITHIN_S)));
             }
-            check.set_within_s(if has_movable_clock { 0.1 } else { 1.0 });
+            check.set_within_s(if has_movable_clock {
+                HASTY_VIRTUAL_TIMEOUT_S
+            } else {
+                HASTY_REAL_TIMEOUT_S
+            });
         }
-        // On a real clock, the margins are not kept. Few emulators need them.
+        // On a real clock, also shorten the waits for DynamoDB's tolerances. Few emulators need them.
         if !has_movable_clock {
             for wait in steps.iter_mut().filter(|it| it.length_s() > HASTY_WAIT_S) {
                 wait.action = build::wait(HASTY_WAIT_S);

@@ -1,4 +1,5 @@
-//! Takes out of a step what it demands beyond one finding, or all that later steps can do without.
+//! Removes assertions from steps, for `start` and `shrink::first`. `narrowed` keeps only the assertion that a finding is about, and
+//! `unchecked` only what later steps depend on.
 
 use lookback_cases::case::Expectation;
 use lookback_cases::finding::{Finding, Harm, Insight, Kind, Place, Wanted};
@@ -29,7 +30,8 @@ pub fn narrowed(mut step: Step, finding: &Finding) -> Step {
     if finding.is_wrong_rejection() && !step.is_read() && step.retried_errors().is_none() {
         step.remove_checks();
     }
-    // A failed job is recognised as the same failure only by its status, so the check of that has to stay beside another field.
+    // A failed job is recognised as the same failure only by its status. So if the finding is about another field, keep the whole
+    // expectation, which includes the status.
     let is_other_field_of_failed_job = matches!(finding.insight, Some(Insight::Failure { .. }))
         && finding.got.string().is_none_or(|got| got != "FAILED");
     if is_other_field_of_failed_job || step.always().is_some() || step.has_alternatives() {
@@ -87,7 +89,7 @@ pub fn unchecked(step: &Step) -> Option<Step> {
             plain.remove_lists();
             plain.remove_checks();
         }
-        // Without its expectation, the case would go on where it has no verdict.
+        // Keep this expectation: without it, the case would continue where DynamoDB's behaviour is unspecified.
         _ if step.excuse().is_some() => {}
         _ => {
             if let Some(expectation) = step.expected_once() {
@@ -103,7 +105,7 @@ fn loosened(expectation: &Expectation) -> Option<Expectation> {
     if let Some(errors) = &expectation.error
         && expectation.status.is_none()
     {
-        // The runner waits out these errors, unless a step names them.
+        // The runner retries throttling and limit errors unless the step expects them by name, so keep the names.
         let is_waited_out =
             |error: &str| error.contains("Exceeded") || error.contains("Throttling");
         if errors.texts().any(is_waited_out) {

@@ -1,4 +1,6 @@
-//! What a step demands of its response.
+//! Reads and changes what a step expects of its response, for the shrinker and the test writer.
+//!
+//! A step that *polls* repeats its request until the response matches `until`. Each earlier response must match `always`.
 
 use lookback_cases::case::{Expectation, OneOrMany, Quantity};
 use lookback_cases::program::build::{body, status};
@@ -75,7 +77,7 @@ impl Step {
         self.call().is_some_and(|it| it.observe)
     }
 
-    /// Why the case has no verdict if this step gets another response.
+    /// The step's *excuse*: the reason why an unexpected response makes the case inconclusive instead of failed.
     pub fn excuse(&self) -> Option<&String> {
         let call = self.call()?;
         call.else_unspecified

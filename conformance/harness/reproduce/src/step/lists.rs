@@ -1,4 +1,6 @@
-//! The items and records that an `items` or an `export` step expects.
+//! Reads and changes the items and records that an `items` or `export` step expects, for the shrinker and the test writer.
+//!
+//! A list is *literal* if it is written out in the step, and not given by a variable.
 
 use serde_json::Value;
 

@@ -1,4 +1,8 @@
-//! What is known about a step beyond its fields. It stays with the step through every edit, and is never written to a file.
+//! *Marks*: the metadata that the shrinker and the test writer attach to a step. They survive every edit, and are never written to a
+//! file.
+//!
+//! - The *check* is the step that fails, which is the last step of a shrunk case.
+//! - *Full waits* allow for DynamoDB's delays. On an emulator, a test shortens them by default.
 
 use lookback_cases::finding::Read;
 use serde::{Deserialize, Serialize};
@@ -33,7 +37,7 @@ pub struct Marks {
     pub guards: Vec<Guard>,
 }
 
-/// The check of a field that the runner has found wrong beside the reference model.
+/// The check of a response field that the runner found to differ from the reference model's.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct FieldCheck {
     pub title: String,
@@ -41,7 +45,7 @@ pub struct FieldCheck {
     pub pattern: Value,
 }
 
-/// Something that a step would change, and whose name does not show that it belongs to the test.
+/// A resource that a step would change, and whose name lacks the test's prefix. The test first verifies that it is not someone else's.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Guard {
     Table(String),
@@ -55,7 +59,7 @@ pub enum Guard {
 /// How a test waits.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Timing {
-    /// On a wait: the seconds that are enough without DynamoDB's tolerances.
+    /// On a wait: its length in seconds when waits are shortened.
     pub short_s: Option<f64>,
     /// The service's latest restorable time is not known to move, so a test must not poll for it. A restore or an export with this
     /// mark gets a fixed wait before it.

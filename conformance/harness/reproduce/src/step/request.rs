@@ -1,4 +1,5 @@
-//! The tables and items that a step sends. Pointers are relative to its input, or to its lines.
+//! Reads and changes the tables and items that a step sends, for the shrinker and the test writer. JSON pointers are relative to the
+//! request body, or to the lines of an uploaded S3 object.
 
 use lookback_cases::case::Raw;
 use lookback_cases::case::step::OtherCaller;

@@ -1,4 +1,10 @@
-//! The recovery window: how it moves on a service, and which steps depend on that.
+//! Measures how a service's latest restorable time advances, and finds the steps that depend on it. Used by `timing` and the test
+//! writer.
+//!
+//! The *window* is the range of times that point-in-time recovery can restore. A *probe* is a short case that tests whether its end
+//! advances.
+//!
+//! The *lag* is how far the latest restorable time is behind the clock.
 
 use std::collections::BTreeSet;
 
@@ -17,23 +23,36 @@ use crate::step::{self, OWN, Step};
 
 const IS_ENABLED: &str = "/PointInTimeRecoverySpecification/PointInTimeRecoveryEnabled";
 
+/// The wait of the probe for a service without lag, on a movable clock. The runner retries a wrong description for 10 s after a
+/// change, and this wait skips that time.
+const VIRTUAL_NO_LAG_PROBE_S: u32 = 11;
+/// The wait of the probe for a service with a lag. It is above `WINDOW_WAITS_S`, so the runner does not extend it.
+const VIRTUAL_LAG_PROBE_S: u32 = 1900;
+/// The wait of the only probe on a real clock, where waiting for a lag would take minutes.
+const REAL_NO_LAG_PROBE_S: u32 = 3;
+
 /// How a service's latest restorable time follows its clock.
 #[derive(Clone, Copy, PartialEq)]
 pub enum Window {
+    /// It keeps up with the clock.
     Follows,
+    /// It advances, but stays behind the clock.
     Lags,
     /// It was not seen to move.
     Stuck,
 }
 
 impl Window {
-    /// Runs short cases on the service to find out.
+    /// Classifies the service by running probes with increasing waits. The first probe that passes decides.
     pub async fn of(service: &impl Service, limits: Limits<'_>) -> Self {
-        // The runner repeats a wrong description for 10 s after the change, which a movable clock can skip.
+        // Each entry is the wait of a probe, and the result if that probe passes.
         let probes: &[_] = if limits.has_movable_clock {
-            &[(11, Self::Follows), (1900, Self::Lags)]
+            &[
+                (VIRTUAL_NO_LAG_PROBE_S, Self::Follows),
+                (VIRTUAL_LAG_PROBE_S, Self::Lags),
+            ]
         } else {
-            &[(3, Self::Follows)]
+            &[(REAL_NO_LAG_PROBE_S, Self::Follows)]
         };
         for &(wait_s, window) in probes {
             if let Some(case) = probe(wait_s)
@@ -48,7 +67,7 @@ impl Window {
     }
 }
 
-/// A case that passes if the latest restorable time moves by a second within so many.
+/// A case that passes if, after `wait_s` seconds, the latest restorable time is at least a second past the start of the wait.
 fn probe(wait_s: u32) -> Option<Case> {
     let enabled = json!({ "PointInTimeRecoveryEnabled": true });
     let has_moved = json!({ "LatestRestorableDateTime": { "$at_least": "${goal}" } });
@@ -78,7 +97,7 @@ fn reads_history(step: &Step) -> bool {
     step.calls_any(&[RestoreTableToPointInTime, ExportTableToPointInTime])
 }
 
-/// Whether the runner extends this wait until the window has caught up.
+/// Whether the runner extends this wait until the latest restorable time has passed the start of the wait.
 fn is_window_wait(step: &Step) -> bool {
     WINDOW_WAITS_S.contains(&step.length_s())
 }
@@ -113,8 +132,8 @@ pub fn awaited_tables(sequence: &Sequence, position: usize) -> BTreeSet<&str> {
     tables
 }
 
-/// Whether the step at a position restores or exports an instant that need not be restorable yet, for a check of its items. Those
-/// are then unspecified (PITR-RESTORE-004).
+/// Whether the step at `position` restores or exports a time that may not be restorable yet, in a sequence that checks items. The
+/// resulting items are then unspecified (PITR-RESTORE-004).
 pub fn is_early(sequence: &Sequence, position: usize) -> bool {
     let (before, [request, ..]) = sequence.steps.split_at(position) else {
         return false;

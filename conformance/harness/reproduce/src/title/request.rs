@@ -1,4 +1,5 @@
-//! What a request has that a plain one lacks.
+//! Finds the *triggers* in a request: optional features, such as `Limit` or `begins_with`, that a failure may depend on. Titles name
+//! them.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +19,7 @@ const FUNCTIONS: [&str; 10] = [
     "BETWEEN",
     "IN",
 ];
-/// The parameters that hold a condition. One defect of an operator shows in each.
+/// The parameters that hold a condition. A defective operator fails in all of them, so `decisive` leaves them out.
 const CONDITIONS: [&str; 6] = [
     "ConditionExpression",
     "FilterExpression",
@@ -42,12 +43,12 @@ const PARAMETERS: [&str; 13] = [
     "ScanIndexForward",
     "TotalSegments",
 ];
-/// These hold the user's data, in which a name means nothing.
+/// These fields hold user data, whose attribute names must not be mistaken for parameters.
 const DATA_FIELDS: [&str; 4] = ["Item", "Key", "Keys", "ExpressionAttributeValues"];
 /// The most triggers that a title names.
 const NAMED_MAX: usize = 3;
 
-/// Something in a request that a failure may need. The kinds are in the order in which they explain a failure.
+/// A feature of a request that a failure may need. The variants are ordered from the most to the least likely explanation.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Trigger {
     /// The table is given by its ARN.
@@ -95,7 +96,7 @@ impl Trigger {
         }
     }
 
-    /// Those that tell one defect from another, whichever operation shows it. `None` unless there is an operator or an ARN.
+    /// The triggers that identify a defect regardless of the operation that shows it. `None` unless there is an operator or an ARN.
     pub(crate) fn decisive(all: &BTreeSet<Self>) -> Option<Vec<&Self>> {
         if !all
             .iter()

@@ -1,4 +1,6 @@
-//! The first part of a title: what goes wrong.
+//! Words the *symptom*, the first part of a title, which says what goes wrong. Called by `Reproduction::title`.
+//!
+//! The *check* is the step that fails, which is the last step of a shrunk case.
 
 use lookback_cases::finding::{Got, Insight, Mismatch, RecoveryPath, Tier, Wanted};
 use lookback_cases::{story, words};
@@ -32,7 +34,8 @@ impl Reproduction {
         if let Some(symptom) = specific {
             return symptom;
         }
-        if finding.tier() > Some(Tier::Data) && finding.pointer().is_some() {
+        let is_less_severe_than_wrong_data = finding.tier() > Some(Tier::Data);
+        if is_less_severe_than_wrong_data && finding.pointer().is_some() {
             return story::title(finding);
         }
         words::cause(finding)
@@ -101,7 +104,8 @@ impl Reproduction {
             ));
         }
         let path = self.finding().recovery_path()?;
-        // An import that is meant to fail explains no wrong item.
+        // If the finding has a known cause, the caller names that instead. The exception is an import that fails on the model too: that
+        // failure is intended, and does not explain the wrong items.
         let is_of_intended_failure = self.has_failed_job && self.failure.mismatch().is_some();
         if !words::has_no_known_cause(self.finding()) && !is_of_intended_failure {
             return None;
@@ -128,6 +132,8 @@ impl Reproduction {
             return None;
         }
         let mut path = segments(self.finding().pointer()?);
+        // Drop list indexes and `wrong`, the field under which the runner lists the defects of an export's files, as in
+        // `/wrong/md5s`. The title already has that word.
         path.retain(|segment| segment.parse::<usize>().is_err() && segment != "wrong");
         let format = if self.sequence.mentions("ION") {
             " as Ion"

@@ -1,4 +1,8 @@
-//! What a failure needs. Only a minimal case tells: whatever is unusual in it has survived an edit that would have removed it.
+//! Names the *trigger* of a failure, for `Reproduction::title`. After full shrinking, every remaining unusual feature is necessary for
+//! the failure. So, apart from faults, triggers are named only for minimal cases.
+//!
+//! - The *check* is the step that fails, which is the last step of a shrunk case.
+//! - A case is *minimal* if no further edit keeps its failure.
 
 use lookback_cases::case::fault::Fault;
 use lookback_cases::finding::Harm;
@@ -23,7 +27,7 @@ const OPTIONS: [&str; 8] = [
     "HeaderList",
     "Delimiter",
 ];
-/// The calls that no recovery needs.
+/// Calls that no backup or restore requires. If one remains after shrinking, it is part of the trigger.
 const DISTURBANCES: [Operation; 2] = [UpdateTable, DeleteBackup];
 
 impl Reproduction {
@@ -56,7 +60,7 @@ impl Reproduction {
         write.or_else(|| self.needed_disturbance())
     }
 
-    /// The last fault. Shrinking tries first whether a failure needs any.
+    /// Names the last fault. The case need not be minimal, because shrinking starts by trying it without faults.
     fn needed_fault(&self) -> Option<String> {
         let step = self.sequence.iter().rfind(|it| it.fault().is_some())?;
         let fault = step.fault()?.noun();
@@ -126,7 +130,7 @@ impl Reproduction {
             && setup.iter().any(|step| is_retried_transaction(step, setup))
     }
 
-    /// The operation of a write to the source that follows the instant which is recovered, if the recovered items are wrong.
+    /// If the recovered items are wrong, the operation of the first write to the source table after the backup or the recovered time.
     pub(super) fn later_write(&self) -> Option<&str> {
         let check = self.check();
         let has_wrong_recovered_items = self.finding().recovery_path().is_some()
@@ -153,6 +157,7 @@ fn is_retried_transaction(step: &Step, steps: &[Step]) -> bool {
     }
     let copies = Vec::from_iter(steps.iter().filter(|it| it.input() == step.input()));
     let is_repeated_by_fault = step.fault().is_some_and(|it| it != Fault::LostRequest);
+    // A request without an expectation must succeed. A copy that has one may be expecting a rejection.
     (copies.len() > 1 || is_repeated_by_fault)
         && copies.iter().all(|it| it.expected_once().is_none())
 }

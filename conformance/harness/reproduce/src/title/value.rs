@@ -1,4 +1,6 @@
-//! Describes the one unusual value that a failure needs.
+//! Describes the one unusual attribute value that remains in a minimal case, for the trigger in its title.
+//!
+//! A *scenario* is a hand-written case for one clause.
 
 use lookback_cases::bind::Bindings;
 use serde_json::Value;
@@ -8,7 +10,7 @@ use crate::json::{Json, only_field};
 use crate::reproduction::Reproduction;
 use crate::step::{self, Step};
 
-/// From so many digits or bytes on, a value is described by its size.
+/// A number with at least this many digits is described by its size. So is a string of at least `KILOBYTE` bytes.
 const MANY_DIGITS: usize = 16;
 const KILOBYTE: usize = 1 << 10;
 
@@ -106,7 +108,7 @@ impl Reproduction {
         Some(format!("with {description}{place}"))
     }
 
-    /// Whether an attribute is not one of the wrong item, which then only has the bad luck to be near the unusual one.
+    /// Whether the unusual attribute belongs to a different item from the one that the service got wrong.
     fn is_in_other_item(&self, name: &str, value: &Value) -> bool {
         let mut items = self.sequence.iter().filter_map(Step::item);
         let owner = items.find(|item| item.get(name) == Some(value));

@@ -1,4 +1,6 @@
-//! The patterns of a case as Python conditions. docs/cases.md says what each operator means.
+//! Translates the patterns of a case into Python conditions, for `conditions`. docs/cases.md defines each operator.
+//!
+//! A *subject* is the part of a response that a pattern is matched against.
 
 use serde_json::{Value, json};
 
@@ -14,7 +16,7 @@ fn is_present(subject: &Subject) -> String {
     format!("{} is not None", subject.value)
 }
 
-/// A condition that would raise an exception on an absent value, preceded by the test for that if it must not.
+/// Wraps a condition that raises an exception on an absent value. Adds an `is not None` test first if the subject must not raise.
 fn guarded(subject: &Subject, condition: String) -> Vec<String> {
     match subject.absence {
         Absence::Raises => vec![condition],
@@ -109,7 +111,7 @@ impl Python<'_> {
         }
     }
 
-    /// An absent field is not null, but boto3 shows no difference.
+    /// The conditions that a value is null. Only a raw response distinguishes null from absent, because boto3 drops null fields.
     fn is_null(&self, subject: &Subject) -> Vec<String> {
         let is_none = format!("{} is None", subject.value);
         match (&subject.presence, self.encoding) {
@@ -214,7 +216,7 @@ impl Python<'_> {
         format!("any({} for {name} in {})", all(&conditions), list.or("[]"))
     }
 
-    /// The list of items that patterns stand for, if there are any, and each is a whole item.
+    /// The Python list of the items in `patterns`. `None` unless there is at least one pattern, and all are `$item` patterns.
     fn items(&self, patterns: &[Value]) -> Option<String> {
         let items = patterns.iter().map(|it| it.get("$item").cloned());
         let items = items.collect::<Option<Vec<_>>>()?;

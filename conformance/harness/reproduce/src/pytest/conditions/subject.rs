@@ -1,4 +1,4 @@
-//! The Python expressions for a part of a response, which may be absent.
+//! The Python expressions for a *subject*: the part of a response that a condition tests, which may be absent. Used by `conditions`.
 
 use crate::step::Step;
 
@@ -7,12 +7,12 @@ use crate::step::Step;
 pub enum Absence {
     /// It may raise an exception, which fails the test as the assertion would.
     Raises,
-    /// It is just false, because the test goes on in that case.
+    /// It evaluates to false without raising, because the test must continue, for example to skip or to try an alternative.
     IsFalse,
 }
 
 impl Absence {
-    /// A step with an excuse skips the test if its conditions are false.
+    /// A step with an excuse (see `Step::excuse`) skips the test if its conditions are false, so they must not raise.
     pub fn in_step(step: &Step) -> Self {
         match step.excuse() {
             Some(_) => Self::IsFalse,

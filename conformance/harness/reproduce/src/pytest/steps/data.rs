@@ -1,4 +1,4 @@
-//! The steps that upload items, or compare those of a table or an export.
+//! Writes the steps that upload S3 objects, or compare the items of a table or an export. Called by `Writer::step`.
 
 use lookback_cases::case::files::{Compress, POLICY_KEY};
 use lookback_cases::case::{ExportStep, ItemsStep, PutStep};
@@ -12,16 +12,17 @@ use crate::pytest::values::{Encoding, joined};
 use crate::source::FLUSH;
 use crate::step::{self, Lists, Step};
 
-/// With more than this on both sides, a comparison would take several lines.
+/// If both sides of a comparison together are longer, the expected list gets a variable, so that the assertion is not wrapped.
 const INLINE_CHARS_MAX: usize = 88;
 
-/// Whether items that are equal to these by value are also equal in Python.
+/// Whether Python's `==` can compare these items. Numbers, binary values and sets have several equivalent representations, and a
+/// variable could hold any of those.
 fn has_one_spelling(items: &Value) -> bool {
     !any_string(items, |it| matches!(it, "N" | "B" | "SS" | "NS" | "BS"))
         && step::variables(items).is_empty()
 }
 
-/// What a step demands of the parts of items that it lists.
+/// Whether the partial items that a step lists must be present or absent.
 #[derive(Clone, Copy)]
 enum Parts {
     Present,
@@ -152,7 +153,7 @@ impl Writer<'_> {
                 "assert [it for it in export_lines(s3, export) if {is_wrong}] == []"
             ));
         } else if export.lists().next().is_some() && !expects_any_item(step) {
-            // An export without files would pass for one without items.
+            // No item is expected, so an export that wrote no files at all would pass without this assertion.
             self.line("assert has_output(s3, export)");
         }
 

@@ -1,4 +1,7 @@
-//! The waits of a test, and the skip of one that needs too long.
+//! Writes the waits of a generated test, and the statement that skips a test which would take too long.
+//!
+//! - *Full waits* allow for DynamoDB's delays. On an emulator, a test shortens them by default.
+//! - The *lag* is how far the latest restorable time is behind the clock.
 
 use lookback_cases::case::Quantity;
 use lookback_cases::margins::{DAY_S, LAG_WAIT_S};
@@ -10,12 +13,13 @@ use crate::sequence::Sequence;
 use crate::step::Step;
 use crate::timing;
 
-/// If even its short waits are longer in all, a test runs only when the user asks for full waits.
+/// If even the shortened waits add up to more than this, the test runs only with full waits.
 const SHORT_S_MAX: f64 = 35.0;
-/// A test whose full waits are longer needs a movable clock.
+/// If the full waits add up to more than this, they need a movable clock.
 const SLEEP_S_MAX: f64 = 6.0 * 3600.0;
 
-/// Replaces the waits for the lag by waits for their condition. `steps` are those of the sequence.
+/// Makes the waits for the lag poll the latest restorable time, where possible instead of sleeping. `steps` is a copy of the sequence's
+/// steps.
 pub fn await_windows(sequence: &Sequence, steps: &mut [Step]) {
     for (position, step) in steps.iter_mut().enumerate() {
         let tables = timing::awaited_tables(sequence, position);
@@ -23,7 +27,7 @@ pub fn await_windows(sequence: &Sequence, steps: &mut [Step]) {
             continue;
         }
         step.marks.timing.awaited = tables.into_iter().map(str::to_owned).collect();
-        // The period of an incremental export may need the full length.
+        // Keep the sleep if it may be part of an incremental export's period, or if its shortened length is not zero.
         let is_needed = sequence.mentions("INCREMENTAL_EXPORT")
             || step.marks.timing.short_s.is_some_and(|it| it > 0.0);
         if step.action == build::wait_for_lag() && !is_needed {

@@ -1,10 +1,10 @@
-//! Builds the Python expression for a string from literal text and computed parts.
+//! Builds the Python expression for a string by concatenating literal text and computed parts. Used by `values`.
 
 use crate::pytest::layout::escaped;
 
 /// A longer string is written in parts.
 pub const PART_CHARS_MAX: usize = 72;
-/// Python's parser runs out of stack in a much longer sum.
+/// The most operands in one concatenation. Python's parser overflows its stack on a much longer one.
 const TERMS_MAX: usize = 50;
 
 /// A sum of strings under construction.
@@ -14,7 +14,7 @@ pub struct StringSum {
     current: Literal,
 }
 
-/// The inside of a string literal, in both forms that it may turn out to need.
+/// The contents of a string literal, both as a plain string and as an f-string. The latter is used if a field is added.
 #[derive(Default)]
 struct Literal {
     plain: String,
