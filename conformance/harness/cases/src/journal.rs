@@ -1,8 +1,12 @@
-//! What has happened in one attempt at a case, in order.
+//! The journal: an ordered log of everything that happened in one attempt at a case.
 //!
-//! The driver only appends to it. Everything else is a function of it: the [`mismatches`], the [`result`] with its verdict, the
-//! [`trail`] by which two builds are compared, the [transcript](crate::transcript) that blame rests on, the
-//! [`events`] of a failure's story, and a recording.
+//! The runner only appends to it. Everything else is computed from it: the [`mismatches`], the [`result`] with its verdict, the [`trail`]
+//! of checks by which two builds are compared, the [transcript](crate::transcript), the [`events`] shown in a failure report, and a
+//! recording.
+//!
+//! A *finding* is one difference between the expected and the actual behaviour. *Blame* attributes it to a recovery path or to the live
+//! table. A *job* is a backup, restore, export or import. A *relation* is a rule that responses must satisfy in addition to the steps'
+//! own expectations.
 #![warn(
     clippy::too_many_lines,
     clippy::many_single_char_names,
@@ -40,7 +44,7 @@ use mismatches::Mismatches;
 #[derive(Debug, Default)]
 pub struct Journal(Vec<(StepId, Fact)>);
 
-/// What a step has done or shown.
+/// One entry of the journal: something that a step did or observed.
 #[derive(Debug)]
 pub enum Fact {
     Call(Call),
@@ -62,12 +66,12 @@ pub enum Fact {
     Evidence(Evidence),
     /// The request and the response by which the step is judged.
     Exchange(Exchange),
-    /// A check was made, except of the items with these canonical keys. It is right unless a finding says otherwise.
+    /// A check ran, and covered all items except those with these canonical keys. It passed unless a finding says otherwise.
     Checked(Subject, BTreeSet<String>),
     Wrong(Weight, Findings),
     /// A response that is not judged, because the right one is not known.
     Observed(String),
-    /// The last failure has kept the case from comparing items.
+    /// The most recent failure prevented a comparison of items.
     NotCompared(Gap),
     FieldsNotCompared(NotCompared),
     /// The files of an export could not be read, so its format is not judged.
@@ -76,6 +80,7 @@ pub enum Fact {
     Unbound(String),
     /// The case ends at an invalid request that was not rejected.
     NotRejected {
+        /// Whether a rerun can observe what the request does to the items.
         can_be_watched: bool,
     },
     /// The history of the generated items with these canonical keys is no longer the planned one.
@@ -84,7 +89,7 @@ pub enum Fact {
     StartedJob(Vec<String>),
     /// The step describes the job with this ARN.
     DescribedJob(String),
-    /// The step is about a table or the files of an export, which a job may have made.
+    /// The step accesses a table or the files of an export, which a job may have created.
     Used {
         name: String,
         /// Whether the step compares their items.
@@ -92,7 +97,7 @@ pub enum Fact {
     },
     /// The case has run without these kinds of index.
     Omitted(Vec<&'static str>),
-    /// A suspended case goes on, with what an earlier invocation has found.
+    /// A suspended case is resumed, with the results that the earlier invocation saved.
     Resumed {
         mismatches: Mismatches,
         observed: Vec<Observed>,
@@ -114,13 +119,13 @@ pub struct Call {
     pub wire: Option<Box<(wire::Sent, Result<wire::Received, S3Error>)>>,
 }
 
-/// On whose behalf a request is sent.
+/// Which part of the run sent a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Sender {
     Step,
-    /// The runner, which gathers evidence for the blame. Such a request is no part of the case.
+    /// The runner, which sends control requests to decide what to blame for a failure. They are not part of the case.
     Control,
-    /// S3, a look at the clock, or the clean-up.
+    /// A request to S3, a read of the service's clock, or the clean-up.
     Other,
 }
 
@@ -130,7 +135,7 @@ pub enum Weight {
     Fails,
     /// A broken relation fails the case, and is reported unless a step reports the same.
     Relation,
-    /// It fails no case, but counts as a regression if the baseline does not have it.
+    /// The finding does not fail the case, but counts as a regression if the baseline build does not have it.
     BesideBaseline,
 }
 

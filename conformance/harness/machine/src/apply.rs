@@ -1,5 +1,10 @@
-//! Performs an operation that the state [allows](crate::precondition::allows): adds its steps to the program, and changes the
-//! expected state. Nothing here can fail. This file only dispatches, and each submodule has one kind of operation.
+//! Performs an operation that the state [allows](crate::precondition::allows): appends its steps to the program, and updates the expected
+//! state. Nothing is sent to a service, and nothing can fail. `Machine::attempt` calls this file, which dispatches to one submodule for
+//! each kind of operation.
+//!
+//! In these modules, to "send", "wait" or "compare" means to append a step that does so when the program runs. `about` labels the next
+//! steps with their subject and the clause (rule of DynamoDB) that they check. A *job* is a backup, restore, export or import. An
+//! *instant* is a saved timestamp. A *window* is the period that point-in-time recovery can reach.
 
 mod backups;
 mod descriptions;
@@ -34,8 +39,8 @@ const NOT_READY_ERRORS: [&str; 2] = [
 ];
 
 impl Machine {
-    /// Waits for what stands in the way of an operation, as far as there is time. Waiting is never wrong, so this comes before the
-    /// precondition is checked.
+    /// Waits for the jobs or the time that an operation depends on, as far as the wait budget allows. An extra wait is always valid, so
+    /// this runs before the precondition is checked.
     pub fn clear_way_for(&mut self, operation: &Operation) {
         match operation {
             Operation::Overlap { operation, .. } => self.clear_way_for(operation),
@@ -109,7 +114,7 @@ impl Machine {
                 item,
                 client_count,
             } => self.race(table, item, *client_count),
-            // A request gets either a fault or other clients.
+            // A request cannot have both an injected fault and concurrent writers. The fault takes priority.
             Operation::Overlap { operation, .. } if self.planned_fault.is_some() => {
                 self.apply(operation, None);
             }

@@ -1,4 +1,6 @@
-//! The attributes that keys and indexes are made of, and plain values for them.
+//! The key attributes of tables and indexes, and helpers that build keys and items from them.
+//!
+//! A *plain* value is a simple one derived from a number, as opposed to the edge cases in `draw::hard`.
 
 use serde_json::{Value, json};
 
@@ -69,7 +71,7 @@ impl Attribute {
         Self { name, kind }
     }
 
-    /// Whether an item has it with a value that a key can have: of the right type, and not empty.
+    /// Whether the item has this attribute with a valid key value: of the right type, and not empty.
     pub fn is_in(self, item: &Item) -> bool {
         let Some(value) = item.get(self.name) else {
             return false;

@@ -1,11 +1,13 @@
 //! Tells whether two values are equal to DynamoDB, which ignores the spelling of a number and the order of a set.
+//!
+//! The machine uses these canonical forms to identify keys and to compare items in its expected state.
 
 use lookback_protocol::number::Number;
 use serde_json::{Value, json};
 
 use crate::{Item, Known};
 
-/// Equal for two keys of a table if they name the same item.
+/// The canonical form of a key. Two keys of a table have the same id if they identify the same item.
 pub(crate) type KeyId = Vec<String>;
 
 pub(crate) fn key_id(key: &Item) -> KeyId {
@@ -17,7 +19,7 @@ pub(crate) fn is_same_item(one: &Item, other: &Item) -> bool {
     one.keys().eq(other.keys()) && values.eq(other.values().map(canonical))
 }
 
-/// The name of a value's type, such as `SS`, and what it has under that name.
+/// Splits a value in DynamoDB JSON into its type name, such as `SS`, and its content.
 pub(crate) fn type_and_content(value: &Value) -> Option<(&str, &Value)> {
     let (name, content) = value.as_object()?.iter().next()?;
     Some((name, content))

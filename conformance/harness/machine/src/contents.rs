@@ -1,7 +1,7 @@
-//! What a table may hold at one time, and what a read of it therefore has to return.
+//! The items that a table may hold at one time, from which `apply` derives the assertions of its reads.
 //!
-//! The contract often leaves a choice. For example, a backup may or may not have a write of the same minute. Such a key has several
-//! *candidates*, and a step demands only what holds for all of them.
+//! DynamoDB often allows several outcomes. For example, a backup may or may not include a write of the same minute. Such a key has
+//! several *candidates*, and a step asserts only what holds for all of them. A key with one candidate is *certain*.
 
 use std::rc::Rc;
 
@@ -95,7 +95,7 @@ impl Contents {
         self.certain_items().next().is_none()
     }
 
-    /// What an index or a filter shows of these contents, given what it shows of one item.
+    /// These contents as seen through an index or a filter. `view_of_item` projects one item, or returns `None` to exclude it.
     pub fn view(&self, view_of_item: impl Fn(&Item) -> Option<Item>) -> Self {
         let mut entries = Vec::new();
         for entry in &self.entries {
@@ -129,7 +129,7 @@ impl Contents {
         mixtures
     }
 
-    /// What holds whichever candidates the service has chosen.
+    /// The assertion that holds for every combination of candidates.
     pub fn expected(&self) -> Expected {
         if self.is_certain() {
             return Expected::Exactly(self.certain_items().map(|item| json!(item)).collect());

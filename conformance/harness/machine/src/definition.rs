@@ -1,4 +1,7 @@
-//! The keys, indexes and capacity of a table, and the fields of requests that ask for them.
+//! A table's definition (keys, indexes and capacity), and the request fields for it in CreateTable, ImportTable and restores.
+//!
+//! *Maxima* are the limits in `OnDemandThroughput`. *Overrides* are the fields of a restore that make the new table differ from its
+//! source.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +21,7 @@ pub(crate) const LOCAL_INDEX: &str = "local";
 
 /// The read capacity of a table: enough for every program, and within the quota of an account for all its tables.
 pub(crate) const CAPACITY_UNITS: u64 = 100;
-/// The read capacity of an index. No two numbers of a request are equal, so that it shows if a service mixes them up.
+/// The read capacity of an index. All capacities in a request differ, so that a service that mixes them up is caught.
 const INDEX_UNITS: u64 = 180;
 /// By how much a write capacity exceeds its read capacity.
 const EXTRA_WRITE_UNITS: u64 = 40;
@@ -213,8 +216,7 @@ impl Definition {
         }))
     }
 
-    /// Turns this into the definition of a restored copy, and returns the fields of the restore that ask for that. Those that
-    /// the request leaves out are null.
+    /// Applies the overrides of a restore to this definition, and returns the request fields for them. Fields to omit are null.
     pub fn override_with(&mut self, overrides: &Overrides) -> Value {
         let options = overrides.options;
         self.indexes.retain(|index| overrides.keeps(index));
@@ -231,7 +233,7 @@ impl Definition {
             overrides.is_on_demand.then_some("PAY_PER_REQUEST")
         };
 
-        // The numbers differ from those of the source, so that it shows if a service ignores them.
+        // Raise the capacities above the source's, so that a service that ignores the override is caught.
         let raise = 1 + options.offset / 2;
         if provisions {
             self.capacity_units = Some(self.capacity_units.unwrap_or(CAPACITY_UNITS) + raise);

@@ -1,7 +1,7 @@
-//! Asks the service what it says about restored tables, backups, recovery windows, exports and imports.
+//! Appends the steps that describe and list restored tables, backups, recovery windows, exports and imports.
 //!
-//! Most of these steps accept any response, because `explore` compares every field of every response with the reference model. Only
-//! random programs have them: the catalogue has cases of its own for these responses.
+//! Most of these steps assert nothing themselves, because `explore` compares every field of every response with the reference model. Only
+//! random programs have them: the catalogue has its own cases for these responses.
 
 use lookback_cases::program::{Action, Call};
 use serde_json::json;
@@ -14,12 +14,12 @@ use crate::{Api, Machine};
 const DESCRIBED_BACKUP_COUNT: usize = 2;
 /// The largest page of ListExports and ListImports.
 const PAGE_SIZE: usize = 25;
-/// One in about so many restored tables is asked for its point-in-time recovery.
+/// About one in this many restored tables is checked for having point-in-time recovery off.
 const RECOVERY_CHECK_INTERVAL: usize = 8;
 
 impl Machine {
-    /// Checks that a restored table has not inherited the settings that a restore leaves off. Each is read only if some table has had
-    /// it, which shows that the service offers it.
+    /// Checks that a restored table has not inherited TTL, tags or point-in-time recovery. Each setting is read only if the program has
+    /// used it on some table, because the service may not support it otherwise.
     pub fn check_settings_of_copy(&mut self, copy: &str) {
         if !self.is_random() {
             return;
@@ -102,7 +102,8 @@ impl Machine {
         if backups.len() > 2 * DESCRIBED_BACKUP_COUNT {
             backups.drain(DESCRIBED_BACKUP_COUNT..backups.len() - DESCRIBED_BACKUP_COUNT);
         }
-        // The comparison of fields knows which expiry the service has reported for these, and demands them until then.
+        // These SYSTEM backups may have expired, depending on the expiry time that the service chose. The comparison with the model knows
+        // the reported expiry, and requires them to exist until then.
         let doubtful = self.state.doubtful_backups();
         backups.extend(doubtful.iter().rev().take(DESCRIBED_BACKUP_COUNT));
         let describe = |number| {

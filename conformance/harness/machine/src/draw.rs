@@ -1,7 +1,7 @@
-//! Draws random programs.
+//! Generates ("draws") the random programs that `explore` runs.
 //!
-//! A program's world is small and crowded: a few table names, keys and prefixes, which resemble each other and get reused. Its
-//! [`Plan`] says which of four kinds it is:
+//! A program uses only a few similar table names, keys and prefixes (its `World`), so that its operations often collide. A *goal* is
+//! something that a run should try at least once. The [`Plan`] selects one of four kinds of program:
 //!
 //! | kind | module | how its operations are chosen |
 //! | --- | --- | --- |
@@ -69,11 +69,11 @@ struct Draw {
     deck: Vec<Choice>,
     /// How many long waits have seen items expire.
     expiry_wait_count: usize,
-    /// The table that gets most operations, so that they meet.
+    /// The table that most operations use, so that they interact.
     focus: Option<Name>,
     /// How many of the state's tables have been given their first items.
     prepared_table_count: usize,
-    /// The refusal that waits for an operation that it fits.
+    /// An invalid request to send before the next operation that it can be derived from.
     planned_refusal: Option<PlannedRefusal>,
 }
 
@@ -102,12 +102,13 @@ impl Draw {
         self.machine.has(feature)
     }
 
-    /// With `?`, ends a draw whose program lacks a feature.
+    /// Returns `None` if the program may not use this feature, so that `?` ends the draw.
     fn require(&self, feature: Feature) -> Drawn {
         self.has(feature).then_some(())
     }
 
-    /// Performs an operation if the state allows it. If the planned refusal fits its request, that is sent first.
+    /// Performs an operation if the state allows it. If the planned refusal applies to the operation, first sends an invalid variant of
+    /// its request, which the service must reject.
     fn apply(&mut self, operation: Operation) -> Drawn {
         if let Some(refusal) = self.planned_refusal
             && self.machine.refuse(&operation, refusal)
@@ -155,7 +156,7 @@ impl Draw {
         self.chance(percent) && self.has(feature)
     }
 
-    /// One entry of a list, with this chance.
+    /// Returns a random entry of the list with this chance, and otherwise `None`.
     fn perhaps_one_of<T: Clone>(&mut self, percent: u32, list: &[T]) -> Option<T> {
         let entry = self.rng.choose(list)?;
         self.chance(percent).then_some(entry)

@@ -1,4 +1,8 @@
-//! Turns the model's response into the expectation of a case (docs/cases.md), which asserts only the part that has differed.
+//! Builds the expectation of a shrunk case (docs/cases.md) from the reference model's response. It asserts only the part in which the
+//! service's response differed.
+//!
+//! `shrink` calls this when it turns a difference into a case. A *cause* classifies the difference: its kind, and its path in the
+//! response. A *pattern* is JSON with operators such as `$any`, which a response must match.
 
 use lookback_cases::json::Json as _;
 use lookback_protocol::wire::Operation;
@@ -8,7 +12,7 @@ use super::Shrunk;
 use crate::judge::items::difference::{Cause, Kind};
 use crate::judge::items::normalise::{INDEX_ORDER, index_sort_key};
 
-/// What the model has answered to a request.
+/// The reference model's response to a request.
 pub(super) struct Response<'a> {
     pub error: Option<&'a str>,
     pub body: Value,
@@ -40,11 +44,11 @@ pub(super) fn expectation(
     match cause.kind {
         Kind::Message => {
             let message = body.get("message").or(body.get("Message"))?.as_str()?;
-            // The name of a table differs from one run to the next.
+            // Table names are variables that differ between runs, so assert only the text before the first variable.
             let before_first_name = message.split("${").next()?;
             expectation.set("message", regex::escape(before_first_name));
         }
-        // The items say more than their count, if they are wrong too.
+        // A wrong count usually comes with wrong items, which are more informative, so assert both.
         Kind::Body if path == ["Count"] && body.has("Items") => {
             let items = items_pattern(shrunk, check, body);
             expectation.set("body", json!({ "Items": items, "Count": body.at("Count") }));
@@ -69,7 +73,8 @@ pub(super) fn expectation(
     Some(expectation)
 }
 
-/// The pattern for the items of a Query or Scan. Only a Query has an order, and in an index only that of its sort keys.
+/// The pattern for the items of a Query or Scan. A Scan has no defined order. A Query of an index is ordered only by the index's sort
+/// key, so an assertion about that order lists only the sort keys.
 fn items_pattern(shrunk: &Shrunk, check: &Value, body: &Value) -> Value {
     let cause = &shrunk.difference.cause;
     let items = body.at("Items");
@@ -120,7 +125,7 @@ fn pattern_at(value: &Value, path: &[&str], cause: &Cause) -> Value {
         (Value::Object(_), [field, rest @ ..]) if *field != ".." => {
             json!({ *field: pattern_at(value.at(field), rest, cause) })
         }
-        // The service lacks the field, so any value of it would be right.
+        // The service omitted the field, so assert only that it is present.
         (_, []) if cause.found == "nothing" => json!({ "$any": true }),
         _ => value.clone(),
     }

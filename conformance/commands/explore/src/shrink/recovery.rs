@@ -1,4 +1,7 @@
-//! Shrinks a finding on the explored service.
+//! Runs the shrinker's candidate programs on the service under test, and sets the shrinker's limits.
+//!
+//! A *finding* is a failure that `explore` has found, and its *cause* is the symptom by which findings are grouped. A *frozen* program
+//! comes from the generator in `lookback_traffic`, whose output must not change between releases.
 
 use std::time::Duration;
 
@@ -14,12 +17,13 @@ use crate::run::recovery::{Execution, RunOptions, model_failure};
 
 /// No further program is tried after this time.
 const DURATION_MAX: Duration = Duration::from_secs(45);
-/// How many runs with full waits the confirmation of shrunk cases is given time for.
+/// The time budget for confirming shrunk cases, as a number of reruns with unshortened waits.
 const CONFIRMATION_ROUNDS: u64 = 3;
 
 impl Explorer {
-    /// Shrinks the frozen program of a finding by whole operations, and also returns the number of tries. Only the released
-    /// `Reproduction::program` needs this, because literal calls cannot be turned into such a program again.
+    /// Shrinks the frozen program of a finding by whole operations, and also returns the number of candidates tried. Only the public
+    /// field `Reproduction::program` needs this: the main shrinker works on individual requests, which cannot be converted back into a
+    /// frozen program.
     pub(crate) async fn with_smallest_program(
         &self,
         mut best: Finding,
@@ -48,6 +52,7 @@ impl Explorer {
             let Some(same) = findings.into_iter().find(|it| it.cause == best.cause) else {
                 continue;
             };
+            // A candidate that also fails on the reference model does not show a defect of the service.
             let on_model = model_failure(&execution.case, self.instances.identities());
             if on_model.await.is_none() {
                 best = same;
@@ -68,7 +73,7 @@ impl Explorer {
         executions.await.ok()?.pop().filter(|it| !it.is_cut_off)
     }
 
-    /// Runs one of the shrinker's tries on the service.
+    /// Runs one of the shrinker's candidates on the service.
     pub(crate) async fn run_case(&self, case: Program) -> Option<CaseResult> {
         let options = RunOptions::unconfirmed(self.settings.wait_s_max);
         self.run_cases_with(&[case], options, |_| {})
@@ -77,7 +82,8 @@ impl Explorer {
             .pop()
     }
 
-    /// The limits of a shrinker on this service. It ends once `stops` says so, and tells `progress` its tries and steps.
+    /// The limits for shrinking on this service. Shrinking ends when `stops` returns true. `progress` receives the number of candidates
+    /// tried and the number of steps.
     pub(crate) fn limits<'a>(
         &self,
         tries_max: u32,
@@ -93,7 +99,7 @@ impl Explorer {
         }
     }
 
-    /// The real time for which shrunk cases may wait when they run once more with their full waits.
+    /// The real time allowed for rerunning shrunk cases with unshortened waits. With a movable clock, waits take no real time.
     pub(crate) fn confirmation_time(&self) -> Duration {
         if self.has_movable_clock {
             return Duration::ZERO;

@@ -1,7 +1,9 @@
-//! Chooses the few calls of a journal that lead to a finding, for its story.
+//! Selects the few requests of a journal that explain a finding. `Journal::result` attaches them to the finding as *events*, and reports
+//! print them as the failure's *story*.
 //!
-//! They are found backwards from the failing call: the job that has made its table or its ARN, the table of that job, and so on.
-//! Whatever changes one of those tables belongs to the story, but of many writes only those of the wrong item.
+//! The selection works backwards from the failing request: the job that created its table or ARN, the source table of that job, and so
+//! on. Every request that changes one of those tables is included. If there are many writes, only those to the wrong item are shown, or
+//! just their count.
 
 use std::cell::LazyCell;
 
@@ -15,20 +17,20 @@ use crate::case::fault::Fault;
 use crate::finding::{Finding, StepId, StepKind, Told};
 use crate::program::Program;
 
-/// How many findings of a case get their events.
+/// Only this many findings of a case get events.
 const FINDINGS_MAX: usize = 12;
-/// Up to so many changes, a story shows them all, whatever they are about.
+/// With at most this many changes, a story shows all of them without filtering.
 const FEW_CHANGES: usize = 5;
 
 impl Journal {
-    /// Gives the first findings their events. Time passes only by the waits of the case, so it is the same in every run.
+    /// Attaches events to the first findings. Event times count only the case's own waits, so they are the same in every run.
     pub fn tell(&self, program: &Program, findings: &mut [Finding]) {
         let timeline = LazyCell::new(|| Timeline::of(self, program));
         let mut step = StepId::default();
         let mut quoted_request = None;
         let judged = findings.iter_mut().filter(|it| it.tier().is_some());
         for finding in judged.take(FINDINGS_MAX) {
-            // Only the first finding of a step quotes its request, so the later ones borrow that.
+            // Only the first finding of a step quotes its request, so later findings of that step reuse the quote.
             if finding.request.is_some() || finding.step != step {
                 step = finding.step.clone();
                 quoted_request.clone_from(&finding.request);
@@ -55,7 +57,7 @@ fn events_of(
 
     let has_many_writes = changes.iter().filter(|it| it.is_write()).count() > FEW_CHANGES;
     let runs = changes.chunk_by(|one, next| has_many_writes && one.is_write() && next.is_write());
-    // The flag of an event says that it is shown only because it concerns the wrong item.
+    // Each event is paired with a flag, which is true if the event is shown only because it writes the wrong item.
     let mut events = Vec::new();
     for run in runs {
         let first = run.first()?;
@@ -139,7 +141,7 @@ enum Shown<'k> {
     Briefly,
     /// Of a batch or a transaction, only the writes of this key.
     WritesOf(&'k Value),
-    /// The whole request, but not its error, which the story tells by itself.
+    /// The whole request without its error, which the story reports separately.
     AsFailing,
 }
 

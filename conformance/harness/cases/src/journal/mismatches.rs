@@ -1,4 +1,8 @@
-//! The failures of a journal, and the comparisons of items that they have cost.
+//! Collects the failures in a journal, and the comparisons of items that were skipped because of them.
+//!
+//! A case can continue past a failed step, so it may have several failures. `Journal::result` merges them into one outcome, and a
+//! suspended case saves them. A *path* is a way to recover items, such as a backup or an export. A *tier* is the severity of a failure. A
+//! failure is *blocking* if it kept a restore, export or import from returning any items.
 
 use std::collections::BTreeSet;
 
@@ -21,7 +25,7 @@ use crate::words;
 /// The operations that set up a table, and are no part of any path.
 const TABLE_CHANGES: [Operation; 3] = [CreateTable, UpdateTable, UpdateTimeToLive];
 
-/// The mismatches that a case has accumulated so far. The parameters serve to read the form that earlier releases have saved.
+/// The mismatches that a case has accumulated so far. The type parameters exist to deserialise the format of earlier releases.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Mismatches<F = Findings, S = Finding> {
     pub failures: Vec<F>,
@@ -32,7 +36,7 @@ pub struct Mismatches<F = Findings, S = Finding> {
     pub unbound: Vec<String>,
     /// The index of the failure that prevented a restore, export or import from returning its items.
     blocking: Option<usize>,
-    /// The positions of all such failures.
+    /// The step positions of all blocking failures.
     #[serde(skip)]
     pub blocking_steps: BTreeSet<String>,
 }
@@ -64,7 +68,7 @@ impl Mismatches {
         all
     }
 
-    /// Reads what a suspended case has saved, also under an earlier release.
+    /// Reads the mismatches that a suspended case saved, in the current format or that of earlier releases.
     pub fn read(saved: &Value) -> serde_json::Result<Self> {
         let Ok(released) = Mismatches::<Failure, Difference>::deserialize(saved) else {
             return Self::deserialize(saved);
@@ -87,8 +91,8 @@ impl Mismatches {
         self.failures.last()?.first()
     }
 
-    /// Records that the latest failure has cost a comparison of items. `at` is the top-level step that has failed, unless the case
-    /// was being prepared.
+    /// Records that the latest failure prevented a comparison of items. `at` is the index of the failed top-level step, or `None` if the
+    /// failure occurred while the case was being prepared.
     fn skip_comparison(&mut self, program: &Program, at: Option<usize>, gap: Gap) {
         let Some(lost) = LostComparison::of(program, at.unwrap_or(0), &gap) else {
             return;
@@ -192,8 +196,8 @@ struct LostComparison<'p> {
 }
 
 impl<'p> LostComparison<'p> {
-    /// If the case continues after the gap, only the failed step can have lost its comparison. Otherwise it is the first remaining
-    /// one, preferably of recovered items.
+    /// Finds the comparison that a failure prevented. If the case continues, that can only be the failed step's own. Otherwise it is the
+    /// first remaining comparison of recovered items or, if there is none, the first of any items.
     fn of(program: &'p Program, failed_index: usize, gap: &Gap) -> Option<Self> {
         let step_count = if gap.continues { 1 } else { usize::MAX };
         let steps = program.steps.iter().enumerate().skip(failed_index);
@@ -238,7 +242,8 @@ pub fn blocks_recovery(
     let is_unfinished = last_started(program, at).is_some()
         && (finding.is_wrong_rejection()
             || finding.pointer().is_some_and(|it| it.ends_with("Status")));
-    // A read may have failed on a live table: the step's own, or its control.
+    // A failed read does not block a recovery if the fault may lie with a live table: either the step reads one, or the runner's control
+    // request did.
     let is_of_live_table = || {
         finding.blamed.is_live_table()
             || finding.blamed == Blamed::Unjudged
@@ -289,8 +294,8 @@ pub fn failure_up_to_step(
     failure
 }
 
-/// A server error in every attempt is a rejection like any other. If it has blocked a recovery at the step `at`, this turns the
-/// finding into such a rejection, and returns its cause in words.
+/// Treats a server error that occurred in every attempt as a rejection. If it blocked a recovery at step `at`, rewrites the finding as
+/// the rejection of a valid request, and returns the description of its cause.
 fn turn_into_blocking_rejection(
     program: &Program,
     at: Option<usize>,

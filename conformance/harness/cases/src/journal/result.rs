@@ -1,4 +1,8 @@
-//! The verdict that follows from a journal.
+//! Computes the result of a case from its journal: the verdict, the findings, and the *trail*, which lists the checks that ran so that
+//! two builds can be compared.
+//!
+//! A *relation* is a rule that responses must satisfy in addition to the steps' own expectations. A case is *unspecified* if DynamoDB's
+//! correct response is not known.
 
 use super::mismatches::Mismatches;
 use super::{Fact, Journal, Stop, Weight};
@@ -10,7 +14,7 @@ use crate::verdict::{CaseResult, Trail, Verdict};
 use crate::words::summary;
 
 impl Journal {
-    /// The verdict is `Pending` unless the journal ends with the end of the case.
+    /// The verdict is `Pending` unless the last entry of the journal is `Fact::Ended`.
     pub fn result(&self, program: &Program) -> CaseResult {
         let Some((last_step, Fact::Ended(outcome))) = self.0.last() else {
             return CaseResult::new(&program.id, Verdict::Pending, None);
@@ -23,7 +27,7 @@ impl Journal {
         if let Err(Stop::Fail(findings)) = &outcome {
             trail.note_findings(&findings.0);
         }
-        // Where the right response is not known, no build can be worse than another.
+        // If the correct response is unknown, nothing can count as a regression, so keep only the calls.
         if program.unspecified.is_some() {
             trail = Trail {
                 calls: trail.calls,
@@ -66,7 +70,7 @@ fn with_broken_relations(journal: &Journal, outcome: Result<(), Stop>) -> Result
     Err(Stop::Fail(findings))
 }
 
-/// The result of a case whose steps have all held.
+/// The result of a case whose steps all passed.
 fn of_completed_case(program: &Program) -> CaseResult {
     let result = |verdict, reason| CaseResult::new(&program.id, verdict, reason);
     if let Some(reason) = &program.unspecified {
@@ -115,7 +119,7 @@ fn of_stopped_case(program: &Program, stop: Stop, late_s: f64) -> CaseResult {
     }
 }
 
-/// The mistake of a case that any service would pass.
+/// Explains why any service would pass this case, if the case has such a mistake.
 fn why_a_pass_proves_nothing(program: &Program) -> Option<String> {
     if !flattened(&program.steps).into_iter().any(can_fail) {
         return Some(

@@ -1,4 +1,7 @@
 //! The requests and restarts of a journal in order, each with its time and its outcome.
+//!
+//! `events` selects from this list the requests that explain a failure. Times are the sum of the case's waits so far, not wall-clock
+//! time.
 
 use lookback_client::{Request, body, retry};
 use lookback_gate::story::plain;
@@ -11,7 +14,7 @@ use crate::json::{Json, anywhere, body_of};
 use crate::program::{Action, Program};
 use crate::transcript::writes::writes_items;
 
-/// A finding quotes at least so much of the body of its request.
+/// A finding may truncate the request body that it quotes, but keeps at least this many bytes.
 const QUOTED_BYTES_MIN: usize = 1000;
 
 #[derive(Default)]
@@ -156,7 +159,7 @@ impl Sent<'_> {
         operation == request.operation && bytes.all(|(quoted, sent)| quoted == *sent)
     }
 
-    /// The tables and ARNs that the request takes. An ARN stands for its table too.
+    /// The table names and ARNs that the request refers to, including the name of the table within each ARN.
     pub fn sources(&self) -> Vec<String> {
         let input = self.input();
         let mut sources = Vec::new();
@@ -170,10 +173,10 @@ impl Sent<'_> {
         sources
     }
 
-    /// The name of the table and the ARN of the job that the request has made.
+    /// The name of the table that the request created, and the ARN of the job that it started.
     pub fn products(&self) -> Vec<String> {
         let mut products = Vec::new();
-        // Only such a request is worth parsing.
+        // Parsing can be expensive, so parse the body only if the operation creates a table.
         if let Some(request) = self.request
             && let Some(pointer) = body::created_table_pointer(&request.operation)
             && let Some(table) = self.input().text(pointer)

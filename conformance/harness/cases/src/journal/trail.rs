@@ -1,4 +1,7 @@
-//! Sorts a journal by checks and jobs, as the comparison of two builds needs it.
+//! Builds the *trail* of a journal: which checks ran, which steps belong to which job, and how the case ended.
+//!
+//! `Journal::result` calls this. The comparison with a baseline build needs the trail to tell a check that passed from one that never
+//! ran.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +11,7 @@ use crate::verdict::trail::{CheckId, Ending, Job, Trail};
 impl Journal {
     pub(super) fn trail(&self) -> Trail {
         let mut trail = Trail::default();
-        // The keys whose history is no longer the planned one. No later check says anything about their items.
+        // The keys whose writes did not go as the case planned. Their expected items are unreliable, so later checks exclude them.
         let mut diverged_keys = BTreeSet::new();
         for (step, fact) in &self.0 {
             let position = step.position.clone();
@@ -23,7 +26,7 @@ impl Journal {
                     let subject = subject.clone();
                     trail.note(CheckId { position, subject }, &diverged_keys | wrong_keys);
                 }
-                // Another build may break the same relation where no step reports it.
+                // Keep these even if a step reports the same problem: another build may break the relation without any step reporting it.
                 Fact::Wrong(Weight::Relation | Weight::BesideBaseline, findings) => {
                     trail.further_findings.extend_from_slice(&findings.0);
                 }

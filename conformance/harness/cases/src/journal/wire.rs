@@ -1,4 +1,4 @@
-//! Requests and responses byte by byte, as the journal of a recorded run keeps them.
+//! The raw requests and responses that the journal keeps when a run is recorded, and their serialised form in a recording.
 
 use std::time::Duration;
 

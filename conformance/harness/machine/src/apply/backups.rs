@@ -1,4 +1,4 @@
-//! On-demand backups: their creation, the wait for them, and their deletion.
+//! Appends the steps that create, poll and delete on-demand backups. Called from `Machine::apply` and `jobs`.
 
 use lookback_cases::program::Call;
 use serde_json::json;
@@ -10,19 +10,19 @@ use crate::step::{body, call, full_name, variable, variable_name};
 use crate::time::{BAND_S, CHANGE_S_MAX, JOB_S_MAX, POLL_S_MAX};
 use crate::{Api, Known, Machine, Path};
 
-/// The errors with which a service may put a request off. The last is for the first seconds of a table (PITR-CFG-002).
+/// The retryable errors of a request about a backup. The last occurs in the first seconds after a table is created (PITR-CFG-002).
 const BUSY_ERRORS: [&str; 3] = [
     "BackupInUseException",
     "TableInUseException",
     "ContinuousBackupsUnavailableException",
 ];
-/// How long such a request is repeated: enough for two restores, and no more than a run on AWS allows a step.
+/// The retry timeout for those errors: long enough for two restores, and within the limit for one step on AWS.
 const BUSY_S_MAX: i64 = 7_200;
 /// The names of backups need not be unique, so this many in a row share one.
 const BACKUPS_PER_NAME: usize = 3;
 
 impl Machine {
-    /// Lets a request about a backup be repeated for as long as a running job may hold it up.
+    /// Makes a request retry on `BUSY_ERRORS` if any job is running, because that job may block it.
     pub fn retried_while_busy(&mut self, request: Call) -> Call {
         if self.state.jobs.is_empty() {
             return request;

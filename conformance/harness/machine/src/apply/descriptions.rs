@@ -1,4 +1,8 @@
-//! Reads back the settings that requests have given a table. Each has a step of its own, so that a wrong one hides no other.
+//! Appends the steps that read a table's settings back and assert that they are as requested. Each setting has its own step, so that one
+//! wrong setting does not hide another.
+//!
+//! Operations record what they request with `note_settings`. Descriptions are eventually consistent, so they are read only
+//! `DESCRIPTION_STALE_S` or more after the last change.
 
 use lookback_cases::json::Json;
 use serde_json::{Value, json};
@@ -21,7 +25,7 @@ impl Machine {
         table.unread_since_s = Some(now_s);
     }
 
-    /// Waits until no description may be stale, if there is time for that.
+    /// Waits until all table descriptions must be up to date, if the wait budget allows.
     pub fn settle(&mut self) {
         let tables = self.state.tables.iter();
         let changed_s = tables.filter_map(|table| table.unread_since_s).max();
@@ -102,7 +106,7 @@ fn reads_of_settings(table: &Table) -> Vec<Read> {
     reads
 }
 
-/// The read that shows a field of CreateTable or UpdateTable, if DescribeTable does.
+/// The read that verifies a field of CreateTable or UpdateTable. `None` if that field is not verified through DescribeTable.
 fn read_of_field(field: &str, value: &Value) -> Option<Read> {
     let read = match field {
         "KeySchema" => Read::of_table("TABLE-001", field, value.clone()),
@@ -140,7 +144,8 @@ fn read_of_field(field: &str, value: &Value) -> Option<Read> {
     Some(read)
 }
 
-/// The pattern if a setting is on, and otherwise its opposite. A service may show a default in several ways, or leave it out.
+/// Returns `pattern` if the setting is on, and its negation otherwise. A service may report a default in several ways or omit it, so
+/// there is no exact pattern for "off".
 fn matches_only_if(is_on: bool, pattern: Value) -> Value {
     if is_on {
         pattern

@@ -1,4 +1,7 @@
-//! The time to live: its setting, the times that items get, and the checks after their deletion.
+//! Appends the steps for time to live (TTL): turning it on or off, defining expiry timestamps, and checking that expired items are
+//! deleted. Called from `Machine::apply` and `settings`.
+//!
+//! A *probe* is a fixed program that finds out whether the service supports a feature.
 
 use lookback_cases::program::build::absent;
 use serde_json::json;
@@ -44,7 +47,7 @@ impl Machine {
         }
     }
 
-    /// Defines the next time that items can have as their time to live.
+    /// Defines a variable with the timestamp `ahead_s` from now, which items can use as their TTL value.
     pub fn define_expiry(&mut self, ahead_s: i64, spelling: Spelling) {
         let number = self.state.expiries.len();
         let time = self.state.now.plus(ahead_s);
@@ -52,11 +55,11 @@ impl Machine {
         self.state.expiries.insert(spelling.text(number), time);
     }
 
-    /// Reads an item that has to be gone.
+    /// Asserts that an expired item has been deleted.
     pub fn see_expiry(&mut self, name: Name, key: &Item) {
         let mut read = get_item(&full_name(name), key).expect(absent("/Item/pk"));
-        // A service that has accepted the setting offers it, so an item that stays is a defect. The probe reports that once, and other
-        // programs just end here.
+        // A service that accepts the TTL setting but keeps expired items has a defect. Only the probe fails for it, so that it is
+        // reported once. Other programs end here as unsupported.
         if !self.is_probe() {
             read = read.or_unsupported("expired items are not deleted");
         }

@@ -1,4 +1,6 @@
-//! Full and incremental exports: their requests, and the comparison of their files.
+//! Appends the steps that start full and incremental exports, and that compare their files with the expected items.
+//!
+//! `Machine::apply` starts an export, and `jobs` calls `read_export` when the program waits for it.
 
 use lookback_cases::case::ExportStep;
 use lookback_cases::program::{Action, Call};
@@ -55,7 +57,7 @@ impl Machine {
         self.send_amid(request, writers);
         self.state.jobs.push(Job::Export(number));
         if export.is_open_ended {
-            // The next write has to lie outside the period, whichever end the service has given it.
+            // The service chooses the end of the period. Wait, so that the next write is certain to fall after it.
             self.wait(BAND_S);
         }
     }
@@ -111,7 +113,8 @@ impl Machine {
             step.changes = Some(json!(records));
             records.is_empty()
         } else if export.request.scope.is_incremental() {
-            // Its records are uncertain. They are kept, so that a later step can compare them with those of other exports.
+            // The expected records are uncertain. Save the actual ones in a variable, so that a later step can compare them with those of
+            // other exports.
             step.bind = [(variable_name("records", number), "/records".to_owned())].into();
             true
         } else {

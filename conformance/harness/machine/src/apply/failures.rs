@@ -1,4 +1,5 @@
-//! Exports and imports that name a missing bucket. They must not damage the jobs that come after them.
+//! Appends exports and imports that must fail because their bucket does not exist. They test that a failed job does not damage later
+//! ones. Called from `Machine::apply`.
 
 use lookback_cases::program::Call;
 use serde_json::{Value, json};
@@ -14,7 +15,7 @@ use crate::{Api, Machine};
 /// How the API describes one kind of job.
 struct JobFields {
     describe: Api,
-    /// The field of responses that has the description, and the fields of that description.
+    /// The name of the response field that holds the job's description. `arn` and `status` name fields within it.
     description: &'static str,
     arn: &'static str,
     status: &'static str,
@@ -73,7 +74,8 @@ impl Machine {
         self.state.may_take(JOB_S_MAX);
     }
 
-    /// Accepts any response, and waits as long as the export could take. The catalogue checks how such an export fails.
+    /// Exports to a missing bucket without asserting the response, and waits as long as the export could take. Cases in the catalogue
+    /// check how such an export fails.
     pub fn stray_export(&mut self, name: Name) {
         let input =
             json!({ "TableArn": self.arn(name), "S3Bucket": missing_bucket(), "S3Prefix": "out" });

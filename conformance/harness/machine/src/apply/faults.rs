@@ -1,6 +1,7 @@
-//! Faults of requests, and restarts of the service.
+//! Attaches injected faults, such as a lost response, to requests, and appends the steps that restart the service.
 //!
-//! The runner repeats a call until it has taken effect, so a fault changes nothing in the expected state but the time.
+//! The runner retries a faulted request until it takes effect, so a fault changes only the elapsed time in the expected state.
+//! `draw::aim` plans the faults, and `Machine::apply` calls `restart`.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +18,7 @@ use crate::{Api, Feature, Machine};
 
 /// The time allowed for a restart.
 const RESTART_S: i64 = 240;
-/// How many of the latest backups, exports and imports have to be described as before a restart.
+/// How many of the latest backups, exports and imports have their descriptions compared before and after a restart.
 const DESCRIBED_JOBS_MAX: usize = 12;
 /// The field with the ARN of each kind of job, and the operation that describes it.
 const JOB_DESCRIPTIONS: [(&str, Api); 3] = [
@@ -26,7 +27,7 @@ const JOB_DESCRIPTIONS: [(&str, Api); 3] = [
     ("ImportArn", Api::DescribeImport),
 ];
 
-/// A fault for the next request of an operation that it fits.
+/// A fault to inject into the next suitable request of this operation.
 #[derive(Clone, Copy)]
 pub(crate) struct PlannedFault {
     pub fault: Fault,
@@ -34,24 +35,26 @@ pub(crate) struct PlannedFault {
 }
 
 impl Machine {
-    /// Uses up the planned fault, if it fits a request that is about to be sent.
+    /// Returns and clears the planned fault, if it can be injected into this request.
     pub fn take_fault_for(&mut self, request: &Call) -> Option<Fault> {
         let PlannedFault { fault, operation } = self.planned_fault?;
         if request.call != operation.name() || !fault.fits(request) {
             return None;
         }
-        // The response to a repeated request may have another body.
+        // A retry may get a different response body, so skip requests that assert on the body.
         if request.expect.as_ref().is_some_and(|it| it.body.is_some()) {
             return None;
         }
-        // Beside another job, a repeated request could not tell whose table or backup is in use.
+        // While another job runs, an "in use" error on the retry could come from that job or from the first try. So only item writes get
+        // a fault then.
         if !self.state.jobs.is_empty() && !Access::of(operation.name()).writes_items() {
             return None;
         }
 
         self.planned_fault = None;
         if fault.shutdown().is_some() {
-            // The stop may fail the job, for which its token would then stand. So no later operation repeats it.
+            // The shutdown may fail the job, and its token would then refer to a failed job. Forget the token, so that no later operation
+            // resends it.
             if let Some(token) = request.input.get("ClientToken") {
                 self.state.tokens.retain(|_, sent| *token != sent.token);
             }
@@ -83,7 +86,8 @@ impl Machine {
         self.push(Action::Restart(program::Restart { fault, input }));
         self.state.may_take(RESTART_S);
 
-        // The step compares descriptions only with those from before it, which an earlier restart may have damaged already.
+        // The restart step only compares descriptions before and after, and an earlier restart may already have corrupted them. So also
+        // check them against the requested settings.
         self.settle();
         self.check_all_settings();
         if restart.load.is_some() {
@@ -132,7 +136,7 @@ impl Machine {
         reads
     }
 
-    /// The jobs are found by the variables in which steps have kept their ARNs.
+    /// The reads that describe the latest jobs. It finds the jobs through the variables to which earlier steps bound their ARNs.
     fn reads_of_latest_jobs(&self) -> Vec<Value> {
         let mut reads = Vec::new();
         let latest_calls = self.program.steps.iter().rev().filter_map(Action::call);
@@ -151,7 +155,7 @@ impl Machine {
     }
 }
 
-/// A read as the step of a restart lists it.
+/// Formats a read as an entry of the restart step's `keeps` list.
 fn read(operation: Api, input: &Value) -> Value {
     json!({ operation.name(): input })
 }

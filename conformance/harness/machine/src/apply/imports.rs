@@ -1,4 +1,7 @@
-//! Uploads, and imports of uploaded objects or of the files of an export. `jobs` compares the new table when an import has ended.
+//! Appends the steps that upload objects to S3, and that import those objects or the files of an export. Called from `Machine::apply`.
+//! `jobs` compares the new table when the import has ended.
+//!
+//! A *probe* is a fixed program that finds out whether the service supports a feature.
 
 use lookback_cases::case::files::Compress;
 use lookback_cases::program::{Action, Call};
@@ -16,7 +19,8 @@ use crate::step::{
 use crate::time::POLL_S_MAX;
 use crate::{Api, Known, Machine, Path};
 
-/// Why a service may fail the import of an object with several gzip members or Zstandard frames. It must not import a part of it.
+/// The reason why a service may fail the import of an object with several gzip members or Zstandard frames. Importing only some of them
+/// is still a defect.
 const SEVERAL_PARTS: &str =
     "the guide does not say whether an object may be compressed in several parts";
 
@@ -65,12 +69,12 @@ impl Machine {
             polls,
         });
         if location.prefix.is_empty() {
-            // It reads the whole bucket, to which no export may add meanwhile.
+            // Without a prefix the import reads the whole bucket, so it must finish before an export adds files.
             self.await_jobs();
         }
     }
 
-    /// The step that demands that an import has completed, as far as that is promised.
+    /// The step that asserts that an import has completed. If an object is compressed in several parts, a failed import is not a defect.
     fn check_of_completion(&self, number: usize, location: &Location) -> Call {
         let mut check = describe_import(number).expect(body(has_status(json!("COMPLETED"))));
         let mut objects = self.state.objects_under(&location.prefix);
@@ -84,7 +88,7 @@ impl Machine {
         check
     }
 
-    /// Finds the objects that an import reads, and says what the steps of that import check.
+    /// Returns the location of an import's objects, and sets the subject and clause of the import's steps.
     pub(super) fn locate(&mut self, files: &Files) -> Location {
         match files {
             Files::Uploaded(location) => {
@@ -97,7 +101,7 @@ impl Machine {
 
     fn about_import_of(&mut self, location: &Location) {
         let encoding = &location.encoding;
-        // Only in a probe is nothing but the compression likely to be the cause of a failure.
+        // Attribute a failure to compression only in a probe. In other programs, it could have many other causes.
         if let Some(compression) = encoding.compression
             && self.is_probe()
         {

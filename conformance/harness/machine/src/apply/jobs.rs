@@ -1,5 +1,6 @@
-//! Waits for backups, restores, exports and imports to end, and compares their results. Until then, writes and other jobs run
-//! beside them.
+//! Appends the steps that wait for *jobs* (backups, restores, exports and imports) and compare their results.
+//!
+//! A job stays in `state.jobs` until an operation calls `await_jobs`. Until then, it runs concurrently with later writes and jobs.
 
 use crate::contents::Contents;
 use crate::operation::{Name, Number};
@@ -10,8 +11,8 @@ use crate::time::JOB_S_MAX;
 use crate::{Machine, Origin};
 
 impl Machine {
-    /// Chooses the name of the table that the next restore or import makes, and waits for a running job that makes one of that name.
-    /// That job need not have claimed the name yet, so the service might accept both.
+    /// Chooses the target table's name for the next restore or import. If a running job creates a table of that name, waits for it: that
+    /// job may not have claimed the name yet, so the service might accept both requests.
     pub fn reserve_target(&mut self, name: Option<Name>) {
         self.scratch_number = self.next_number();
         if self.state.is_making(&self.target_name(name)) {
@@ -83,7 +84,8 @@ impl Machine {
         }
     }
 
-    /// Waits for a new table and compares its items. If it has a name, later operations may use it.
+    /// Waits for a new table and compares its items. If it has a `name`, adds it to the state for later operations. Otherwise it exists
+    /// only for this comparison.
     fn receive(&mut self, table: NewTable, contents: Contents) {
         let definition = &table.shape.definition;
         self.await_table(&table.full_name, "ACTIVE", JOB_S_MAX);

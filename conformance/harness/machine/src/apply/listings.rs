@@ -1,4 +1,5 @@
-//! Lists backups, exports and imports. One that no listing has is lost to a client that has missed its response.
+//! Appends the steps that list backups, exports and imports, and assert that the known ones are listed. This matters because a client
+//! that lost the response to its request can find the job only through a listing.
 
 use lookback_cases::program::build;
 use lookback_traffic::rng::SeededRng;
@@ -10,6 +11,9 @@ use crate::state::tokens::SentKind;
 use crate::step::{NOW, define, full_name, seconds_after, variable, without_nulls};
 use crate::time::DAY_S;
 use crate::{Api, Machine};
+
+/// The random stream from which `list_jobs` chooses a backup and the options of its listing.
+const BACKUP_LISTING_STREAM: u64 = 1;
 
 /// How an operation returns its pages.
 struct Listing {
@@ -44,9 +48,10 @@ const IMPORTS: Listing = Listing {
 };
 
 impl Machine {
-    /// Lists the backups of some table, the exports of this one, and all imports. Only jobs that were sent with a token are demanded.
+    /// Lists the backups of a random table, the exports of this table, and all imports. An export or import must be listed only if it was
+    /// sent with a client token, because the expected ARNs come from `state.tokens`.
     pub fn list_jobs(&mut self, name: Name, page_size: Option<usize>) {
-        self.list_backups(&mut SeededRng::new(self.seed, 1));
+        self.list_backups(&mut SeededRng::new(self.seed, BACKUP_LISTING_STREAM));
 
         let mut exports = Vec::new();
         let mut imports = Vec::new();
@@ -71,7 +76,7 @@ impl Machine {
         }
     }
 
-    /// Draws a backup. If it was taken on demand, lists all such backups of its table, with drawn options.
+    /// Picks a random backup. If it is an on-demand backup, lists all on-demand backups of its table, with random request options.
     pub fn list_backups(&mut self, rng: &mut SeededRng) {
         let Some(drawn) = rng.choose(&self.state.existing_backups()) else {
             return;

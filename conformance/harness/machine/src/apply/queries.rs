@@ -1,4 +1,7 @@
-//! A Query or a Scan of an index, with drawn options. A plain Scan of it shows neither its order, nor its pages, nor its filters.
+//! Appends a Query or Scan of an index with random options. `reads` calls this after its plain Scan of the index, which tests neither
+//! ordering, nor page limits, nor filters.
+//!
+//! A *copy* is a table that a restore or an import created.
 
 use lookback_protocol::number::Number;
 use lookback_protocol::value::AttributeValue;
@@ -16,11 +19,12 @@ use crate::{Api, Item, Known, Machine};
 
 /// The most items that a Query is expected to return. Patterns are slower to match than lists of items.
 pub(super) const QUERIED_MAX: usize = 60;
-/// How many partitions are looked at in search of a long one.
+/// How many items are sampled to find a large partition.
 const PARTITION_SAMPLE: usize = 8;
 
 impl Machine {
-    /// Reads an index again, right after its plain Scan. A defect of such reads would show on any table, so no path is blamed for it.
+    /// Reads an index again, right after its plain Scan. A defect in these reads would affect any table, so the step is not attributed to
+    /// a recovery path.
     pub(super) fn query_index(
         &mut self,
         table: &str,
@@ -78,7 +82,7 @@ impl Read<'_> {
     }
 }
 
-/// Draws one read.
+/// Chooses the parameters of one read at random.
 struct Chooser {
     rng: SeededRng,
     /// Whether the table comes from a restore or an import.
@@ -86,8 +90,8 @@ struct Chooser {
 }
 
 impl Chooser {
-    /// Whether the read differs from a Query of a whole partition, as it does once in so many times. That of a copy never does: a copy
-    /// may have lost the order of its index, which a whole partition shows best.
+    /// Decides, with a chance of 1 in `one_in`, whether to vary one aspect of the default read, a Query of a whole partition. Always
+    /// false for a copy: its index may have lost its order, and a whole partition shows that best.
     fn varies(&mut self, one_in: u64) -> bool {
         !self.is_copy && self.rng.one_in(one_in)
     }
@@ -147,7 +151,7 @@ impl Chooser {
         query
     }
 
-    /// The longest of a few partitions, preferably one that shows an order.
+    /// The largest of a few sampled partitions, preferring those whose order can be asserted.
     fn long_partition<'a>(
         &mut self,
         items: &[&'a Item],
@@ -216,7 +220,7 @@ impl Chooser {
 /// The items of an index that share a partition key.
 struct Partition<'a> {
     items: Vec<&'a Item>,
-    /// Whether theirs is the only correct order: all their sort keys are known, and differ.
+    /// Whether `items` is in the only correct order, which requires that all sort keys are known and distinct.
     is_ordered: bool,
 }
 

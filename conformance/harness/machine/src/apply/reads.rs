@@ -1,4 +1,7 @@
-//! The steps that compare the items of a table and of its indexes.
+//! Appends the steps that compare the items of a table and of its indexes with the expected ones. Used for live tables, and by `jobs` for
+//! *copies*, the tables that restores and imports create.
+//!
+//! A key's *candidates* are the versions that it may legally have. It is *certain* if it has only one.
 
 use lookback_cases::case::ITSELF;
 use lookback_cases::program::Action;
@@ -21,7 +24,7 @@ const QUERY_INTERVAL: usize = 3;
 /// How an index is read.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum IndexReads {
-    /// A recent write may not have reached it, which only the plain Scan waits for.
+    /// A recent write may not have reached the index yet, and only the plain Scan retries until it has.
     ScanOnly,
     ScanAndQuery,
 }
@@ -58,7 +61,7 @@ impl Machine {
         self.read_table(table, definition, contents, IndexReads::ScanAndQuery);
     }
 
-    /// Adds the step that says whether a path has brought the items back. The steps after it count as further reads of those items.
+    /// Appends the step that decides whether a recovery returned the right items. Later steps are marked as rereads of those items.
     pub fn compare(&mut self, step: Action, may_be_empty: bool) {
         let position = self.program.steps.len();
         self.origin.compares_items = self.origin.is_needed_for_recovery;
@@ -103,7 +106,7 @@ impl Machine {
             };
             let entries = contents.view(|item| definition.index_entry(index, item));
             let expected = if is_copy && !contents.is_certain() {
-                // Whichever candidates the copy has got, its index has to agree with them.
+                // The copy's exact items are unknown, so assert that its index agrees with the copy itself.
                 Expected::Exactly(vec![json!({ ITSELF: true })])
             } else {
                 entries.expected()
@@ -116,7 +119,8 @@ impl Machine {
         }
     }
 
-    /// Reads one item by its key, since a Scan also finds an item that is stored under a wrong key. The items take turns.
+    /// Reads one item by its key, because a Scan would also find an item that is stored under a wrong key. Successive calls rotate
+    /// through the items.
     fn read_by_key(&mut self, table: &str, definition: &Definition, contents: &Contents) {
         let turn = self.next_number();
         let items: Vec<&Item> = contents.certain_items().collect();
@@ -153,7 +157,7 @@ impl Machine {
         let patterns = |items: &[&Item]| -> Value {
             items.iter().map(|item| json!({ "$item": item })).collect()
         };
-        // A text may refer to variables, so only the order of numbers is known here.
+        // A string key may contain variables whose values are not known yet, so assert the order only for numeric sort keys.
         let pattern = match definition.keys.get(1) {
             Some(sort_key) if sort_key.kind == Scalar::N => {
                 items.sort_by_cached_key(|item| item.get(sort_key.name).and_then(number));

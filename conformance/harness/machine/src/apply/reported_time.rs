@@ -1,8 +1,9 @@
-//! Compares a restore to the latest restorable time with the time that the service reports as such.
+//! Checks that a restore to the latest restorable time agrees with the `LatestRestorableDateTime` that the service reports. Called from
+//! `Machine::apply`.
 //!
-//! The service chooses how far that time lags, so the state leaves open whether the copy has the latest write, and no step can branch
-//! on a response. Instead, one item holds the time of its own write. The copy's version of it is then compared with the times that
-//! were reported before and after the restore.
+//! The service chooses how far that time lags, so the machine cannot know whether the restored copy has the latest write, and a program
+//! cannot branch on a response. Instead, one item stores the time of its own write. The copy's version of that item is compared with the
+//! times reported before and after the restore.
 
 use lookback_cases::program::{Action, Call};
 use serde_json::{Value, json};
@@ -23,13 +24,13 @@ const LATEST_TIME_POINTER: &str =
 
 /// What the comparisons need to know of the steps before them.
 struct Restored<'a> {
-    /// The full name of the restored table.
+    /// The full name of the source table.
     source: String,
     /// The full name of its copy.
     copy: String,
     /// The key of the item that holds the time of its write.
     key: &'a Item,
-    /// The number of all variables of this check.
+    /// The number in the names of this check's variables.
     number: usize,
 }
 
@@ -65,7 +66,7 @@ impl Machine {
         self.write(&Write::single(name, ItemAction::Put(item)));
     }
 
-    /// The copy has no write from after the time that the service reports now.
+    /// Asserts that the copy has no write later than the latest restorable time that the service reports now.
     fn check_copy_is_not_newer(&mut self, restored: &Restored<'_>) {
         let number = restored.number;
         let read = get_item(&restored.copy, restored.key);
@@ -89,10 +90,10 @@ impl Machine {
         self.send(describe_window(&restored.source).expect(body(has_reached_write)));
     }
 
-    /// The copy has the second version if that is older than the time that was reported before the restore.
+    /// Asserts that the copy has the item's second version, if that was written before the time reported ahead of the restore.
     ///
-    /// A filter stands in for the "if". On the source, it finds the item only if that is old enough. The same filter on the copy then
-    /// has to find at least as much.
+    /// Programs have no conditionals, so a Scan filter expresses the condition. On the source table, it returns the item only if the
+    /// write is old enough. The same Scan of the copy must return at least the same items.
     fn check_copy_is_not_older(&mut self, restored: &Restored<'_>) {
         let number = restored.number;
         let due = self.define_whole_seconds("due", number, &variable("reported", number), -BAND_S);
@@ -111,7 +112,7 @@ impl Machine {
 
         let mut scan_of_source = filtered_scan(&restored.source, None);
         if let Action::Pages(pages) = &mut scan_of_source {
-            // The empty pointer keeps all items.
+            // The empty JSON pointer binds the whole list of items.
             pages
                 .bind
                 .insert(variable_name("items", number), String::new());

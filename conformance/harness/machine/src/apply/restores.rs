@@ -1,4 +1,5 @@
-//! Starts a restore from a backup or to a point in time. `jobs` compares the copy when it has ended.
+//! Appends the request that starts a restore from a backup or to a point in time. Called from `Machine::apply`. `jobs` compares the
+//! *copy*, the restored table, when the restore has ended.
 
 use lookback_cases::program::Call;
 use serde_json::json;
@@ -47,7 +48,7 @@ impl Machine {
         let mut request = restore.request;
         if let Source::Backup(_) = source {
             request = self.retried_while_busy(request);
-            // The new table has kept the clause about its items. The request itself is judged by this one.
+            // `table` has already saved the clause for the comparison of its items. The request itself falls under a different clause.
             self.origin.clause = "RESTORE-002";
         }
         self.send_amid(request, writers);
@@ -118,7 +119,7 @@ impl Restore {
     fn apply_overrides(&mut self, overrides: &Overrides) {
         let encryption = overrides.options.table_encryption();
         let mut fields = json!({ "SSESpecificationOverride": encryption });
-        // An override of indexes or capacity is valid only for a source whose own are known.
+        // A valid override of indexes or capacity can be built only if the source's indexes and capacity are known.
         if self.shape.is_complete {
             fields = merged(fields, self.shape.definition.override_with(overrides));
         }

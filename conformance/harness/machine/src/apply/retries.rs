@@ -1,4 +1,7 @@
-//! Tokens, and the requests that are sent with one again: the same request, or another.
+//! Appends the steps that test idempotency tokens of transactions, exports and imports. Called from `Machine::apply`.
+//!
+//! `repeat` resends a request unchanged, which must have no further effect unless its token has expired. `reuse_token` sends a different
+//! request with the same token, which must be rejected.
 
 use lookback_cases::case::Expectation;
 use lookback_cases::case::fault::token_field;
@@ -27,7 +30,7 @@ impl Machine {
         }
     }
 
-    /// A token that the service has forgotten, for what is therefore a new request.
+    /// Gives the text of an expired token a new number, because the service treats its request as a new one.
     fn renewed_token(&mut self, text: String) -> Token {
         let number = self.new_token().number;
         Token { number, text }
@@ -88,14 +91,14 @@ impl Machine {
         }
     }
 
-    /// The transaction has to take effect a second time.
+    /// Resends a transaction whose token has expired. It must take effect a second time.
     fn repeat_forgotten_transaction(&mut self, write: &Write, token: String) {
         let token = self.renewed_token(token);
         self.write_with_token(write, token);
         self.origins.last_mut().known("a write").clause = "ITEM-019";
     }
 
-    /// The request has to start another export, with another ARN.
+    /// Resends an export whose token has expired. It must start a new export, with a different ARN.
     fn repeat_forgotten_export(&mut self, first: &SentExport, token: String) {
         let token = self.renewed_token(token);
         let input = json!({ "ExportArn": variable("export", self.state.exports.len()) });
@@ -105,7 +108,7 @@ impl Machine {
         self.send(call(Api::DescribeExport, input).expect(body(is_another)));
     }
 
-    /// The request has to return the first export.
+    /// Resends an export whose token is still valid. It must return the original export.
     fn repeat_known_export(&mut self, first: &SentExport, request: Call) {
         let is_first = json!({ "ExportDescription": { "ExportArn": first.arn } });
         self.about("repeated export", "EXPORT-API-001");
@@ -118,7 +121,7 @@ impl Machine {
         }
     }
 
-    /// The request has to return the first import, and must not make its table again.
+    /// Resends an import whose token is still valid. It must return the original import, and must not create the table again.
     fn repeat_known_import(&mut self, first: &SentImport, request: Call) {
         let is_first = body(json!({ "ImportTableDescription": { "ImportArn": first.arn } }));
         let is_table_deleted = first.name.is_some_and(|name| !self.state.has_table(name))
@@ -128,7 +131,7 @@ impl Machine {
             self.send(request.expect(is_first));
             self.send(call_on_table(Api::DescribeTable, &first.full_name).expect(no_such_table()));
         } else {
-            // Once the import has ended, a service may also find the import's own table in the way.
+            // Once the import has ended, a service may instead reject the request because the imported table exists.
             self.send(request.expect(Expectation {
                 any_of: vec![is_first, error("ResourceInUseException")],
                 ..Expectation::default()
@@ -136,8 +139,8 @@ impl Machine {
         }
     }
 
-    /// Sends another request with a known token, which has to be rejected. It differs in one place, which lies deep in it or last, so
-    /// that a service has to compare all of it.
+    /// Sends a different request with a token that is still valid, and asserts that it is rejected. Only one nested or late field
+    /// differs, which catches a service that compares just part of the request.
     pub fn reuse_token(&mut self, token: Number) {
         let subject = "another request with a used token";
         let sent = self.resend(token);
@@ -171,7 +174,7 @@ impl Machine {
         write
     }
 
-    /// The request of an export with another format or another prefix. The two take turns by the number of the token.
+    /// Changes the format or the prefix of an export request, depending on whether the token's number is even.
     fn other_export(&self, mut request: Call, export: Export, token: Number) -> Call {
         let changes_format = token.is_multiple_of(2);
         let change = if changes_format && export.format == Format::Ion {
@@ -186,7 +189,7 @@ impl Machine {
     }
 }
 
-/// A request with another text in one of the fields that it has.
+/// Replaces the value of an existing field of a request.
 pub(super) fn with_field(mut request: Call, pointer: &str, text: String) -> Call {
     *request.input.pointer_mut(pointer).known("a field") = text.into();
     request

@@ -1,4 +1,7 @@
-//! Changes of a table's settings, none of which may cost it an item or a backup.
+//! Appends the steps that change a table's settings: point-in-time recovery, TTL, indexes, streams, capacity and deletion protection. No
+//! such change may lose an item or a backup. Called from `Machine::apply`.
+//!
+//! `writers` are other clients that write while the request is in flight.
 
 use lookback_cases::json::Json;
 use lookback_cases::program::Call;

@@ -1,4 +1,7 @@
-//! Creates and deletes tables, and finds the SYSTEM backup that a deletion leaves.
+//! Appends the steps that create and delete tables, and that find the SYSTEM backup which a deletion leaves if point-in-time recovery is
+//! on. Called from `Machine::apply`.
+//!
+//! A *namesake* is a table with the same name in another region or account.
 
 use lookback_cases::case::Need;
 use lookback_cases::case::step::OtherCaller;
@@ -65,7 +68,7 @@ impl Machine {
             return;
         }
         let previous_deletion_s = self.state.previous_deletion_s(table);
-        // Of all jobs, only a backup is known to survive a deletion right after its request.
+        // Only a backup is known to survive if its table is deleted right after the request, so wait if any other job is running.
         self.await_jobs_if(|job| !matches!(job, Job::Backup(_)));
         let since = previous_deletion_s.map(|deleted_s| self.define_time_after(deleted_s));
 
@@ -89,8 +92,8 @@ impl Machine {
         }
     }
 
-    /// Defines a variable with a time between an earlier deletion and the next, by which a listing can tell their SYSTEM backups
-    /// apart. Returns the variable.
+    /// Defines and returns a variable with a time between the previous deletion of a table of this name and the coming one. ListBackups
+    /// uses it as a lower bound, to exclude the earlier SYSTEM backup.
     fn define_time_after(&mut self, deleted_s: i64) -> String {
         let number = self.state.backups.len();
         self.wait_after(Some(deleted_s), BAND_S);
@@ -158,13 +161,13 @@ impl Machine {
             request.caller = Some(place);
             self.send(request);
         }
-        // Its creation, its point-in-time recovery and its deletion are a change each.
+        // Allow time for three changes: creating the table, enabling point-in-time recovery, and deleting the table.
         self.state.may_take(3 * CHANGE_S_MAX);
     }
 }
 
-/// The requests for a table with the name and the keys of this one. It gets point-in-time recovery if this one has that, and another
-/// item under one of this table's keys.
+/// The requests that create, write to and delete a namesake of `table`. The namesake has the same key schema, has point-in-time recovery
+/// if `table` does, and gets a different item under one of `table`'s keys.
 fn life_of_namesake(table: &Table) -> Vec<Call> {
     let name = full_name(table.name);
     let poll = |until| call_on_table(Api::DescribeTable, &name).until(until, CHANGE_S_MAX);

@@ -1,4 +1,8 @@
-//! Waits, and the instants that a program saves in order to restore or export them later.
+//! Appends waits, and saves *instants*: timestamps to which the program can later restore or export. Called from `Machine::apply`, and by
+//! other operations that need time to pass.
+//!
+//! The *lag* is how far the latest restorable time is behind the present. A table's *window* is the period that point-in-time recovery
+//! can reach.
 
 use lookback_cases::program::build;
 use serde_json::json;
@@ -10,12 +14,13 @@ use crate::time::{BAND_S, INSTANT_S, LAG_WAIT_S, NO_LAG_WAIT_S, WINDOW_EXTENSION
 
 impl Machine {
     pub fn wait(&mut self, seconds: i64) {
-        // Jobs are compared first. A copy that is ACTIVE before it has all its items would fill up unseen during the wait.
+        // Compare the results of jobs first. If a restored table became ACTIVE before it had all its items, the wait would hide that
+        // defect.
         self.await_jobs();
         self.about("wait", "");
         self.push(build::wait(seconds as f64));
         self.state.spend(seconds);
-        // The runner may take a longer wait for one that waits out the lag, and extend it.
+        // The runner may treat a long wait as a wait for the lag, and extend it for a service that lags more.
         let may_be_extended = seconds >= LAG_WAIT_S / 2;
         let extension_s = if may_be_extended {
             WINDOW_EXTENSION_S_MAX
@@ -104,7 +109,8 @@ impl Machine {
     ) -> String {
         let exact = format!("exact_{kind}");
         self.push(define(&exact, number, seconds_after(time, ahead_s)));
-        // The added point makes the exact number a text, and gives it a point to be cut at.
+        // Appending "." turns the number into a string that is certain to contain a point. The part before the first point is the whole
+        // seconds.
         let before_point = json!({ "$first": [variable(&exact, number) + ".", "."] });
         self.push(define(kind, number, before_point));
         variable(kind, number)

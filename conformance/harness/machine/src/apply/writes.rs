@@ -1,4 +1,5 @@
-//! Writes: alone, beside another request, and in a race for one item.
+//! Appends item writes, and records their effect in the expected history of each table. A write runs alone, concurrently with another
+//! request, or in a race with other writes to the same item. Called from `Machine::apply`.
 
 use std::collections::BTreeSet;
 use std::rc::Rc;
@@ -97,8 +98,8 @@ impl Machine {
         }
     }
 
-    /// Adds those writes of other clients that can overlap with the last step, which may be the deletion of a table. No two of them
-    /// have a key in common, so their order does not matter.
+    /// Appends the writes of other clients, to run concurrently with the last step. `deleted_table` is set if that step deletes a table.
+    /// A write is skipped if it is invalid or shares a key with an earlier one, so the order of the writes does not matter.
     pub fn write_beside(&mut self, writers: &Writers, deleted_table: Option<Name>) {
         let origin_of_request = self.origin.clone();
         let first = self.program.steps.len() - 1;
@@ -146,7 +147,8 @@ impl Machine {
         }
     }
 
-    /// Several clients write their version of one item at once. A read says which has won, and every path has to bring back that one.
+    /// Lets several clients write different versions of one item concurrently. A read then saves the winning version, which every later
+    /// recovery must return.
     pub fn race(&mut self, name: Name, item: &Item, client_count: usize) {
         let key = self
             .state
@@ -161,7 +163,7 @@ impl Machine {
             let padding = if client == 0 { "${repeat:.:5000}" } else { "" };
             let version = format!("client {client} of race {number}{padding}");
             let put = ItemAction::Put(with_version(&version));
-            // The kinds of request take turns.
+            // Rotate through UpdateItem, BatchWriteItem and, twice as often, PutItem.
             let write = match (client + number) % 4 {
                 0 => {
                     let edit = Edit::Set(Scalar::S.value(&version));

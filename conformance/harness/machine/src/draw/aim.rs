@@ -1,8 +1,10 @@
-//! Draws a program that aims at goals, the open ones first.
+//! Generates a program that aims at *goals*: things that a run should try at least once, such as a kill during an export. Goals that no
+//! other program has taken come first.
 //!
-//! A goal is reached by trial. Its operation is drawn as in any program, and the result is read back. If those steps have reached
-//! no goal, they are undone and drawn again. Two things are written by hand: what each kind of goal does around its operation
-//! (`goals`), and the state that each operation and each obstacle needs (`operations`, `obstacles`).
+//! Each *try* generates the goal's operation at random, followed by reads of its result. If those steps reach no goal, they are undone
+//! and generated again. Two things are written by hand: the steps around the operation for each kind of goal (`goals`), and the state
+//! that each operation and each obstacle needs (`operations`, `obstacles`). An *obstacle* is a reason for the service to reject a
+//! request.
 
 mod goals;
 mod obstacles;
@@ -19,7 +21,7 @@ use crate::goal::{Goal, Group};
 use crate::operation::{Number, Operation, Source};
 use crate::random::Random;
 
-/// How often a goal is drawn before it is left open.
+/// The maximum number of tries for one goal.
 const TRIES_MAX: usize = 24;
 /// One in so many tries takes a new table, since the keys, the indexes or the settings of the old one may be in the way.
 const NEW_TABLE_INTERVAL: usize = 3;
@@ -30,7 +32,7 @@ const OPERATIONS_PER_GOAL: usize = 4;
 #[derive(Clone, Debug)]
 pub(super) struct Aim {
     pub group: Group,
-    /// How often the groups have had their turns before. The short first programs of a run with faults are round 0.
+    /// How many times the run has already cycled through the groups of goals. The short first programs of a run with faults are round 0.
     pub round: u64,
     /// The goals that other programs have taken. This one takes them only when no other is left.
     pub taken: BTreeSet<Goal>,
@@ -42,19 +44,19 @@ impl Aim {
         self.round == 0
     }
 
-    /// Whether its program does without hard keys and values. Of those with faults, only every other one has them.
+    /// Whether the program avoids edge-case keys and values. Only programs with faults use them, in even rounds after round 0.
     pub fn is_plain(&self) -> bool {
         !self.group.has_fault() || self.is_first() || self.round % 2 == 1
     }
 
-    /// Whether its program should end right after its goals. A disconnect is injected only if no later step could be spoilt by its
-    /// late copy, so each further step may cost a goal.
+    /// Whether the program should end right after its goals. A disconnected request may still reach the service later, so the fault is
+    /// removed if that could affect a later step. Each further step therefore risks losing a goal.
     fn must_end_early(&self) -> bool {
         self.group == Group::During(Fault::Disconnect)
     }
 }
 
-/// A draw as it was before a try.
+/// The generator's state before a try, for undoing it.
 struct Checkpoint {
     draw_without_steps: Draw,
     step_count: usize,
@@ -89,7 +91,7 @@ impl Draw {
         goals.retain(|goal| goal.needs().into_iter().all(|feature| self.has(feature)));
         let mut open: BTreeSet<Goal> = goals.iter().cloned().collect();
         let mut goals = self.rng.shuffled(goals);
-        // Fields come late too, because other goals reach most of them on their way.
+        // Sort field goals to the end too, because most of them are reached as a side effect of other goals.
         goals.sort_by_key(|goal| goal.must_be_last() || matches!(goal, Goal::Field(..)));
 
         let mut count = 0;
@@ -103,15 +105,15 @@ impl Draw {
             if (1..=TRIES_MAX).any(|number| self.try_for(&goal, number, &mut open)) {
                 count += 1;
             } else {
-                // Those tries would have been kept for any other field of the operation, so more of them would not help.
+                // A try also succeeds if it reaches any open field of this operation. None did, so give up on those fields too.
                 open.retain(|other| !other.is_field_of(goal.operation()));
             }
         }
         count
     }
 
-    /// Makes the try with this number. It is kept if it reaches the `goal`, or an `open` field of the goal's operation. Then all that
-    /// it reaches are no longer open. Returns whether it was kept.
+    /// Makes one try, and returns whether its steps were kept. They are kept if they reach `goal`, or an `open` field goal of the same
+    /// operation. Every goal that they reach is then removed from `open`.
     fn try_for(&mut self, goal: &Goal, number: usize, open: &mut BTreeSet<Goal>) -> bool {
         let Some(usual_table) = self.table() else {
             return false;
@@ -140,7 +142,7 @@ impl Draw {
         true
     }
 
-    /// Reads back what a try has made or changed, without which its goal does not count.
+    /// Reads back what a try created or changed. A goal counts as reached only if its result is verified.
     fn read_results(&mut self, goal: &Goal, first_new_backup: Number) {
         self.apply(Operation::Await);
         let has_restored = matches!(
@@ -183,7 +185,7 @@ impl Draw {
         }
     }
 
-    /// Returns to a checkpoint. The random numbers go on, so that the next try differs.
+    /// Rolls back to a checkpoint, but keeps the current state of the random generator, so that the next try differs.
     fn undo(&mut self, checkpoint: Checkpoint) {
         let undone = std::mem::replace(self, checkpoint.draw_without_steps);
         self.rng = undone.rng;

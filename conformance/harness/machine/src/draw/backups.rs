@@ -1,4 +1,5 @@
-//! Draws backups, their deletion, and restores from a backup or to a point in time.
+//! Generates random backups, deletions of backups, and restores from a backup or to a point in time. Called from `deck`, `aim` and
+//! `bursts`.
 
 use super::{Draw, Drawn};
 use crate::Feature;
@@ -38,14 +39,14 @@ impl Draw {
         Some(())
     }
 
-    /// Takes a backup, with nothing around it.
+    /// Takes a backup without any waits or concurrent writes.
     pub fn plain_backup(&mut self, table: Name) -> Drawn {
         self.require(Feature::Backups)?;
         self.apply(CreateBackup(table))
     }
 
-    /// Takes several backups in a row, and deletes one, most often the middle one. A store may keep them as differences, or let them
-    /// share items.
+    /// Takes several backups in a row, and deletes one, most often the middle one. If a store keeps backups as deltas or shares items
+    /// between them, the deletion may damage the others.
     pub fn series_of_backups(&mut self, table: Name) -> Drawn {
         self.require(Feature::Backups)?;
         let first = self.state().backups.len();

@@ -1,5 +1,7 @@
-//! Bursts: programs with much data, or with every form of one thing. Chance would rarely take such data through every path, so the
-//! bursts follow a schedule.
+//! Generates *bursts*: programs with a lot of data, or with every variant of one thing, such as every kind of write.
+//!
+//! Random choice would rarely take such data through every recovery *path* (backups, restores, exports and imports), so bursts are
+//! scheduled by program number. A *hard* key or value is an edge case that a service is likely to mishandle.
 
 mod every_form;
 mod sizes;
@@ -35,10 +37,13 @@ pub(super) enum Burst {
 /// A [`Burst::Items`] of fewer items than this goes on to delete most of them.
 pub(super) const DELETED_ITEMS_MAX: u64 = 1_000;
 
+/// The schedule of bursts repeats after this many programs.
+const SCHEDULE_LENGTH: u64 = 64;
+
 impl Burst {
     /// The burst of the program with this number, if it has one.
     pub fn scheduled(number: u64) -> Option<Self> {
-        match number % 64 {
+        match number % SCHEDULE_LENGTH {
             1 | 27 => Some(Self::Bytes(8)),
             3 | 21 => Some(Self::Values),
             5 | 35 => Some(Self::Items(1_100)),
@@ -55,7 +60,8 @@ impl Burst {
         }
     }
 
-    /// Whether its items have to reach a SYSTEM backup. Then no dealt operation follows it, which might delete them.
+    /// Whether the burst's items must survive until the table is deleted, so that its SYSTEM backup holds them. If so, no random
+    /// operations follow the burst, because they might delete the items.
     pub fn keeps_its_items(self) -> bool {
         matches!(
             self,
@@ -70,7 +76,7 @@ impl Burst {
             (Self::Expiry, Feature::TimeToLive)
             | (Self::Retries, Feature::Transactions | Feature::Tokens)
             | (_, Feature::IonExports | Feature::IonImports | Feature::CsvImports) => Some(true),
-            // These would keep a part of its items from a path.
+            // TTL and export filters would exclude some of the burst's items from a recovery.
             (_, Feature::TimeToLive | Feature::FilteredExports) => Some(false),
             _ if feature.is_path() => Some(true),
             _ => None,
@@ -97,7 +103,8 @@ impl Draw {
         }
     }
 
-    /// A table whose next writes every path can bring back, and its key schema.
+    /// Returns a table and its key schema, after enabling point-in-time recovery and saving an instant, so that every path can recover
+    /// the next writes.
     pub fn recoverable_table(&mut self) -> Option<(Name, Vec<Attribute>)> {
         let table = self.table()?;
         self.enable_recovery(table);

@@ -1,4 +1,7 @@
-//! The operations of a usual program. They are dealt from a shuffled deck, so that even a short run has each kind.
+//! Chooses the operations of an ordinary random program. Generators are dealt like cards from a shuffled deck, not picked independently,
+//! so that even a short run uses each of them.
+//!
+//! The *invariant* is that everything that should be recoverable can be recovered with the right items.
 
 use super::{Choice, Draw};
 use crate::operation::Operation;

@@ -1,4 +1,6 @@
-//! The end of a program that aims at no goal. Its tables are deleted, and their backups have to outlast that.
+//! Generates the last steps of a random program that aims at no goal: it deletes all tables, and checks that their backups survive.
+//!
+//! A *burst* is a program with a lot of data, or with every variant of one thing.
 
 use super::bursts::Burst;
 use super::{Draw, Drawn, Plan};
@@ -22,7 +24,7 @@ impl Draw {
 
     /// Deletes the tables, which leaves their SYSTEM backups and must spare all other backups.
     fn delete_all_tables(&mut self, burst: Option<Burst>) {
-        // A last write or a long wait could keep the items of a burst from coming back from its SYSTEM backup.
+        // A final write could replace a burst's items, and a long wait could let its SYSTEM backup expire before it is checked.
         let may_lose_items = !burst.is_some_and(Burst::keeps_its_items);
         for table in self.state().table_names() {
             if may_lose_items {
@@ -36,7 +38,8 @@ impl Draw {
         self.check_invariant(1);
     }
 
-    /// Deletes the on-demand backups, and lets the older SYSTEM backups expire. The latest ones must not go with them.
+    /// Deletes the on-demand backups, and waits until the older SYSTEM backups expire. The latest SYSTEM backups must still be
+    /// restorable.
     fn end_all_but_latest_backups(&mut self) -> Drawn {
         let state = self.state();
         let backups = state
@@ -58,7 +61,7 @@ impl Draw {
         self.apply(Operation::check(0))
     }
 
-    /// A restore consumes no capacity (RESTORE-031), so far too little of it must not cost an item.
+    /// Restores into a table with far too little write capacity. A restore consumes none (RESTORE-031), so all items must arrive.
     fn restore_with_little_capacity(&mut self) -> Drawn {
         self.require(Feature::Overrides)?;
         let overrides = Overrides {
@@ -74,7 +77,7 @@ impl Draw {
         self.apply(Await)
     }
 
-    /// An on-demand backup never expires.
+    /// Checks that on-demand backups are still restorable after more than a year, because they never expire.
     fn check_after_a_year(&mut self) -> Drawn {
         self.apply(Wait(370 * DAY_S))?;
         self.apply(Operation::check(0))

@@ -1,7 +1,9 @@
-//! A program with every kind of time to live, in every kind of table. It is a burst of random programs, and two fixed scenarios.
+//! Generates a program that tests every kind of time to live (TTL) value in every kind of table. It is used as `Burst::Expiry` in random
+//! runs, and as two fixed scenarios of the catalogue.
 //!
-//! A service may take a minute of real time to delete expired items, so all tables share one long wait. Before it, they go through
-//! the same three [`Stages`]. After it, each is compared. Every item has a key of its own.
+//! A service may take a minute of real time to delete expired items, so all tables share one long wait. Before it, they go through the
+//! same three [`Stages`]. After it, each is compared. Every item has its own key. An item is *due* if it must be gone after the long
+//! wait.
 
 mod changes;
 mod items;
@@ -35,8 +37,8 @@ const fn design(name: Name, role: Role, key_types: &'static [Scalar]) -> Design 
 /// The first table of every such program. It shows whether the service deletes expired items at all.
 const PLAIN: Design = design("plain", Role::Plain, &[S]);
 const ITEMS: Design = design("items", Role::Items, &[S]);
-/// The first eight, in which items expire, take one of the hard attribute names each. The name of the largest comes last in the
-/// alphabet, so that the runner polls it least.
+/// Items expire in the first eight tables, and each of those uses one of `HARD_EXPIRY_NAMES` as its TTL attribute. The largest table's
+/// name sorts last, so that the runner polls it least often.
 const TABLES: [Design; 12] = [
     design("sort-key", Role::Plain, &[S, N]),
     design("number-key", Role::Plain, &[N]),
@@ -60,7 +62,7 @@ const ONLY_IN_BURST: [Design; 5] = [
     design("imported", Role::Imported, &[S]),
 ];
 
-/// The sizes of the crowds in the large table: just over a hundred items, and just over a thousand.
+/// The large table has this many items that stay, and as many that are due: just over a hundred, or just over a thousand.
 const CROWD: usize = 110;
 const LARGE_CROWD: usize = 1_010;
 
@@ -120,7 +122,7 @@ impl Draw {
     }
 }
 
-/// The plain table, and one of each design. Those take the `attributes` in turn for their time to live.
+/// The plain table, and one table of each design. The latter cycle through `attributes` for the name of their TTL attribute.
 fn tables(designs: &[Design], attributes: &[&'static str]) -> Vec<ExpiringTable> {
     let mut tables = vec![ExpiringTable::new(PLAIN, EXPIRES)];
     for (&design, attribute) in designs.iter().zip(attributes.iter().cycle()) {
@@ -154,7 +156,7 @@ fn operations(
     operations
 }
 
-/// Waits until every due item has to be gone, and looks for one of the plain table.
+/// Waits until every due item must be gone, and asserts that one due item of the plain table is.
 fn long_wait(plain: &mut ExpiringTable) -> Vec<Operation> {
     // One more item is due shortly after the wait. A service that rounds its time to a day, or mistakes its zone, would delete it.
     let mut operations = vec![Operation::define_expiry(LONG_WAIT_S + 2 * HOUR_S)];

@@ -1,4 +1,5 @@
-//! One try for a refusal: brings its obstacle about, and draws the operation that is to meet it.
+//! Generates one try for a *refusal* goal: a request that the service must reject. The *obstacle* is the reason for the rejection, such
+//! as a deleted backup. Called from `goals`.
 
 use crate::Api;
 use crate::draw::{Draw, Drawn};
@@ -36,7 +37,8 @@ impl Draw {
         }
     }
 
-    /// Draws a valid operation. Its first request that has a place for the obstacle is sent with that beforehand.
+    /// Generates a valid operation. The first of its requests to which the obstacle applies is preceded by an invalid variant with that
+    /// obstacle.
     fn perform_after_refusal(&mut self, refusal: PlannedRefusal) -> Drawn {
         self.planned_refusal = Some(refusal);
         let drawn = self.perform(refusal.operation, refusal.table);
@@ -44,7 +46,7 @@ impl Draw {
         drawn
     }
 
-    /// Brings about the state that an obstacle needs. Those that lie in the request alone need none.
+    /// Sets up the state that an obstacle needs. An obstacle that is only an invalid request field needs no setup.
     fn prepare_obstacle(&mut self, obstacle: Obstacle, table: Name) -> Drawn {
         match obstacle {
             Obstacle::DeletedBackup => {
@@ -62,7 +64,7 @@ impl Draw {
                 self.apply(Configure(other, Setting::NoRecovery))
             }
             Obstacle::BeforeWindow => {
-                // The preparation of the operation then begins a new window, after this instant.
+                // `prepare_for` enables recovery again afterwards, so this instant lies before the new recovery window.
                 self.quiet_instant(BAND_S);
                 self.apply(Configure(table, Setting::NoRecovery))
             }

@@ -1,4 +1,5 @@
-//! For each operation that has goals: the state that it needs, and the draws that are likely to send it.
+//! For each API operation that has goals: how to set up the state that it needs, and which generators are likely to send it. Called from
+//! `goals` and `obstacles`.
 
 use crate::Api;
 use crate::draw::{Choice, Draw, Drawn};
@@ -25,7 +26,7 @@ impl Draw {
                 if self.state().window(table).is_none() {
                     self.enable_recovery(table);
                 }
-                // Three states, with the shortest period of an incremental export between them.
+                // Save three instants with writes between them. The margin of the second is the shortest period of an incremental export.
                 for margin_s in [BAND_S, PERIOD_S_MIN, BAND_S] {
                     self.quiet_instant(margin_s);
                     self.batch(table);
@@ -36,7 +37,7 @@ impl Draw {
         self.apply(Await);
     }
 
-    /// Draws what is likely to have a request of this operation.
+    /// Runs a generator that is likely to send a request of this operation. `aim` tries again if it did not.
     pub(super) fn perform(&mut self, operation: Api, table: Name) -> Drawn {
         let choices: &[Choice] = match operation {
             Api::ExportTableToPointInTime => &[Self::export],

@@ -1,6 +1,8 @@
-//! The bursts that take every hard key, every hard value or every kind of write through each path.
+//! The bursts that take every edge-case ("hard") key, every hard value or every kind of write through each recovery path. Called from
+//! `Draw::burst`.
 //!
-//! In the other programs, a later write often replaces an item before a recovery has seen it. Here each has a key of its own.
+//! In other programs, a later write often replaces an item before any recovery has included it. Here each variant has its own key. A
+//! *route* is the kind of request that carries a write: single, batch, transaction or legacy update.
 
 use serde_json::json;
 
@@ -14,6 +16,9 @@ use crate::random::Random;
 use crate::time::{BAND_S, PERIOD_S_MIN};
 use crate::write::{ALIASED, Condition, Edit, ItemAction, Route, Write};
 use crate::{Feature, Item};
+
+/// The number of the first key that the bursts of values and of writes generate.
+const FIRST_KEY_NUMBER: u64 = 1_000;
 
 impl Draw {
     /// Each key schema gets a table, in which each of its keys is written twice.
@@ -55,7 +60,10 @@ impl Draw {
         let mut earlier = Vec::new();
         let mut puts = Vec::new();
         let mut updates = Vec::new();
-        for (attributes, number) in hard_attributes(&mut self.rng).into_iter().zip(1_000..) {
+        for (attributes, number) in hard_attributes(&mut self.rng)
+            .into_iter()
+            .zip(FIRST_KEY_NUMBER..)
+        {
             let key = numbered_key(&schema, number, 7);
             let item = with_attributes(&key, attributes);
             let value = item.get("a")?.clone();
@@ -79,7 +87,7 @@ impl Draw {
         Some(())
     }
 
-    /// Each action by each kind of request, once on an item and once on a free key.
+    /// Sends each action by each kind of request, once to an existing item and once to a key without an item.
     pub(super) fn every_write(&mut self) -> Drawn {
         let (table, schema) = self.recoverable_table()?;
         let mut earlier = Vec::new();
@@ -88,7 +96,7 @@ impl Draw {
             let action_count = self.every_action(&Item::new(), route).len();
             for has_item in [true, false] {
                 for position in 0..action_count {
-                    let key = numbered_key(&schema, 1_000 + writes.len() as u64, 3);
+                    let key = numbered_key(&schema, FIRST_KEY_NUMBER + writes.len() as u64, 3);
                     if has_item {
                         earlier.push(ItemAction::Put(self.editable_item(&key)));
                     }
@@ -199,7 +207,7 @@ impl Draw {
             self.apply(Operation::Await);
         }
 
-        // The exports of those instants were in DynamoDB JSON.
+        // `recover_instant` has already covered full exports in DynamoDB JSON. Add Ion and incremental exports.
         let full = Export::plain(table, Scope::Present);
         let incremental = Export::plain(table, Scope::between(before, after));
         self.export_if_offered(Feature::Exports, full.in_format(Format::Ion));

@@ -1,4 +1,5 @@
-//! The bursts of size: large items, many items, many versions of one item, and many objects.
+//! The bursts that test scale: large items, many items, many versions of one item, and an import of many S3 objects. Called from
+//! `Draw::burst`.
 
 use serde_json::json;
 
@@ -21,10 +22,15 @@ const LARGEST_TEXT_BYTES: usize = 409_300;
 const TRANSACTION_SIZE_MAX: usize = 100;
 /// How many items survive at each end of a run of deletions.
 const SURVIVOR_COUNT: usize = 5;
-/// A page of an S3 listing has 1,000 objects.
+/// Slightly more than the 1,000 objects in one page of an S3 listing.
 const OBJECT_COUNT: u64 = 1_010;
 /// The most deletions that run beside one job.
 const OVERLAPPING_DELETIONS_MAX: usize = 9;
+/// The key number of the large binary item, which must differ from those of the other large items.
+const BINARY_KEY_NUMBER: u64 = 2_000;
+/// `many_versions` saves an instant and takes a backup once in this many versions, starting at `FIRST_SAVED_VERSION`.
+const SAVED_VERSION_INTERVAL: u64 = 23;
+const FIRST_SAVED_VERSION: u64 = 12;
 
 impl Draw {
     pub(super) fn large_items(&mut self, count: u64) -> Drawn {
@@ -43,8 +49,8 @@ impl Draw {
             };
             item.insert(LARGE.to_owned(), Scalar::S.value(&text));
         }
-        // This value exceeds the size of an item as base64, but not as bytes.
-        let mut binary = numbered_key(&schema, 2_000, 3);
+        // This value exceeds the item size limit when counted as base64, but not when decoded.
+        let mut binary = numbered_key(&schema, BINARY_KEY_NUMBER, 3);
         binary.insert(LARGE.to_owned(), json!({ "B": "${repeat:AAr/+4DD:52000}" }));
         self.apply(Operation::single_write(table, ItemAction::Put(binary)));
 
@@ -53,7 +59,8 @@ impl Draw {
         self.replace_largest_item(table, items.get(1)?.clone())
     }
 
-    /// Exports a period whose one record exceeds the size of an item, because it has two such images.
+    /// Replaces the largest item, and exports that change incrementally. The record holds the old and the new image, so it exceeds the
+    /// item size limit.
     fn replace_largest_item(&mut self, table: Name, mut item: Item) -> Drawn {
         self.require(Feature::IncrementalExports)?;
         let other_text = large_text(2, LARGEST_TEXT_BYTES);
@@ -113,8 +120,8 @@ impl Draw {
             let update =
                 ItemAction::update(key.clone(), [("v", Edit::Set(Scalar::N.plain(version)))]);
             self.apply_uncounted(&Operation::single_write(table, update));
-            // About a dozen versions are kept, at counts that no store would choose for its snapshots.
-            if version % 23 == 12 {
+            // Save about a dozen versions. The odd interval is unlikely to coincide with a store's own snapshot interval.
+            if version % SAVED_VERSION_INTERVAL == FIRST_SAVED_VERSION {
                 self.batch(table);
                 self.apply_all([Wait(BAND_S), SaveInstant]);
                 self.plain_backup(table);
@@ -145,7 +152,7 @@ impl Draw {
             self.amid_deletions(table, Operation::Export(export.in_format(format)));
             self.apply_all([Wait(BAND_S), Operation::Export(export)]);
         }
-        // The instant before the burst has to survive whatever a store does with a long log.
+        // The instant before the burst must still be recoverable, even if the store has compacted its long log.
         let window = self.state().table(table)?.window.as_ref();
         if let Some(&earliest) = window.and_then(|window| window.instants.first()) {
             self.recover_instant(table, earliest);
@@ -154,7 +161,8 @@ impl Draw {
         Some(())
     }
 
-    /// Starts a job while another client deletes small items. That moves the later items of the table to pages that the job has read.
+    /// Starts a job while another client deletes small items. If the job pages through the live table by offset, the deletions shift
+    /// later items into pages that it has already read, and it misses them.
     fn amid_deletions(&mut self, table: Name, job: Operation) -> Drawn {
         let mut deletions = Vec::new();
         for entry in self.state().table(table)?.history.present().entries {

@@ -1,5 +1,5 @@
-//! Items whose time to live is changed by a second write: each transition, by each kind of request. A service that keeps a schedule
-//! of deletions has to update it on every one of them.
+//! Generates items whose time to live (TTL) is changed by a second write: each transition, by each kind of request. A service that
+//! schedules its deletions must update the schedule on every such write. Called from `stages`.
 
 use super::table::ExpiringTable;
 use super::times::{self, A_STRING, DUE, NONE, NOT_YET_DUE, PAST};
@@ -13,12 +13,12 @@ enum Method {
     Update(Route),
     /// An update of another attribute, which leaves the time to live as it is.
     Touch,
-    /// A put whose condition fails, which leaves it as it is too.
+    /// A put whose condition fails, so the TTL must stay unchanged.
     RejectedPut,
     DeleteAndPut,
 }
 
-/// Each with its name in the label of the item.
+/// Each method, with the name that appears in the item's label.
 const METHODS: [(&str, Method); 8] = [
     ("PutItem", Method::Put(Route::Single)),
     ("UpdateItem", Method::Update(Route::Single)),
@@ -33,7 +33,7 @@ const METHODS: [(&str, Method); 8] = [
     ("a deletion and a put", Method::DeleteAndPut),
 ];
 
-/// The names of the time to live before and after the second write.
+/// The TTL values before and after the second write, by their names in `times`.
 const TRANSITIONS: [(&str, &str); 7] = [
     (DUE, NOT_YET_DUE),
     (DUE, NONE),
@@ -124,7 +124,8 @@ impl ExpiringTable {
         Some(writes)
     }
 
-    /// An update that sets all attributes of an item, so that it leaves the same one if the service has deleted the first version.
+    /// An update that sets all attributes of an item, so that the result is the same whether or not the service has already deleted the
+    /// first version.
     fn update_to(&self, key: Item, item: &Item) -> ItemAction {
         let mut edits = Vec::new();
         for name in ["a", "g", self.attribute] {

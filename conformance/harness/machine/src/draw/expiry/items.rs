@@ -1,5 +1,7 @@
-//! The items of an expiring table. A report shows only the key of a wrong item, so a key that is a string has a label which says what
-//! its item is there for.
+//! Generates the items of a table in the time to live (TTL) program. Called from `stages` and `changes`.
+//!
+//! A report shows only the key of a wrong item, so a string key includes a label that says what the item tests. An item is *due* if it
+//! must be gone after the program's long wait.
 
 use serde_json::{Value, json};
 
@@ -13,12 +15,14 @@ use crate::write::{ItemAction, LARGE, Write};
 
 /// So many items of 280 KB fill the first page of a Scan.
 const LARGE_ITEM_COUNT: usize = 4;
+/// Added to each item's number, so that all numbers have four digits and string keys sort in numeric order.
+const KEY_NUMBER_OFFSET: u64 = 1_000;
 
 impl ExpiringTable {
     /// The key of the item with this number and label.
     pub fn key(&self, number: u64, label: &str) -> Item {
         let keys = &self.definition.keys;
-        let number = 1_000 + number;
+        let number = KEY_NUMBER_OFFSET + number;
         // Where the time to live is the sort key, items with the same time need partitions of their own.
         let per_partition = if self.role == Role::ExpiryAsKey { 1 } else { 3 };
         let mut key = numbered_key(keys, number, per_partition);
@@ -46,7 +50,7 @@ impl ExpiringTable {
         is_valid.then_some(item)
     }
 
-    /// The next item, with the time to live of this name, which is also its label.
+    /// The next item, with the TTL value that `times` has under this name. The name is also the item's label.
     fn item_that_is(&mut self, name: &str) -> Option<Item> {
         self.new_item(name, times::value_of(name))
     }
@@ -70,7 +74,8 @@ impl ExpiringTable {
         items
     }
 
-    /// An item that stays, although it has a due time under every other name, and under the right one within a map.
+    /// An item that must not expire. It has a due timestamp under every other TTL attribute name, and under the table's own name only
+    /// inside a map.
     fn item_due_under_other_names(&mut self) -> Option<Item> {
         let mut item = self.new_item("due under other names", None)?;
         let due = times::value_of(DUE)?;
@@ -83,7 +88,8 @@ impl ExpiringTable {
         Some(item)
     }
 
-    /// So many items that stay, and then as many that are due. Those that stay come first, both by their keys and by their writes.
+    /// `size` items that must stay, followed by `size` that are due, in both key order and write order. This catches a service that looks
+    /// only at the start of a table.
     pub fn crowds(&mut self, size: usize) -> Vec<Item> {
         let mut items: Vec<Item> = (0..size)
             .filter_map(|_| self.item_that_is(NOT_YET_DUE))

@@ -1,4 +1,5 @@
-//! What happens to an expiring table before the long wait.
+//! Generates the operations on each table of the time to live (TTL) program before its long wait, according to the table's `Role`. Called
+//! from `expiry::operations`.
 
 use lookback_traffic::rng::SeededRng;
 
@@ -37,7 +38,7 @@ impl Stages {
     }
 }
 
-/// How much a program does.
+/// The options that determine the size of the program.
 #[derive(Clone, Copy)]
 pub(super) struct Extent {
     pub has_transactions: bool,
@@ -94,7 +95,7 @@ impl ExpiringTable {
         extent: Extent,
     ) -> Stages {
         items.extend(self.items_with_every_time());
-        // These are written right before their second writes, so that a service is likely to have them still.
+        // Already expired items are written just before their second writes, so that the service has probably not deleted them yet.
         let mut expired_items = Vec::new();
         let mut second_writes = Vec::new();
         for changed in self.changed_items(extent.has_transactions) {
@@ -105,7 +106,8 @@ impl ExpiringTable {
             }
             second_writes.extend(changed.writes.into_iter().map(Operation::Write));
         }
-        // A service that looks for expired items only from the time of its last look on would miss these.
+        // These items expired long before they are written. A service that sweeps only the times since its previous sweep would miss
+        // them.
         for name in [PAST, FOUR_YEARS_OLD] {
             let label = format!("{name}, and written late");
             expired_items.extend(self.new_item(&label, times::value_of(name)));

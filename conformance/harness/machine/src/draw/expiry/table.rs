@@ -1,4 +1,4 @@
-//! One table of the program with every kind of time to live: what it is there for, and its definition.
+//! Defines the tables of the time to live (TTL) program in `expiry`: what each one tests (its `Role`), and its keys and indexes.
 
 use crate::Feature;
 use crate::attribute::{Attribute, Scalar};
@@ -6,7 +6,7 @@ use crate::definition::{Definition, GLOBAL_INDEX, Index, Projection};
 use crate::operation::Name;
 use crate::state::expiry::EXPIRES;
 
-/// What a table is there for. Its time to live is turned on between its first writes, unless this says otherwise.
+/// What a table tests. Unless a variant says otherwise, TTL is turned on after some of the table's initial items are written.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Role {
     Plain,
@@ -34,7 +34,7 @@ pub(super) enum Role {
     Restored,
     /// It is restored, and then gets a time to live for items that were never written to it.
     RestoredAndTurnedOn,
-    /// The same with an import.
+    /// It is imported, and then gets a time to live for the imported items.
     Imported,
 }
 
@@ -54,12 +54,12 @@ impl Role {
     }
 }
 
-/// A table before it has got the attribute of its time to live.
+/// The specification of a table, without the name of its TTL attribute.
 #[derive(Clone, Copy)]
 pub(super) struct Design {
     pub name: Name,
     pub role: Role,
-    /// Those of its partition key `pk`, and of its sort key `sk` if it has one.
+    /// The types of its partition key `pk`, and of its sort key `sk` if it has one.
     pub key_types: &'static [Scalar],
 }
 
@@ -74,7 +74,7 @@ pub(super) struct ExpiringTable {
 }
 
 impl ExpiringTable {
-    /// A table whose time to live is in `attribute`. If that is to be a key, it takes the usual name instead.
+    /// A table whose TTL attribute is `attribute`. If the role makes that attribute a key, `EXPIRES` is used instead.
     pub fn new(design: Design, attribute: &'static str) -> Self {
         let attribute = match design.role {
             Role::IndexOnExpiry | Role::ExpiryAsKey => EXPIRES,
