@@ -2,7 +2,7 @@
 //!
 //! - [`recovery::Explorer`] runs and shrinks programs of backups, restores, exports and imports.
 //! - [`campaign::explore`] runs programs of item operations on two services and compares every response.
-//! - [`exploration::Exploration`] has the results of both, and [`save::Saver`] turns its new findings into tests.
+//! - [`exploration::Exploration`] holds the results of both, and [`save::Saver`] turns its new findings into tests.
 //!
 //! The source reads from top to bottom: a module imports only from those that are declared above it.
 
@@ -21,10 +21,10 @@
     clippy::match_bool
 )]
 
-// What a run is asked for.
+// The settings of a run.
 mod settings;
 
-// Draws programs from a seed.
+// Generates programs from a seed.
 mod draw;
 
 // Runs a program on a service.
@@ -33,7 +33,7 @@ mod run;
 // Finds what is wrong in the results.
 mod judge;
 
-// Leaves out what a failure does not need.
+// Reduces a failing program to the steps that the failure needs.
 pub mod shrink;
 
 // Writes a failure as a case and as a pytest file.
@@ -53,7 +53,7 @@ mod search;
 #[doc(hidden)]
 pub mod cli;
 
-// The released paths.
+// Re-exports that keep the module paths of earlier releases working.
 mod compat;
 
 pub use compat::{campaign, recovery};
@@ -95,7 +95,7 @@ mod tests {
             let paths = [root.join(format!("{stage}.rs")), root.join(stage)];
             for file in paths.into_iter().flat_map(files) {
                 for line in std::fs::read_to_string(&file).unwrap().lines() {
-                    // A former name has to be exported where it was released.
+                    // Skip comments, and the re-exports that keep a deprecated name at its released path.
                     if line.contains("//") || line.contains("pub use crate::compat") {
                         continue;
                     }

@@ -1,4 +1,5 @@
-//! The report of a differential test that sends programs to a target and a reference service.
+//! Formats the results of a run for the command. This file has the text about item programs, which send the same requests to a target
+//! and a reference service. The submodules have the other parts.
 //!
 //! Differences between the two services are grouped into classes, called [causes](crate::judge::items::difference::Cause). A cause is
 //! classified if it matches an entry in the target's file of known differences ([`KnownCauses`]).
@@ -21,11 +22,14 @@ pub use crate::judge::items::results::{CauseReport, Report, RunInfo, VERSION};
 #[allow(deprecated)]
 pub use crate::compat::{About, Line};
 
+/// The lower bound on the duration when the rate of steps is computed, to avoid dividing by zero.
+const DURATION_S_MIN: f64 = 1e-9;
+
 /// The text report truncates each request and response to this many characters.
 const SHOWN_CHARS_MAX: usize = 600;
 
 impl Report {
-    /// The lines about item programs: what has run, and what was not judged.
+    /// The summary lines about item programs: how much ran, and what was not judged.
     pub(crate) fn outline(&self) -> String {
         let mut text = String::new();
         let without_evidence_count = self.without_evidence().count();
@@ -79,7 +83,7 @@ impl Report {
     }
 
     fn write_heading(&self, text: &mut String, known_count: usize) {
-        let rate = self.steps as f64 / self.took_s.max(1e-9);
+        let rate = self.steps as f64 / self.took_s.max(DURATION_S_MIN);
         let _ = writeln!(
             text,
             "items: {} in {}, {:.1} s, {rate:.0} steps/s",

@@ -1,4 +1,12 @@
 //! Runs programs on a service: recovery programs as cases, and item programs call by call on a [`side::Side`].
+//!
+//! [`Explorer`] holds the state for recovery programs. The `search`, `shrink` and `baseline` modules call it, and some add methods to
+//! it.
+//!
+//! - A *path* is a way to recover items, such as a backup, a point-in-time restore or an export.
+//! - A *probe* is a short program that tests whether the service offers one feature.
+//! - A *cause* is the symptom by which failures are grouped.
+//! - A *movable clock* is a service's clock that Lookback can advance, so that waits take no real time.
 
 mod batch;
 pub(crate) mod instances;
@@ -21,10 +29,15 @@ use lookback_launch::started::{Instance, Launcher};
 use crate::settings::Settings;
 use instances::Instances;
 
+/// On a real clock, the length of frozen programs (those used with `--expectations`) is divided by this, because their waits take
+/// real time.
+const REAL_CLOCK_LENGTH_DIVISOR: usize = 3;
+
 /// Creates the target that one program runs on: a fresh model, or an endpoint that all programs share.
 pub type TargetFactory = Arc<dyn Fn() -> Arc<dyn Target> + Send + Sync>;
 
-/// The result of a task. Its panic is a broken invariant of Lookback, which has to end the run and must not look like a result.
+/// Unwraps the result of a task, and resumes its panic if it had one. A panic is a bug in Lookback, so it must end the run instead of
+/// being reported as a result of the service.
 pub(crate) fn joined<T>(result: Result<T, tokio::task::JoinError>) -> T {
     result.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))
 }
@@ -59,9 +72,9 @@ impl Explorer {
             // Concurrent programs would advance each other's clock.
             settings.jobs = 1;
         } else {
-            // Waits take real time here, so the programs of expectations are kept shorter.
+            // Waits take real time here, so limit the waits and the length of frozen programs.
             settings.programs.wait_s_max = settings.wait_s_max;
-            settings.programs.length /= 3;
+            settings.programs.length /= REAL_CLOCK_LENGTH_DIVISOR;
         }
         Self::on(
             Arc::new(Instances::of_target(target)),
@@ -83,7 +96,8 @@ impl Explorer {
         }
     }
 
-    /// An explorer of a service that Lookback has started. On a movable clock it starts further processes, up to `jobs`.
+    /// An explorer of a service that Lookback has started. If the service has a movable clock or can be restarted, the explorer
+    /// starts further processes of it, up to `jobs`.
     #[doc(hidden)]
     pub fn started(
         launcher: Launcher,
@@ -98,7 +112,7 @@ impl Explorer {
         }
     }
 
-    /// An explorer of a new process of the service, if Lookback starts it.
+    /// An explorer of a fresh process of the service. It uses the current process if Lookback cannot start an independent one.
     pub(crate) async fn renewed(&self, scope: Scope) -> Result<Self, CommandError> {
         let instances = self.instances.renewed(scope).await?;
         Ok(Self::on(
@@ -112,14 +126,14 @@ impl Explorer {
         &self.settings
     }
 
-    /// On how many paths a recovery has been judged, and how many there are.
+    /// The number of paths on which a recovery has been judged, and the total number of paths.
     #[doc(hidden)]
     pub fn judged_paths(&self) -> (usize, usize) {
         let count = self.judged_paths.lock().map_or(0, |it| it.len());
         (count, RecoveryPath::ALL.len())
     }
 
-    /// How far the run may exceed its time.
+    /// The limit on how far the run may overrun its allotted time.
     pub(crate) fn time_limit(&self) -> &TimeLimit {
         &self.settings.shared.time_limit
     }
@@ -133,7 +147,8 @@ impl Explorer {
         self.settings.ends_at.is_some_and(|it| Instant::now() >= it)
     }
 
-    /// Why nothing can be judged, if a process that Lookback has started has stopped following its moved clock.
+    /// An error message if a process that Lookback started no longer follows the clock that Lookback moves. No result is then
+    /// reliable.
     #[doc(hidden)]
     pub async fn clock_error(&self) -> Option<String> {
         self.instances.clock_error().await

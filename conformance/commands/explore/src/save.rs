@@ -1,7 +1,10 @@
 //! Saves findings as cases and pytest files, in a folder that belongs to the user.
 //!
-//! A regression fails on the service and passes on the model. Whatever else is saved goes into a subfolder that no run replays.
-//! Of the files that it has not written itself, a run replaces only a case that is neither shrunk nor edited, with its test.
+//! A *regression* is a case that fails on the service and passes on the reference model. Later runs replay the regressions. Other
+//! cases go into a subfolder that is not replayed.
+//!
+//! A run overwrites a file from an earlier run only if it is a case that is neither shrunk nor edited, or the pytest file of such a
+//! case.
 
 mod case_file;
 mod drafts;
@@ -53,7 +56,8 @@ pub struct Options {
     /// The cases that the search has saved as it found them (`--regressions`).
     #[doc(hidden)]
     pub drafts: Option<Arc<Drafts>>,
-    /// Whether the corpus was found without `--corpus`, as in a checkout. Nobody expects files in it then.
+    /// Whether to keep saved cases out of the corpus folder. Set if the corpus was found without `--corpus`, as in a checkout of
+    /// Lookback, where the user does not expect new files in it.
     pub(crate) spares_corpus: bool,
 }
 
@@ -62,7 +66,7 @@ impl Options {
         self.target.as_deref().unwrap_or(DEFAULT_TARGET)
     }
 
-    /// Starts the time for shrinking, plus some `extra`. Returns a function that says whether the time is up.
+    /// Starts a timer of `duration_max` plus `extra`. Returns a function that says whether it has expired.
     pub(crate) fn time_limit(&self, extra: Duration) -> impl Fn() -> bool + Sync + use<> {
         let ends_at = self
             .duration_max
@@ -83,12 +87,12 @@ impl Options {
     }
 }
 
-/// The command that saved files name as their origin. The whole command line would have paths of this machine.
+/// The command that saved files cite as their source. It has only the seed, because the full command line may contain local paths.
 pub(crate) fn origin(seed: u64) -> String {
     format!("lookback explore --seed {seed}")
 }
 
-/// How far the latest shrinking has come.
+/// The progress of the finding that is being shrunk, for the progress display.
 #[derive(Default)]
 #[doc(hidden)]
 pub struct Progress {

@@ -1,4 +1,5 @@
-//! The loops that take one program after another through the stages, until the run has had its steps or its time.
+//! The main loops of `explore`, called by the command line. They generate, run, judge and record programs until the run reaches its
+//! number of steps or its time limit. `recovery` has the loop for backup and restore programs, and `items` the one for item programs.
 
 mod batch;
 mod confirm;

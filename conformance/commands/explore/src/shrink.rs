@@ -1,6 +1,6 @@
-//! Shrinks a program to the smallest one to which two services still respond differently.
+//! Shrinks an item program to the smallest one to which two services still respond differently.
 //!
-//! The command needs this only where no case can assert the difference. All others are shrunk by `lookback_reproduce`.
+//! `Saver` shrinks this way only if no case can assert the difference. All other findings are shrunk by `lookback_reproduce`.
 
 pub mod assertion;
 pub mod case_file;
@@ -75,7 +75,7 @@ pub(crate) async fn shrink_until(
     let mut tries = 0;
     let mut has_candidate = tree.simplify();
     while has_candidate && tries < tries_max && !stops() {
-        // A service in this process never waits, so the signal handler gets its turn only here.
+        // An in-process service never yields, so yield here to let the signal handler run.
         tokio::task::yield_now().await;
         let candidate = tree.current();
         tries += 1;

@@ -1,4 +1,5 @@
-//! Sends the requests to a service through the typed client of `aws-sdk-dynamodb`. Needs the Cargo feature `sdk`.
+//! Implements `explore --sdk`: sends requests through the typed client of `aws-sdk-dynamodb`, to find responses that the SDK cannot
+//! parse. Needs the Cargo feature `sdk`.
 
 #[cfg(feature = "sdk")]
 mod target;

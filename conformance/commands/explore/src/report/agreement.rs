@@ -1,5 +1,7 @@
 //! Finds responses on which several services agree with each other but not with the reference model. These are the most
 //! likely defects of the model. The targets must have run the same programs.
+//!
+//! A *cause* is the symptom by which failures are grouped.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -58,6 +60,7 @@ pub fn agreements(
     }
     let no_causes = KnownCauses::default();
     // For each class of difference: the targets that showed it, by program number and request.
+    // A cause includes the differing response, so targets with the same cause for the same request agree with each other.
     let mut requests_by_cause: BTreeMap<Cause, BTreeMap<(u64, String), Respondents>> =
         BTreeMap::new();
     for mut report in reports {

@@ -1,5 +1,7 @@
 //! Loads, updates and tabulates the known differences between each service and the reference model, which are kept in
 //! `corpus/exploration`.
+//!
+//! The command line calls these functions. A *target* is a service under test, and each has one file there.
 
 use std::collections::BTreeSet;
 use std::path::Path;

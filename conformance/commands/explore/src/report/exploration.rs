@@ -1,4 +1,7 @@
-//! A whole run as text, as JSON and as the entries of JUnit.
+//! Formats the results of a whole run, both recovery and item programs, as text, JSON and JUnit entries.
+//!
+//! - A *cause* is the symptom by which failures are grouped.
+//! - A *finding* is a difference from the expected behaviour that the run reports.
 
 use lookback_gate::causes::{Gate, not_offered};
 use lookback_gate::junit::Status;
@@ -10,7 +13,7 @@ use crate::judge::items::known::KnownCauses;
 use crate::judge::recovery::Summary;
 
 impl Exploration {
-    /// Adds the causes, and what was not compared, to `gate`.
+    /// Adds each cause, and each reason why something was not compared, to `gate`, which collects the entries of the JUnit report.
     #[doc(hidden)]
     pub fn add_to(&self, gate: &mut Gate<'_>) {
         let Self {
@@ -28,7 +31,7 @@ impl Exploration {
             gate.add("recovery", &finding.cause, status(finding.is_new), &example);
         }
         for (feature, reason) in &recovery.left_out {
-            // A feature that was withdrawn is among the findings.
+            // A missing feature that the expectations record as offered is a finding, and was already added above.
             let cause = not_offered(feature);
             if recovery.findings.iter().all(|it| it.cause != cause) {
                 gate.add("recovery", &cause, Status::Expected, reason);
@@ -68,7 +71,7 @@ impl Exploration {
         self.opening(Some(known)) + &self.closing()
     }
 
-    /// The start of the report: what has run. With the `known` causes, it also has every cause and what was reached.
+    /// The start of the report, which says how much ran. If `known` is given, it also lists every cause and the coverage.
     pub(crate) fn opening(&self, known: Option<&KnownCauses>) -> String {
         let Report {
             target,
@@ -77,7 +80,7 @@ impl Exploration {
             ..
         } = &self.items;
         let mut text = format!("{target} against {against}, seed {seed}\n");
-        // The alternate form of the summary is its outline.
+        // `{:#}` formats only the outline of the summary.
         text += &match known {
             Some(_) => self.recovery.to_string(),
             None => format!("{:#}", self.recovery),

@@ -1,4 +1,8 @@
-//! The text about recovery programs and saved cases.
+//! Formats the part of the text report about recovery programs and saved cases, for `report::exploration`.
+//!
+//! - A *cause* is the symptom by which failures are grouped.
+//! - A *goal* is something that a run should try at least once, such as a kill during an export.
+//! - A *pair* is a path combined with a *situation*, a scenario in which frozen programs test that path.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -9,12 +13,12 @@ use lookback_reproduce::replay::Listing;
 use super::truncate;
 use crate::judge::recovery::Summary;
 
-/// The most pairs that were not reached, entries of `not_compared`, and `leftovers` that the text report lists.
+/// The maximum number of lines in each of the lists "not reached", "not compared" and "not deleted".
 const LISTED_MAX: usize = 5;
-/// The most goals that it names among those that were not reached.
+/// The maximum number of unreached goals that the text report names.
 const GOALS_NAMED_MAX: usize = 2;
 
-/// The alternate form (`{:#}`) is an outline, without the causes and without what was reached.
+/// The alternate form (`{:#}`) is an outline that omits the causes and the successful recoveries.
 impl fmt::Display for Summary {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.write_saved_cases(out)?;
@@ -77,7 +81,7 @@ impl Summary {
                 .collect();
             writeln!(out, "  faults: {}", counts.join(", "))?;
         }
-        // Without a finding, the last lines of the run name each fault that is missing.
+        // If there is no new finding, the end of the report already names each fault that was never injected.
         if self.has_new_findings() && self.faults.values().any(|count| *count == 0) {
             writeln!(out, "  not judged: the faults that were never injected")?;
         }

@@ -1,4 +1,8 @@
-//! Tells a cause that has not been shrunk as a [`Story`], the form in which reports show a failure.
+//! Describes a finding that has not been shrunk as a [`Story`]: the title, requests, and expected and actual results that a report
+//! prints for a failure.
+//!
+//! - A *cause* is the symptom by which failures are grouped.
+//! - A *goal* is something that a run should try at least once, such as a kill during an export.
 
 use lookback_cases::json::Json as _;
 use lookback_cases::story;
@@ -11,9 +15,9 @@ use super::CauseReport;
 use crate::judge::items::difference::{Kind, READ_BACK_PREFIX, generic_path, visit_differences};
 use crate::judge::recovery::Finding;
 
-/// A title says what the requests of a cause have in common only if there are this many. With fewer, that may be chance.
+/// The minimum number of requests with one cause before the title names what they have in common. With fewer, that may be chance.
 const EXAMPLES_MIN: usize = 3;
-/// How much of an error's message a title has.
+/// The maximum length of an error message in a title.
 const MESSAGE_CHARS_MAX: usize = 110;
 
 impl Finding {
@@ -27,7 +31,7 @@ impl Finding {
             }
         };
         story.severity = self.severity();
-        // The goal of a request that has to be rejected says why, which is more than the name of its operation.
+        // If the request had to be rejected, replace the operation's name in the title by the goal, which also says why it had to be.
         if let Some(goal @ Goal::Refusal(operation, _)) = &self.goal_of_step() {
             story.title = story.title.replacen(operation.name(), &goal.to_string(), 1);
         }
@@ -52,7 +56,7 @@ impl Finding {
     }
 }
 
-/// The body of a response that a report keeps as text, unless that is truncated.
+/// Parses the JSON body out of a response that the report stores as text. `None` if there is no body, or it was truncated.
 fn body(response: &str) -> Option<Value> {
     let start = response.find('{')?;
     response.get(start..)?.parse().ok()
@@ -71,7 +75,7 @@ fn outcome(response: &str) -> String {
     response.to_owned()
 }
 
-/// What the reference and the target have answered, in short.
+/// Short forms of the reference's response (`expected`) and of the target's (`got`).
 struct Sides {
     expected: String,
     got: String,
@@ -82,7 +86,7 @@ impl CauseReport {
         let cause = &self.cause;
         let Sides { expected, got } = self.sides();
         let shorten = |error: &str| plain::cut(&plain::names(error), MESSAGE_CHARS_MAX).to_string();
-        // Only its message tells one wrong rejection, or one wrong acceptance, from another.
+        // Wrong rejections, or wrong acceptances, of one operation differ only in the error message, so the title includes it.
         let message = match cause.severity() {
             Severity::Rejection => format!(": {}", shorten(&got)),
             Severity::Acceptance => format!(" ({})", shorten(&expected)),
@@ -105,7 +109,7 @@ impl CauseReport {
         story
     }
 
-    /// What all requests with this cause have in common, in words that follow the name of the operation.
+    /// A phrase for the features that all requests with this cause share. It follows the operation's name in the title.
     fn common_triggers(&self) -> String {
         let requests = self
             .examples
@@ -133,12 +137,12 @@ impl CauseReport {
         })
     }
 
-    /// The two values at the first place in the bodies that has this cause.
+    /// The expected and the actual value at the first location where the bodies differ in the way that this cause describes.
     fn sides_at_place(&self) -> Option<Sides> {
         let expected = body(&self.expected)?;
         let found = body(&self.found)?;
         let at = self.cause.at.trim_start_matches(READ_BACK_PREFIX);
-        // Such a path ends at a type, as in `/Item/../S`. The value is shown with its type, so from one level above.
+        // A path with `/../` ends at a type tag, as in `/Item/../S`. Go up one level, so that the value is shown with its tag.
         let levels_up = usize::from(at.contains("/../"));
         let mut pointers = Vec::new();
         visit_differences(&expected, &found, &mut Vec::new(), &mut |path, _, _| {
@@ -149,7 +153,7 @@ impl CauseReport {
                 pointers.push(format!("/{}", place.join("/")));
             }
         });
-        // Lists were compared in no order, so no pointer leads to their elements.
+        // A `*` stands for an element of a list that was compared without regard to order. No JSON pointer can address it.
         let pointer = pointers.into_iter().find(|it| !it.contains('*'))?;
         let shown = |body: &Value| {
             body.pointer(&pointer)

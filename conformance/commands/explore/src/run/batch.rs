@@ -1,9 +1,10 @@
-//! Joins the responses to a batch that a service has processed in several calls, as it may (ITEM-016, ITEM-017).
+//! Merges the responses to a BatchWriteItem or BatchGetItem that needed several calls. A service may leave part of a batch
+//! unprocessed (clauses ITEM-016 and ITEM-017), so `Side` resends that part and compares only the merged response.
 
 use serde_json::{Map, Value};
 
-/// The RequestItems that a response leaves for another call, if it has processed some of `requested` but not all. A response
-/// that makes no progress is not legal, and is compared as it is.
+/// The unprocessed RequestItems to resend, if `response` has processed some of `requested` but not all. A response that makes no
+/// progress is illegal, so it returns `None` and is compared as it is.
 pub(crate) fn remainder<'r>(requested: &Value, response: &'r Value) -> Option<&'r Value> {
     let unprocessed = response
         .get("UnprocessedItems")
@@ -36,7 +37,8 @@ pub(crate) fn join(later: &mut Value, earlier: &Value) {
     }
 }
 
-/// Adds numbers and joins lists. Elements with the same value of the member `identity` become one.
+/// Merges `part` into `sum` recursively: adds numbers and concatenates lists. List elements that have the same value in the member
+/// named by `identity` are merged into one.
 fn add(sum: &mut Value, part: &Value, identity: Option<&str>) {
     match (sum, part) {
         (sum @ Value::Null, _) => sum.clone_from(part),
@@ -54,7 +56,7 @@ fn add(sum: &mut Value, part: &Value, identity: Option<&str>) {
                     identity.is_some_and(|name| other.get(name) == element.get(name))
                 };
                 match sum.iter_mut().find(is_same) {
-                    // Of two estimates of a collection's size, the later one holds.
+                    // A collection's size is an estimate and not a sum, so keep the value of the later response.
                     Some(_) if identity == Some("ItemCollectionKey") => {}
                     Some(same) => add(same, element, identity),
                     None => sum.push(element.clone()),

@@ -1,7 +1,7 @@
-//! The processes of one service, which are lent to programs.
+//! A pool of the processes of one service. `Explorer` leases a process for each batch of programs.
 //!
-//! A program that moves a clock, or restarts the service, needs a process to itself. If Lookback starts the service, it starts
-//! further processes, so that the programs that wait in real time overlap with those that work.
+//! A program that moves the clock or restarts the service needs a process to itself. If Lookback starts the service, the pool starts
+//! further processes, so that some programs can run while others wait in real time.
 
 mod lease;
 
@@ -19,14 +19,14 @@ use tokio::sync::Notify;
 use super::{TargetFactory, core_count};
 use lease::{Activity, Lease, Process};
 
-/// How often a waiting program checks whether a running one has fallen silent.
+/// How often a program that is queued for a process checks whether a running program has gone idle, which frees a core.
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
-/// The default number of processes for each core, and in all.
+/// The default size of the pool is this many processes for each core, up to `PROCESSES_MAX`.
 const PROCESSES_PER_CORE: usize = 4;
 const PROCESSES_MAX: usize = 16;
 
 pub(crate) struct Instances {
-    /// The service that the run has begun with.
+    /// The service that the run started with.
     first: TargetFactory,
     /// The process of `first`, if Lookback has started it.
     first_instance: Option<Arc<Instance>>,
@@ -34,11 +34,12 @@ pub(crate) struct Instances {
     launcher: Option<Launcher>,
     /// Whether each process has a store of its own, once that has been tested.
     are_independent: tokio::sync::OnceCell<bool>,
+    /// Why a dead process could not be restarted or replaced.
     failed_start: OnceLock<CommandError>,
     /// How many programs may have a process to themselves; `None` if all share the first.
     pub count_max: Option<usize>,
     state: Mutex<State>,
-    /// Makes programs wait for a process in their order.
+    /// Hands out processes in the order in which programs asked for them.
     queue: tokio::sync::Mutex<()>,
     /// Tells the first waiting program that a process has become idle.
     returned: Notify,
@@ -49,9 +50,9 @@ pub(crate) struct Instances {
 #[derive(Default)]
 struct State {
     idle: Vec<Process>,
-    /// One for each process that is lent, or is starting.
+    /// One entry for each process that is leased or is starting.
     lent: Vec<Arc<Activity>>,
-    /// Set once a further process would share the store of the first, or has failed to start. None is started then.
+    /// Set once a further process turns out to share the first one's store, or fails to start. The pool then stops growing.
     is_single: bool,
     /// The processes on which a case with a restart has failed.
     damaged: Vec<Weak<Instance>>,
@@ -67,7 +68,7 @@ impl Instances {
         self.launcher.as_ref().is_some_and(Launcher::moves_clock)
     }
 
-    /// A service that is running.
+    /// A pool with only a service that is already running.
     pub fn of_target(first: TargetFactory) -> Self {
         Self {
             count_max: first().describe().movable_clock.then_some(1),
@@ -103,7 +104,7 @@ impl Instances {
         instances
     }
 
-    /// A new process of the service. If Lookback cannot start one with a store of its own, the service as it is.
+    /// A new pool with a fresh process of the service. Returns this pool if Lookback cannot start a process with its own store.
     pub async fn renewed(self: &Arc<Self>, scope: Scope) -> Result<Arc<Self>, CommandError> {
         let Some(launcher) = &self.launcher else {
             return Ok(self.clone());
@@ -126,7 +127,8 @@ impl Instances {
         Ok(Arc::new(renewed))
     }
 
-    /// Whether each process has a store of its own. No program may be running on `instance`.
+    /// Whether each process has a store of its own. The first call finds out by starting a second process, and no program may be
+    /// running on `instance` during it.
     async fn are_independent(&self, launcher: &Launcher, instance: &Instance) -> bool {
         let find_out = async || {
             let second = Box::pin(launcher.start_second(instance))
@@ -144,7 +146,7 @@ impl Instances {
         *self.are_independent.get_or_init(find_out).await
     }
 
-    /// Why no further program can run, if a process that has not come back from a restart cannot be replaced either.
+    /// The error that stops all further programs, if a process has died and no new one could be started.
     pub fn failed_start(&self) -> Option<&CommandError> {
         self.failed_start.get()
     }
@@ -162,7 +164,7 @@ impl Instances {
         lock(&self.state)
     }
 
-    /// Waits until a program can run.
+    /// Waits for a process that a program can use. A process that is dead, damaged or too far ahead in time is replaced first.
     pub async fn lease(&self) -> Result<Lease<'_>, CommandError> {
         let Some(count_max) = self.count_max else {
             return self.share_first().await;
@@ -223,7 +225,8 @@ impl Instances {
         })
     }
 
-    /// Whether a running process is damaged or its clock too far ahead, and a new one would have a new store.
+    /// Whether to replace a running process: a case with a restart has failed on it, or its clock is too far ahead. Replacing it
+    /// helps only if the new process gets a new store.
     async fn should_replace(&self, launcher: &Launcher, instance: &Arc<Instance>) -> bool {
         let weak = Arc::downgrade(instance);
         let is_damaged = self.state().damaged.iter().any(|it| it.ptr_eq(&weak));
@@ -248,7 +251,7 @@ impl Instances {
     fn try_reserve(&self, count_max: usize) -> Option<Lease<'_>> {
         let mut state = self.state();
         let working_count = state.lent.iter().filter(|it| it.is_working()).count();
-        // A process rests while Lookback judges its response, so one more than the cores keeps them busy.
+        // A process is idle while Lookback judges its response, so allow one more working process than there are cores.
         let may_start =
             working_count <= core_count() && state.lent.len() < count_max && !state.is_single;
         let process = state.idle.pop();
@@ -271,7 +274,8 @@ impl Instances {
         }
     }
 
-    /// Why nothing can be judged, if a process has stopped following its moved clock. No program may be running.
+    /// An error message if any process has stopped following the clock that Lookback moves. Call this only while no program is
+    /// running.
     pub async fn clock_error(&self) -> Option<String> {
         let idle = self.state().idle.clone();
         let started = idle.iter().filter_map(Process::started);

@@ -1,4 +1,6 @@
 //! Reads all pages of a Query or Scan and joins them, because two services may end their pages in different places.
+//!
+//! `Side::call` uses this for the steps of item programs.
 
 use lookback_cases::json::Json as _;
 use lookback_cases::run::Answer;
@@ -8,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::side::{Outcome, Side};
 
-/// The maximum number of Scan segments to follow. Of a Scan with more, only the first response is compared.
+/// The maximum number of Scan segments to read. If a Scan has more, only its first response is compared.
 const SEGMENTS_MAX: i64 = 8;
 
 impl Side {
@@ -93,7 +95,7 @@ impl JoinedPages {
         if let Some(items) = self.items {
             value.set("Items", items);
         }
-        // Files of known differences match these words.
+        // Do not reword these strings: the files of known differences match them.
         match self.pagination_error {
             Some(EndlessListing::RepeatedCursor(_)) => {
                 value.set("(no last page)", "repeats a cursor");

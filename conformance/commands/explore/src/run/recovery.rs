@@ -1,4 +1,9 @@
-//! Runs recovery programs as test cases.
+//! Runs recovery programs as test cases, on the service or on the reference model. The search, the shrinker and the replay of saved
+//! cases all run their programs through this file.
+//!
+//! - A *probe* is a short program that tests whether the service offers one feature.
+//! - A *cause* is the symptom by which failures are grouped.
+//! - A *ruling* says whether a difference counts as a failure, after its case was checked on the model and rerun.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,6 +28,11 @@ use tokio::time::Instant;
 use super::{Explorer, joined};
 use crate::draw::{Drawn, Planned, Redraw};
 
+/// Stands for the last step of any program. It is one less than the maximum because `Script::ending_at` adds 1 to it.
+const LAST_POSSIBLE_STEP: usize = usize::MAX - 1;
+/// The seed of the adversarial model on which cases are checked. It is fixed, so that the check is repeatable.
+const ADVERSARIAL_SEED: u64 = 1;
+
 /// Why a run ends early.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Abort {
@@ -32,24 +42,26 @@ pub(crate) enum Abort {
     Baseline(CommandError),
 }
 
-/// A drawn program with its result.
+/// A generated program with the result of running it.
 pub(crate) struct Execution {
     pub program: Drawn,
     /// The feature that the program tests, if it is a probe.
     pub probed: Option<Feature>,
-    /// The program as the runner has taken it.
+    /// The program in the form that the case runner executed.
     pub case: Program,
     pub run: CaseResult,
     /// If the program has faults and has failed: the result of the same program without them.
     pub without_faults: Option<CaseResult>,
+    /// Generates the program again, which takes less memory than keeping it.
     pub redraw: Redraw,
-    /// Whether the time of the search was up before the program's end.
+    /// Whether the search ran out of time before the program finished.
     pub is_cut_off: bool,
-    /// Whether only its findings and recoveries are reported. It then adds no steps, and needs no verdict.
+    /// If set, its findings and recoveries are reported, but it is left out of the counts of programs and steps, and an inconclusive
+    /// ending is not reported.
     pub is_uncounted: bool,
-    /// The ruling on each cause that was examined.
+    /// The ruling on each cause that was examined for confirmation.
     pub rulings: BTreeMap<String, Ruling>,
-    /// Why one of those causes has no verdict.
+    /// Set if the confirmation of one of those causes was inconclusive: the reason.
     pub not_judged: Option<String>,
 }
 
@@ -59,14 +71,14 @@ pub(crate) struct RunOptions {
     pub wait_s_max: u64,
     /// Cases stop at this time with what they have found.
     pub until: Option<Instant>,
-    /// Whether a failure is spared the second run which rules out that a jump of the clock has caused it.
+    /// If set, a failure is not rerun to rule out that a jump of the clock caused it.
     pub trusts_clock: bool,
     /// The positions of the steps that are left out.
     pub omitted: Vec<String>,
 }
 
 impl RunOptions {
-    /// The rules of `lookback check`.
+    /// The options that `lookback check` uses.
     pub fn as_in_check(wait_s_max: u64) -> Self {
         Self {
             wait_s_max,
@@ -76,7 +88,7 @@ impl RunOptions {
         }
     }
 
-    /// The rules of a search and of the shrinker, whose failures are confirmed later.
+    /// The options for the search and the shrinker. They skip the rerun, because their failures are confirmed later.
     pub fn unconfirmed(wait_s_max: u64) -> Self {
         Self {
             trusts_clock: true,
@@ -109,13 +121,13 @@ impl Explorer {
         cases: &[Program],
         wait_s_max: u64,
     ) -> Result<Vec<CaseResult>, TargetLost> {
-        // A run beside a baseline or with expectations confirms nothing, and has always trusted the clock.
+        // Runs with a baseline or with expectations confirm no findings, so they also skip the rerun that rules out a clock jump.
         let options = if self.settings.confirms {
             RunOptions::as_in_check(wait_s_max)
         } else {
             RunOptions::unconfirmed(wait_s_max)
         };
-        // A restart would hit the other cases of its process.
+        // A restart would disturb other cases on the same process, so run one case at a time.
         let batch_size = if cases.iter().any(restarts) {
             1
         } else {
@@ -129,7 +141,8 @@ impl Explorer {
         Ok(runs)
     }
 
-    /// If a program with faults has failed, runs it once more without them, up to its last failure.
+    /// If a program with injected faults has failed, reruns it without them, up to its last failing step. The result shows which
+    /// findings depend on a fault.
     pub(crate) async fn run_without_faults(
         &self,
         execution: &mut Execution,
@@ -141,7 +154,7 @@ impl Explorer {
         let failed_steps = execution
             .counted_findings()
             .into_iter()
-            .map(|it| it.step.index.unwrap_or(usize::MAX - 1));
+            .map(|it| it.step.index.unwrap_or(LAST_POSSIBLE_STEP));
         let Some(last_step) = failed_steps.max() else {
             return Ok(());
         };
@@ -168,7 +181,7 @@ impl Explorer {
             trusts_clock: options.trusts_clock,
             omitted: options.omitted,
             blames_crash: true,
-            // Expectations need the findings that their seed has always had.
+            // Comparing fields would add findings that existing expectations do not list, so it is off in runs with expectations.
             compares_fields: self.settings.is_guided,
             shared: Arc::clone(&self.settings.shared),
             // Never rerun a failed case to confirm it: shrinking repeats it anyway. This policy accepts every result, and
@@ -204,7 +217,8 @@ impl Explorer {
         let cases = cases.to_vec();
         let jobs = self.settings.jobs;
         let (sender, mut finished) = tokio::sync::mpsc::unbounded_channel();
-        // In the caller's task, comparing the items of one program would hold up all others. Dropping the set ends the task.
+        // Spawn a task, because comparing one program's items in the caller's task would block all other programs. A `JoinSet` aborts
+        // the task if this future is dropped.
         let mut task = JoinSet::new();
         task.spawn(async move {
             let report = |run: &CaseResult| drop(sender.send(run.clone()));
@@ -262,7 +276,7 @@ impl Explorer {
         Ok(executions.collect())
     }
 
-    /// The results by the ids of their cases.
+    /// Runs the programs, and returns their results by case id.
     async fn run_prepared(
         &self,
         programs: &[&Prepared],
@@ -318,16 +332,18 @@ fn not_run(case: &Program, why: &str) -> CaseResult {
 
 /// Why a case does not pass on the reference model; `None` if it does.
 ///
-/// With exact choices the case has to pass. With adversarial ones it must not fail, but may end without a verdict.
+/// The model runs twice. With its `exact` choices the case must pass. With its `adversarial` choices, the worst behaviour that the
+/// documentation permits, the case must not fail but may be inconclusive.
 pub(crate) async fn model_failure(case: &Program, identities: Identities) -> Option<String> {
     let case = case.clone();
-    // The model never yields. In the caller's task it would hold up the programs that run on the service.
+    // The in-process model never yields, so spawn a task. In the caller's task it would block the programs that run on the service.
     let task = tokio::spawn(async move {
         let exact = run_on_model(&case, Choices::exact(), &identities).await?;
         if exact.verdict != Verdict::Pass {
             return Err(explanation(&exact));
         }
-        let adversarial = run_on_model(&case, Choices::adversarial(1), &identities).await?;
+        let adversarial =
+            run_on_model(&case, Choices::adversarial(ADVERSARIAL_SEED), &identities).await?;
         if adversarial.verdict == Verdict::Fail {
             return Err(explanation(&adversarial));
         }

@@ -1,4 +1,5 @@
-//! Runs a program on one of the two services that are compared.
+//! Runs an item program on one *side*: one of the two services whose responses are compared. It waits for asynchronous changes, and
+//! joins pages and partial batches, so that legal differences in timing and paging do not show in the comparison.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
@@ -18,7 +19,7 @@ use super::batch;
 
 /// How long a table may take to become ACTIVE, or deletable, if the caller sets no limit.
 pub(crate) const WAIT_MAX: Duration = Duration::from_secs(1_800);
-/// A change of tags takes about 2 s (TAG-001), so a shorter wait than this says nothing.
+/// A change of tags takes about 2 s to show (clause TAG-001). If polling times out sooner than this, the result is inconclusive.
 const TAG_WAIT_MIN: Duration = Duration::from_secs(5);
 /// How far a movable clock is advanced for a change of tags.
 const TAG_VIRTUAL_WAIT: Duration = Duration::from_secs(60);
@@ -67,9 +68,10 @@ pub struct Side {
     prefix: String,
     /// The ARN of each table, by the placeholder that stands for its name in the program.
     arns: BTreeMap<&'static str, String>,
+    /// Records the resources that requests may have created, for `tear_down`.
     ledger: Mutex<Ledger>,
     wait_max: Duration,
-    /// What did not happen in time. Later responses then say nothing about the service.
+    /// Set once a wait has timed out, to a description of it. Later responses then say nothing about the service.
     timed_out: OnceLock<String>,
 }
 
@@ -184,13 +186,14 @@ impl Side {
                 Outcome::Answer(answer) if answer.is_ok() => {
                     !answer.at("/Table").is_some_and(is_active)
                 }
-                // A new table may be invisible for a moment (TABLE-002). Any other rejection will not change.
+                // A new table may be invisible for a moment (clause TABLE-002). Other than that, only throttling and server errors
+                // are worth retrying.
                 Outcome::Answer(answer) => {
                     answer.is_throttle()
                         || answer.is_server_error()
                         || answer.error() == Some("ResourceNotFoundException")
                 }
-                // The next step reports a service that is gone.
+                // Stop polling if the connection is refused. The program's next step will report that the service is down.
                 outcome => !matches!(outcome, Outcome::Nothing(Unreachable::Refused(_))),
             };
             if !is_pending {
@@ -204,7 +207,7 @@ impl Side {
         }
     }
 
-    /// Polls until an accepted change of tags is listed. If it never is, the program's next listing shows that.
+    /// Polls until an accepted change of tags is listed. If it never is, the program's next ListTagsOfResource shows the difference.
     async fn wait_until_tags_show(&self, step: &ProgramStep) {
         let change: Value = serde_json::from_str(&step.text()).unwrap_or_default();
         let request = json!({ "ResourceArn": change.get("ResourceArn") }).to_string();
@@ -232,7 +235,8 @@ impl Side {
         }
     }
 
-    /// Deletes every table that the program may have created. `lookback explore` reports at its end what is left.
+    /// Deletes every table that the program may have created. Errors are ignored here: `lookback explore` reports leftover tables
+    /// when it ends.
     pub async fn tear_down(&self, _program: &Program) {
         let mut ledger = self.ledger().clone();
         let mut wait = Wait::new(self.wait_max);

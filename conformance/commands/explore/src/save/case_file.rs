@@ -1,4 +1,5 @@
-//! Reads and removes the files of saved cases, and tells whether somebody else has changed them.
+//! Reads and removes saved case files, and detects whether a user or another run has changed them. `Entry` and `Drafts` check this
+//! before they overwrite or remove a file.
 
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -10,7 +11,7 @@ use lookback_command::CommandError;
 use lookback_reproduce::Reproduction;
 use serde_json::{Value, json};
 
-/// The file of a case, with what this run has last seen in it.
+/// A case file, with its content when this run last read or wrote it.
 #[derive(Clone, Debug)]
 pub(crate) struct CaseFile {
     pub path: PathBuf,
@@ -18,7 +19,7 @@ pub(crate) struct CaseFile {
 }
 
 impl CaseFile {
-    /// `None` if the file is gone, or is no JSON.
+    /// Returns `None` if the file is missing, unreadable or not valid JSON.
     pub fn read(path: PathBuf) -> Option<Self> {
         if !path.is_file() {
             return None;
@@ -69,7 +70,7 @@ pub(super) fn remove(path: &Path) -> Result<(), CommandError> {
     }
 }
 
-/// Whether a run has saved this case, and nobody has edited it since. A change of its layout does not count.
+/// Whether Lookback saved this case and nobody has edited it since, according to its checksum. Reformatting is not an edit.
 pub(crate) fn is_as_saved(case: &Case) -> bool {
     let saved_crc = case.found().and_then(|it| it.case_crc);
     saved_crc == Some(case_crc(&case.source))

@@ -1,6 +1,9 @@
-//! Saves each cause as soon as it is found, so that a run which is interrupted or killed loses none.
+//! Tracks the saved cases of a folder. The search saves a case for each cause as soon as it is found, so that an interrupted or
+//! killed run loses none. `Saver` later replaces it with the shrunk case.
 //!
-//! Such a case is a *draft* until it is shrunk. Two cases that seem to show one defect are *twins*, and only one gets a test.
+//! - A *cause* is the symptom by which failures are grouped. A case can cover several, and is identified by the first.
+//! - A *draft* is a saved case that is not shrunk yet.
+//! - *Twins* are two cases that seem to show the same defect. Only one of them gets a *test*, that is, a pytest file.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -17,13 +20,13 @@ use lookback_reproduce::{Defect, Failure, Reproduction};
 use super::case_file::{CaseFile, files_in, is_as_saved};
 use super::entry::{Entry, Paths};
 
-/// Where a shrunk finding has gone.
+/// How a shrunk finding was saved.
 pub(crate) enum Stored {
-    /// Into files of its own.
+    /// In a case file of its own, usually with a test.
     Own(Paths),
-    /// Into a case without a test, because its twin has one.
+    /// In a case file without a test, because its twin has one.
     Twin { case: PathBuf, twin: PathBuf },
-    /// Into an existing case with the same calls.
+    /// As a further cause of an existing case that makes the same calls.
     Merged { case: PathBuf },
 }
 
@@ -35,7 +38,7 @@ pub struct Drafts {
     pub(crate) target: String,
     /// The command that the files name as their origin.
     pub(crate) command: String,
-    /// By their first causes.
+    /// The entries, keyed by their first cause.
     entries: Mutex<BTreeMap<String, Entry>>,
 }
 
@@ -62,7 +65,7 @@ impl Drafts {
         self.entries().get(first_cause).cloned()
     }
 
-    /// The first causes of the cases that are worth shrinking further.
+    /// The first cause of each case that is worth shrinking further: it is not shrunk, and has no twin with a test.
     pub(crate) fn unshrunk(&self) -> Vec<String> {
         let entries = self.entries();
         entries
@@ -77,7 +80,7 @@ impl Drafts {
         self.unshrunk().len()
     }
 
-    /// The first cause of the case that stands for `cause`. Several causes may have shrunk to one case.
+    /// The first cause of the case that covers `cause`. Several causes may have shrunk to one case.
     pub(crate) fn first_cause_of(&self, cause: &str) -> Option<String> {
         for (first_cause, entry) in self.entries().iter() {
             if entry.found.causes.iter().any(|it| it == cause) {
@@ -106,7 +109,7 @@ impl Drafts {
         }
     }
 
-    /// Saves what a regression has shrunk to, in place of its draft.
+    /// Saves a shrunk regression in place of its draft.
     pub(crate) fn store(
         &self,
         mut entry: Entry,
@@ -149,7 +152,7 @@ impl Drafts {
             .find(|it| it.has_calls_of(shrunk))
     }
 
-    /// Lets the `existing` case stand for the causes of `entry` too.
+    /// Adds the causes of `entry` to the `existing` case, and removes the files of `entry`.
     fn merge(
         &self,
         mut entry: Entry,
@@ -176,7 +179,7 @@ impl Drafts {
         })
     }
 
-    /// Takes an `existing` case that this run has not reported yet as the file of `entry`, and writes its test.
+    /// Makes `existing`, a case file that this run does not track yet, the file of `entry`, and writes its test.
     fn adopt(
         &self,
         mut entry: Entry,
@@ -198,7 +201,8 @@ impl Drafts {
         }))
     }
 
-    /// Takes note of a saved case that still fails. One that a user has written or edited counts as shrunk, and so stays as it is.
+    /// Registers a replayed case that still fails. A case that a user has written or edited is marked as shrunk, so that it is never
+    /// overwritten.
     pub(crate) fn add_replayed(&self, case: &Case, findings: &Findings, failure: Failure) {
         // The id of a replayed case is its path.
         let path = PathBuf::from(&case.id);
@@ -227,7 +231,7 @@ impl Drafts {
 fn tested_twin(entries: &BTreeMap<String, Entry>, entry: &Entry) -> Option<PathBuf> {
     let defect = entry.defect.as_ref()?;
     let twin = entries.values().find(|other| {
-        // The test of a draft from an earlier run is about to be replaced.
+        // Ignore the test of a draft from an earlier run, because it is about to be replaced.
         let has_test =
             other.found.pytest_crc.is_some() && (other.found.shrunk || !other.is_replayed);
         has_test && other.path() != entry.path() && other.defect.as_ref() == Some(defect)

@@ -1,4 +1,5 @@
-//! One cause with the program that shows it, and the two files in which it is saved: a case and a pytest file.
+//! An entry: a failing program and the two files in which it is saved, a JSON case and a pytest file (its *test*). `Drafts` keeps one
+//! entry for each saved case.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -27,6 +28,7 @@ pub(crate) struct Entry {
     pub content: Content,
     /// How the program fails on the service.
     pub failure: Failure,
+    /// The metadata in the file's field `found`: the causes, whether the case is shrunk, and checksums.
     pub found: Found,
     /// Known once the program has been shrunk or replayed.
     pub defect: Option<Defect>,
@@ -41,19 +43,20 @@ pub(crate) struct Entry {
 pub(crate) enum Content {
     /// A program of the state machine, which becomes JSON only when it is needed as a file.
     Script { script: Arc<Script>, why: String },
-    /// A case that has come as JSON, and is saved as it was written: by the frozen generator, the shrinker, or a user.
+    /// A case that is already JSON and is saved unchanged. It comes from the frozen generator (that of `--expectations`), the
+    /// shrinker, or a user.
     Written(Value),
 }
 
 /// The files of a shrunk entry.
 pub(crate) struct Paths {
     pub case: PathBuf,
-    /// `None` if the case does not deserve a test.
+    /// `None` if no pytest file was written; see `Reproduction::deserves_test`.
     pub test: Option<PathBuf>,
 }
 
 impl Entry {
-    /// An entry that is not saved yet, for a case that has come as JSON.
+    /// Creates an unsaved entry from a parsed case file.
     pub fn of_case(name: String, case: &Case, failure: Failure, found: Found) -> Self {
         Self {
             name,
@@ -68,7 +71,7 @@ impl Entry {
         }
     }
 
-    /// The entry for another defect that the shrinker has met on its way.
+    /// Creates an entry for a different defect that the shrinker found while shrinking this one.
     pub fn of_other(&self, other: &Reproduction, corpus: &Corpus, command: &str) -> Self {
         let tier = other.failure.0.tier().unwrap_or(Tier::Behaviour);
         let mut entry = Self {
@@ -101,12 +104,12 @@ impl Entry {
         file
     }
 
-    /// The entry as the shrinker takes it; `None` if it would not be a valid case.
+    /// The entry as a case, for the shrinker; `None` if it is not a valid case.
     pub fn to_case(&self) -> Option<Case> {
         load::of_file(&self.program.id, self.to_json()).ok()
     }
 
-    /// Replaces the program by what it has shrunk to. `command` has found the failure, unless an earlier run has.
+    /// Replaces the program by its shrunk form. The case cites `command` as its source, unless an earlier run found the failure.
     pub fn replace_case(&mut self, shrunk: &Reproduction, corpus: &Corpus, command: &str) {
         let command = if self.is_replayed {
             "lookback explore"
@@ -130,7 +133,7 @@ impl Entry {
     pub fn write_case(&mut self, folder: &Folder) -> Result<PathBuf, CommandError> {
         let mut content = self.to_json();
         self.found.case_crc = Some(case_crc(&content));
-        // A wrong field needs no id: its case checks it in the last step, which has not run yet.
+        // A wrong response field gets no failure id. Its case checks the field in an added last step, which has not run yet.
         let is_of_field = self.failure.0.assertion.is_some();
         self.found.failure = (!is_of_field).then(|| failure_id(&self.failure));
         content.set(FOUND, json!(self.found));
@@ -152,7 +155,7 @@ impl Entry {
         Ok(path)
     }
 
-    /// Writes the pytest file for `shrunk`, which is the entry's case by now.
+    /// Writes the pytest file for `shrunk`. Call `replace_case` with it first.
     pub fn write_test(
         &mut self,
         shrunk: &Reproduction,
@@ -176,7 +179,7 @@ impl Entry {
     ) -> Result<Paths, CommandError> {
         self.replace_case(shrunk, corpus, command);
         let mut test = None;
-        // An earlier test stays until there is a better one.
+        // Keep an existing pytest file unless there is a new one to replace it.
         if shrunk.deserves_test() {
             self.remove_test()?;
             test = Some(self.write_test(shrunk, folder, corpus)?);
@@ -198,7 +201,7 @@ impl Entry {
         tests.retain(|path| {
             std::fs::read(path).is_ok_and(|bytes| crc32fast::hash(&bytes) == written_crc)
         });
-        // Copies that the user has made cannot be told from the original, so then all stay.
+        // The test is identified only by its checksum. If the user has copied it, the original is unknown, so remove nothing.
         match tests.as_slice() {
             [test] => remove(test),
             _ => Ok(()),

@@ -20,13 +20,13 @@ pub enum Event<'a> {
         path: &'a Path,
         /// The number of steps of the case, apart from waits.
         steps: usize,
-        /// What it has shrunk to, and the file of its test.
+        /// The shrunk case, and the path of its pytest file.
         #[doc(hidden)]
         test: Option<(&'a Reproduction, &'a Path)>,
         /// Whether later runs replay it.
         is_regression: bool,
     },
-    /// It has shrunk to the calls of the case in this file, which now stands for it too.
+    /// It shrank to the same calls as the existing case at `path`, which now covers this cause too.
     #[non_exhaustive]
     Merged { cause: &'a str, path: &'a Path },
     /// Its case is saved without a test, because the case in the file `twin` seems to show the same defect and has one.
@@ -37,7 +37,7 @@ pub enum Event<'a> {
         path: &'a Path,
         twin: &'a Path,
     },
-    /// Its shrinking has met another defect, which is saved as a case.
+    /// Shrinking it revealed a different defect, which was saved as a case of its own.
     #[non_exhaustive]
     #[doc(hidden)]
     Other { cause: &'a str, path: &'a Path },

@@ -1,11 +1,12 @@
-//! Identifies the failure that a case is saved for. A case that is not shrunk yet may have others too.
+//! Identifies the failure that a case was saved for. An unshrunk case may fail in several ways, so the id is stored in its file, and
+//! a replay uses it to tell whether the original failure recurs.
 
 use lookback_cases::finding::Findings;
 use lookback_cases::released::outline::by_step;
 use lookback_reproduce::Failure;
 use serde_json::json;
 
-/// The text that tells a failure from the others of its case: its step, its cause, and how an item is wrong.
+/// The id that distinguishes a failure from others in its case: its step, its cause, and the kind of item mismatch, if any.
 pub(super) fn failure_id(failure: &Failure) -> String {
     match json!(failure.mismatch()).as_str() {
         Some(mismatch) => format!("{} ({mismatch})", step_and_cause(failure)),
@@ -13,7 +14,7 @@ pub(super) fn failure_id(failure: &Failure) -> String {
     }
 }
 
-/// Whether a saved `id` stands for this failure. The ids of release 0.6.0 do not say how an item is wrong.
+/// Whether a saved `id` matches this failure. Also accepts the ids of release 0.6.0, which lack the kind of mismatch.
 pub(crate) fn has_failure_id(failure: &Failure, id: &str) -> bool {
     id == failure_id(failure) || id == step_and_cause(failure)
 }

@@ -1,4 +1,11 @@
 //! Takes the new findings of a run through three stages: [`selection`], [`shrinking`] and [`writing`].
+//!
+//! The command calls this after the search.
+//!
+//! - A *cause* is the symptom by which failures are grouped.
+//! - A *draft* is a saved case that is not shrunk yet.
+//! - The *test* of a case is its pytest file.
+//! - *Twins* are two cases that seem to show the same defect. Only one of them gets a pytest file.
 
 mod selection;
 mod shrinking;
@@ -38,11 +45,11 @@ pub struct Saver<'a> {
 #[derive(Clone, Copy)]
 struct Task<'a> {
     candidate: Candidate<'a>,
-    /// A finding that is not selected gets its test as it is, without being shrunk.
+    /// If not set, the finding is not shrunk, and only gets a pytest file for its unshrunk case.
     is_selected: bool,
 }
 
-/// The saved case that stands for a cause.
+/// The saved case that covers a cause.
 pub(crate) struct SavedCase {
     pub path: PathBuf,
     pub clause: String,
@@ -136,8 +143,8 @@ impl<'a> Saver<'a> {
                 is_selected: true,
             })
             .collect();
-        // With `--regressions` and `--shrink 0`, each regression gets its test as it is. Writing one takes some tries, and
-        // `tries_max` is 0 where those are billed.
+        // With `--regressions` and `--shrink 0`, write a pytest file for each unshrunk regression. That takes a few runs on the
+        // service, so it is skipped if `tries_max` is 0, as it is where requests cost money.
         let options = self.options;
         let wants_unshrunk_tests =
             options.findings_max == 0 && options.drafts.is_some() && options.tries_max > 0;
@@ -161,8 +168,8 @@ impl<'a> Saver<'a> {
             .is_some_and(|it| it.found.pytest_crc.is_some())
     }
 
-    /// Shrinks and saves each finding, and reports it to `observe`. `pair` and `plan` rerun item programs; once `stop` is
-    /// set, the current one is saved as it is, and no further one is shrunk.
+    /// Shrinks and saves each finding, and reports it to `observe`. `pair` and `plan` rerun item programs. Once `stop` is set,
+    /// findings in progress are saved as far as they are shrunk, and the rest are skipped.
     ///
     /// # Errors
     /// A case cannot be written, or Lookback has a defect.
@@ -210,9 +217,9 @@ impl<'a> Saver<'a> {
             let result = Box::pin(shrinker.shrink(task.candidate, tries_max)).await?;
             Some((task, result))
         };
-        // More shrinkers than cores would only use up each other's time.
+        // Limit the shrinkers to about one per core. More would only compete for the CPU within the same time limit.
         let concurrency = explorer.concurrent_shrinks().min(core_count() + 1);
-        // Only recovery programs are shrunk at the same time. Item programs share one process, and so its clock.
+        // Only recovery programs are shrunk concurrently. Item programs share one process and its clock, so each gets its own batch.
         let batches = tasks
             .chunk_by(|task, next| task.candidate.is_recovery() && next.candidate.is_recovery());
         for batch in batches {

@@ -1,4 +1,10 @@
 //! Runs one batch of recovery programs, and then confirms its findings or repeats it on the baseline.
+//!
+//! `search::recovery` and the probe modules call this.
+//!
+//! - A *probe* is a short program that tests whether the service offers one feature.
+//! - A *path* is a way to recover items, such as a backup, a point-in-time restore or an export.
+//! - The *baseline* is the build of the service with which a changed build, the *change*, is compared.
 
 use std::sync::atomic::Ordering;
 
@@ -16,7 +22,7 @@ const SHARED_BATCH_SIZE: usize = FIRST_PROGRAMS as usize;
 
 pub(super) struct FinishedBatch {
     pub first_number: u64,
-    /// Each with its number. Empty if the search has ended before the batch could start.
+    /// Each result with the number of its program. Empty if the search ended before the batch could start.
     pub programs: Vec<(u64, Execution)>,
 }
 
@@ -30,7 +36,7 @@ impl Explorer {
         }
     }
 
-    /// Runs a batch of the schedule, within the time of the search.
+    /// Runs a batch of scheduled programs, until the search's deadline at the latest.
     pub(super) async fn run_numbered(
         &self,
         first_number: u64,
@@ -56,7 +62,7 @@ impl Explorer {
             .run_batch(batch, settings.wait_s_max, until, builds, count_steps)
             .await?;
         let mut programs: Vec<(u64, Execution)> = numbers.into_iter().zip(executions).collect();
-        // Every shard runs all probes, but only one counts each.
+        // Every shard runs all probes. Count each only in the shard that owns its number, so that the shards' totals add up.
         for (number, execution) in &mut programs {
             execution.is_uncounted |= !settings.shard.contains(*number);
         }
@@ -89,7 +95,7 @@ impl Explorer {
     }
 }
 
-/// Sends the baseline the programs that have run on the change. Those that the verdict does not need stop at `until`.
+/// Runs on the baseline the programs that have run on the change. Those for which `needs_baseline` is false stop at `until`.
 async fn repeat_on_baseline(
     builds: &Builds<'_>,
     executions: &[Execution],
@@ -113,8 +119,8 @@ async fn repeat_on_baseline(
     Ok(())
 }
 
-/// Whether a program has to run on the baseline however late it is. One that has passed on the change can show no regression,
-/// but each path has to be compared once.
+/// Whether a program must run on the baseline even after the deadline. A program that passed on the change cannot show a regression,
+/// so it need not, unless it is the probe of a path: each path must be compared at least once.
 fn needs_baseline(execution: &Execution) -> bool {
     let lacks_verdict = !execution.is_cut_off && execution.inconclusive_verdict().is_some();
     execution.run.failure.is_some()

@@ -1,4 +1,5 @@
-//! Gathers what [`lookback_gate::confirmation`] needs to know about a new difference, before that counts or is saved.
+//! Confirms a new difference by rerunning it before it is reported or saved. [`lookback_gate::confirmation`] has the rules that
+//! decide from the rerun whether the difference is a failure.
 
 pub(super) mod items;
 mod recovery;

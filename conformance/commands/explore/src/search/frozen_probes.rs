@@ -1,4 +1,8 @@
-//! Finds out which features the frozen programs of `--expectations` may use, with a small program for each.
+//! Probes which features the service offers, before the search runs frozen programs. Missing features are left out of those programs.
+//!
+//! - A *probe* is a short program that tests whether the service offers one feature.
+//! - A *frozen* program comes from the generator for `--expectations`, whose output for a seed never changes.
+//! - A *path* is a way to recover items, such as a backup, a point-in-time restore or an export.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +19,7 @@ use crate::run::recovery::{Abort, Execution};
 
 /// The longest that a probe may wait in real time. It is short, because a service reports a missing feature at once.
 const PROBE_WAIT_S_MAX: u64 = 2;
-/// A service that has none of these has no recovery.
+/// A service that lacks all of these features offers no recovery, so no recovery programs run.
 const BASIC_FEATURES: [Feature; 3] = [
     Feature::Backups,
     Feature::PointInTimeRecovery,
@@ -23,7 +27,7 @@ const BASIC_FEATURES: [Feature; 3] = [
 ];
 
 impl<'a> Search<'a> {
-    /// `None` if the service has no recovery.
+    /// Runs the probes, and schedules programs with the features that are offered. `None` if the service offers no recovery.
     pub(super) async fn schedule_frozen(&mut self) -> Result<Option<Schedule<'a>>, Abort> {
         let explorer = self.explorer;
         let missing = self.find_missing_features().await?;
@@ -64,6 +68,7 @@ impl<'a> Search<'a> {
             {
                 self.endings.note(path_feature, probe);
             }
+            // If removing the missing features changes the probe, it depends on one of them. Only that one is reported as left out.
             let needs_missing_feature =
                 feature.probe().without(|it| missing.contains(&it)) != feature.probe();
             if needs_missing_feature {
@@ -80,7 +85,7 @@ impl<'a> Search<'a> {
         Ok(missing)
     }
 
-    /// The results, in the order of the features.
+    /// Runs the probe of each feature, and returns the results in the same order.
     async fn run_frozen_probes(
         &self,
         features: impl Iterator<Item = Feature>,
@@ -94,8 +99,8 @@ impl<'a> Search<'a> {
         Ok(results.into_iter().flatten().collect())
     }
 
-    /// Whether a probe needs waits that `--max-wait` allows the real programs. Its verdict "unsupported" may then come from its
-    /// own short limit, and does not show that the feature is missing.
+    /// Whether a probe may have ended as "unsupported" only because of `PROBE_WAIT_S_MAX`. That is so if it waits in real time, and
+    /// `--max-wait` allows ordinary programs to wait that long. The feature must not be treated as missing then.
     fn has_lacked_time(&self, probe: &Execution) -> bool {
         let waits_s = probe.case.waits_s() as u64;
         !self.explorer.has_movable_clock

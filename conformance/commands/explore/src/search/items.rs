@@ -1,4 +1,7 @@
-//! Runs item programs concurrently on two services. One such run is a campaign.
+//! The search loop for item programs: random sequences of item operations, which run on two services whose responses are compared.
+//!
+//! A *campaign* is one run of this loop. A *cause* is the symptom by which differences are grouped. `unjudged()` returns the new
+//! causes: those that no known difference or expectation classifies.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -86,13 +89,14 @@ pub async fn explore_saving(
             break;
         }
     }
-    // The programs that have begun delete their tables. Their results would depend on the number of jobs, and are dropped.
+    // Let the running programs finish, so that they delete their tables. Drop their results, or the report would depend on the number
+    // of jobs.
     is_done.store(true, Ordering::Relaxed);
     while programs.next().await.is_some() {}
     result
 }
 
-/// Whether a campaign goes on that is asked for so many `steps`. To close gaps in its coverage, it may take twice as many.
+/// Whether to run more programs. A campaign runs at least `steps` steps, and up to twice as many to close gaps in its coverage.
 fn needs_more(result: &CampaignResult, steps: u64, control: &CampaignControl) -> bool {
     if result.steps < steps {
         return true;
@@ -120,9 +124,13 @@ async fn save_new_causes(
             differences.push(occurrences.first.clone());
         }
     }
+    let shrink_tries = 0;
     for difference in differences {
         drafts
-            .add_items(pair, &Shrunk::up_to(difference, plan.program(number), 0))
+            .add_items(
+                pair,
+                &Shrunk::up_to(difference, plan.program(number), shrink_tries),
+            )
             .await;
     }
 }

@@ -1,7 +1,12 @@
 //! Finds out which features the programs of the [state machine](lookback_machine) may use on a real clock.
 //!
-//! All probes run at once, and get only seconds, because a service says at once what it does not offer. So short a time proves
-//! no defect: the schedule repeats the probes that fail, beside its first programs.
+//! `search::recovery` calls this before it schedules programs. All probes run concurrently with a timeout of a few seconds, because a
+//! service rejects an unsupported feature immediately. A failure under so short a timeout proves no defect, so the schedule reruns
+//! the failed probes along with its first programs.
+//!
+//! - A *probe* is a short program that tests whether the service offers one feature.
+//! - A *path* is a way to recover items, such as a backup, a point-in-time restore or an export.
+//! - The *lag* is how far a table's latest restorable time is behind the present.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +20,7 @@ use crate::draw::schedule::Schedule;
 use crate::run::recovery::{Abort, Execution};
 
 const KMS_IS_BILLED: &str = "AWS bills the use of KMS keys";
-/// What a run on AWS leaves out, even from its probes, and why.
+/// The features that a run on AWS neither probes nor uses, each with the reason.
 const BILLED: [(Feature, &str); 5] = [
     (
         Feature::CapacityChanges,
@@ -31,7 +36,7 @@ const BILLED: [(Feature, &str); 5] = [
 #[derive(Default)]
 struct Features {
     support: BTreeMap<Feature, Support>,
-    /// For the report: why a feature is left out. One that only lacks another feature has no reason of its own.
+    /// For the report: why each feature is left out. A feature has no entry if it is left out only because it needs a missing one.
     reasons: BTreeMap<Feature, String>,
 }
 
@@ -67,9 +72,9 @@ impl Features {
 
     /// Leaves out the features for which a program cannot wait long enough.
     fn limit_to(&mut self, wait_s_max: u64) {
-        // Without this feature, the programs wait for a time to become restorable, so nothing is left out.
+        // Do not report this feature as left out. Without it, programs wait until a time is restorable, and test the same.
         self.reasons.remove(&Feature::RecentRestores);
-        // A lag matters only if the programs cannot wait for it.
+        // Report the lag only if it is longer than programs may wait.
         let has_reason_for_lag = self.reasons.remove(&Feature::NoLag).is_some();
         if has_reason_for_lag
             && !self.has_no_lag()
@@ -98,6 +103,7 @@ impl<'a> Search<'a> {
         let explorer = self.explorer;
         let settings = &explorer.settings;
         let mut features = self.run_quick_probes().await?;
+        // Polls that timed out under the probes' short timeout do not show that the service is stuck.
         settings.shared.forget_stuck_polls();
         features.limit_to(settings.wait_s_max);
 
@@ -114,7 +120,7 @@ impl<'a> Search<'a> {
             open_paths,
             explorer.batch_size() > 1,
         );
-        // A service without recovery lacks much else, which does not matter.
+        // If the service offers no recovery at all, report only the missing paths and not every feature that depends on them.
         let has_recovery = schedule.queue().is_some_and(Queue::has_recovery);
         for (feature, why) in features.reasons {
             if has_recovery || feature.is_path() {
@@ -163,15 +169,15 @@ impl<'a> Search<'a> {
     }
 }
 
-/// What a probe shows of its feature, although it may have run out of time.
+/// Whether a quick probe shows its feature to be working, broken or missing, allowing for the probe having timed out.
 fn quick_support(probe: &Execution, feature: Feature) -> Support {
     let Some((verdict, _)) = probe.inconclusive_verdict() else {
         return probe.support(feature);
     };
     let has_tried_feature = match feature {
-        // Only the end of these probes shows their feature.
+        // These features are only observed in the probe's last steps, so an unfinished probe has not shown them.
         Feature::SystemIndexes | Feature::NoLag => false,
-        // A service may reject this restore, so it has to have been sent.
+        // A service may legally reject this restore, so the feature counts only if the probe got past that request.
         Feature::RecentRestores => {
             let restore = probe.program.origins().position(|it| it.path.is_some());
             restore.is_some_and(|step| probe.has_passed(step))
@@ -181,7 +187,7 @@ fn quick_support(probe: &Execution, feature: Feature) -> Support {
     if !has_tried_feature {
         return Support::Missing;
     }
-    // A service that is still at work when the time ends has accepted the feature.
+    // The probe timed out without a failure, so the service has accepted the requests and was still working on them.
     if verdict != Verdict::Unsupported && probe.run.failure.is_none() {
         return Support::Works;
     }

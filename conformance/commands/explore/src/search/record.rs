@@ -1,4 +1,11 @@
 //! Adds the results of recovery programs to the summary of a run.
+//!
+//! The search loop and the probe modules call this.
+//!
+//! - A *probe* is a short program that tests whether the service offers one feature.
+//! - A *path* is a way to recover items, such as a backup, a point-in-time restore or an export.
+//! - A *goal* is something that a run should try at least once, such as a kill during an export.
+//! - A *loss* is a finding of wrong or unrecoverable data.
 
 use std::collections::BTreeSet;
 
@@ -9,8 +16,8 @@ use crate::run::Explorer;
 use crate::run::recovery::Execution;
 
 impl Explorer {
-    /// Notes what a program has left behind, and the paths that it has judged for the progress display. This is done as soon as
-    /// it ends, even if it is never recorded.
+    /// Records the resources that a program could not delete, and, for the progress display, the paths that it judged. This is called
+    /// as soon as the program ends, even if its results are later dropped.
     pub(super) fn record_progress(&self, summary: &mut Summary, execution: &Execution) {
         summary
             .leftovers
@@ -31,7 +38,7 @@ impl Explorer {
         summary
     }
 
-    /// Adds what probes have seen, without counting them as programs of the run.
+    /// Adds the findings and coverage of probes, without counting them as programs of the run.
     pub(super) fn record_uncounted(&self, summary: &mut Summary, probes: Vec<Execution>) {
         for mut probe in probes {
             probe.is_uncounted = true;
@@ -97,7 +104,7 @@ impl Explorer {
         }
     }
 
-    /// Adds a finding for each operation that the service has served for some tables, and called unimplemented for others.
+    /// Adds a finding for each operation that succeeded for some tables but was rejected as not implemented for others.
     pub(super) fn record_partial_refusals(&self, summary: &mut Summary) {
         for refusal in self.settings.shared.lacks().partial_refusals() {
             let cause = format!("{}: not implemented for some tables", refusal.operation);

@@ -1,4 +1,11 @@
-//! The search with recovery programs: it starts batches as the schedule allows, and records their results in order.
+//! The search loop for recovery programs. It starts batches from the schedule and records their results in program order. The command
+//! line calls it through `Explorer`, or through `Builds` when it compares two builds.
+//!
+//! - A *probe* is a short program that tests whether the service offers one feature.
+//! - A *path* is a way to recover items, such as a backup, a point-in-time restore or an export.
+//! - A *goal* is something that a run should try at least once, such as a kill during an export.
+//! - A *draft* is a saved case that is not shrunk yet.
+//! - The *baseline* is the build of the service with which a changed build, the *change*, is compared.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
@@ -40,7 +47,7 @@ impl Explorer {
 }
 
 impl Builds<'_> {
-    /// Compares the builds in recovery programs.
+    /// Runs recovery programs on both builds and compares the results.
     ///
     /// # Errors
     /// A build cannot be reached.
@@ -63,14 +70,15 @@ impl Builds<'_> {
 pub(super) struct Search<'a> {
     pub explorer: &'a Explorer,
     pub summary: &'a mut Summary,
+    /// How the probes that did not pass ended, which explains why a path was not judged.
     pub endings: Endings,
-    /// Set beside a baseline. The builds then get every result, and say when to stop.
+    /// Set when comparing with a baseline. It then receives every result, and decides when the search stops.
     pub builds: Option<&'a Builds<'a>>,
     drafts: Option<&'a Drafts>,
 }
 
 /// The batches that have started and are not recorded yet, by the numbers of their first programs. They are recorded in that
-/// order, so that the report does not depend on which ends first.
+/// order, so that the report does not depend on which ends first. The value is `None` while a batch is running.
 #[derive(Default)]
 struct Pending(BTreeMap<u64, Option<Vec<Execution>>>);
 
@@ -102,7 +110,7 @@ impl<'a> Search<'a> {
             .err()
             .map(|error| error.to_string());
         self.settle_coverage();
-        // Beside a baseline, only a difference between the builds counts.
+        // When comparing with a baseline, only differences between the two builds count.
         if self.builds.is_none() {
             self.explorer.record_partial_refusals(self.summary);
         }
@@ -110,11 +118,12 @@ impl<'a> Search<'a> {
         self.summary.interrupted = self.explorer.is_interrupted();
     }
 
-    /// Notes which paths were judged, and which option has kept the run from the others or from its random programs.
+    /// Records which paths were judged. If an option prevented judging a path, or running random programs, records that option too.
     fn settle_coverage(&mut self) {
         let explorer = self.explorer;
         let settings = explorer.settings();
-        // The state machine begins with a probe of each path, as far as that has time to wait.
+        // The option to blame for an unjudged path. A state machine run (`is_guided`) probes every path, unless `--max-wait` is too
+        // short on a real clock. Other runs reach a path only if they have enough steps.
         let narrowed_by = match (settings.is_guided, explorer.has_movable_clock) {
             (true, true) => None,
             (true, false) => Some("--max-wait"),
@@ -123,6 +132,7 @@ impl<'a> Search<'a> {
         self.summary.cover(&self.endings, narrowed_by);
         self.summary.accept_known_gaps(&settings.gate);
 
+        // Probes add no steps to `progress`.
         let has_only_probed =
             self.summary.programs > 0 && explorer.progress.load(Ordering::Relaxed) == 0;
         let limit = if settings.searches_until.is_some() && settings.steps > 0 {
@@ -194,13 +204,13 @@ impl<'a> Search<'a> {
             // An in-process target never yields, which would starve the signal handling and progress display in this task.
             tokio::task::yield_now().await;
         }
-        // What has not started by now never will.
+        // No more programs will start, so record all remaining batches without waiting for earlier numbers.
         self.record_in_order(&mut pending, u64::MAX);
         self.summary.goals = goals::table(schedule.goals(), &self.summary.reached);
         Ok(())
     }
 
-    /// Whether the search has found what ends it.
+    /// Whether the findings so far end the search.
     fn has_enough(&self) -> bool {
         match self.builds {
             Some(builds) => builds.has_enough(),
@@ -214,7 +224,8 @@ impl<'a> Search<'a> {
             && self.explorer.instances.failed_start().is_none()
     }
 
-    /// The next programs, and the number of the first. Once the time is up, only those start that ignore the time limit.
+    /// The number of the next batch's first program, and the batch. After the deadline, only programs that ignore the time limit
+    /// start.
     fn next_batch(&self, schedule: &mut Schedule<'_>) -> Option<(u64, Vec<Numbered>)> {
         let until = self.explorer.settings.searches_until.map(Instant::from_std);
         loop {
@@ -230,7 +241,8 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Does what cannot wait until it is a program's turn to be recorded.
+    /// Handles a program as soon as it ends: updates the progress and the schedule, and saves drafts. Its results are added to the
+    /// summary later, in program order.
     fn note_end(&mut self, number: u64, execution: &mut Execution, schedule: &mut Schedule<'_>) {
         let explorer = self.explorer;
         explorer.record_progress(self.summary, execution);
@@ -238,7 +250,7 @@ impl<'a> Search<'a> {
             queue.note_end(number, &execution.reached_goals());
             self.learn_from_probe(execution, queue);
         }
-        // An earlier program may wait for a real timer for minutes, and the run may be killed meanwhile.
+        // Save now instead of in program order: an earlier program may wait for minutes, and the run may be killed meanwhile.
         if explorer.settings.keeps_going && execution.probed.is_none() {
             self.save_drafts(&explorer.summary_of(execution));
         }
@@ -268,7 +280,8 @@ impl<'a> Search<'a> {
 
     fn record_in_order(&mut self, pending: &mut Pending, first_waiting: u64) {
         while let Some(results) = pending.take_next(first_waiting) {
-            // A run that ends at its first finding drops the batches that happened to run beside it.
+            // If the run stops at its first finding, drop the later batches that were running concurrently, so that the report is
+            // repeatable.
             if self.builds.is_none() && self.has_enough() {
                 continue;
             }

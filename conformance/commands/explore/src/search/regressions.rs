@@ -1,4 +1,8 @@
-//! Replays the saved cases of earlier runs.
+//! Loads and replays the cases that earlier runs saved in the `--regressions` folder, and reports whether each still fails in the
+//! same way. The command does this before it searches for new failures.
+//!
+//! - A *cause* is the symptom by which failures are grouped.
+//! - A *tier* is the severity of a failure: data, behaviour or wording.
 
 use std::cmp::Reverse;
 use std::io::ErrorKind;
@@ -22,7 +26,7 @@ use crate::run::Explorer;
 use crate::run::recovery::explanation;
 use crate::save::{Drafts, has_failure_id, is_as_saved};
 
-/// How many runs of a flaky case go on at once.
+/// The maximum number of concurrent reruns of a flaky case.
 const CONCURRENT_REPEATS_MAX: usize = 10;
 
 /// The cases in the `.json` files of a folder and its subfolders, each with its path as its id. A missing folder has none.
@@ -59,8 +63,8 @@ pub fn load_regressions(folder: &Path) -> Result<Vec<Case>, CommandError> {
     Ok(cases)
 }
 
-/// The tier of a saved case's failure. The case may end at a step that is needed to recover items, before any are compared. The
-/// runner then sees wrong behaviour where the program had lost data, and only the case's clause tells which it is.
+/// The tier of a saved case's failure. If a case fails at a step such as a restore, before it compares any items, the runner reports
+/// wrong behaviour although the data could not be recovered. A clause about recovery identifies such a case, and raises it to `Data`.
 fn tier(case: &Case, failure: &Findings) -> Tier {
     let is_about_items = by_step(failure).into_iter().any(|it| it.is_about_items);
     match failure.tier() {
@@ -81,11 +85,11 @@ fn last_failure(findings: &Findings, id: Option<&str>) -> Option<Failure> {
 
 /// How a saved case fails, compared with the failure that it was saved for.
 enum Recurrence {
-    /// In the same way. A case that a user has written or edited always does.
+    /// It fails in the same way. Any failure of a case that a user has written or edited counts as this.
     Same(Option<Box<Failure>>),
-    /// In another way, in a case that is still about its cause.
+    /// It fails in another way, but is still taken to be about its original cause.
     Different,
-    /// In a step that has nothing to do with its cause, which a case that is not shrunk may have.
+    /// It fails only in steps that are unrelated to its cause. Only an unshrunk case has such steps.
     Unrelated,
 }
 
@@ -103,7 +107,8 @@ impl Recurrence {
                 .is_some_and(|step| step + 1 < case.steps.len())
         };
         match last_failure(findings, id) {
-            // Release 0.6.0 has noted no id in a shrunk case, which fails at its last step.
+            // Release 0.6.0 stored no failure id in shrunk cases. They failed at their last step, so an earlier failure is a
+            // different one.
             Some(failure) if id.is_none() && is_before_last_step(&failure) => Self::Different,
             Some(failure) => Self::Same(Some(Box::new(failure))),
             None if id.is_some() && !found.shrunk => Self::Unrelated,
@@ -119,7 +124,7 @@ fn finding_of(case: &Case, findings: &Findings, detail: String) -> Finding {
         .as_ref()
         .and_then(|it| Some((it.tier, it.causes.first()?.clone())));
     let (tier, cause) = saved.unwrap_or_else(|| (tier(case, findings), case.title.clone()));
-    // The title of a shrunk case names its trigger.
+    // Prefer the title of a shrunk case, because it names what triggers the failure.
     let heading = match found {
         Some(found) if found.shrunk => Some(case.title.clone()),
         Some(found) => found.heading,
@@ -138,7 +143,7 @@ impl Explorer {
         self.replay_noting(cases, summary, None).await;
     }
 
-    /// Like [`Self::replay`]. `drafts` learns which causes have a case already.
+    /// Like [`Self::replay`], and registers each case that still fails in `drafts`, so that its cause is not saved again.
     #[doc(hidden)]
     pub async fn replay_noting(
         &self,
@@ -194,7 +199,7 @@ impl Explorer {
         Ok(())
     }
 
-    /// Runs a case whose failure depends on chance again, until it no longer passes or has had its runs.
+    /// Reruns a flaky case until it stops passing, or has run as many times as its file specifies in `found.runs`.
     async fn repeat_if_flaky(
         &self,
         case: &Case,

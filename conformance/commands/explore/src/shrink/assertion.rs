@@ -1,4 +1,8 @@
 //! Converts an item program into a case that asserts the model's response where the service has differed from it.
+//!
+//! The `save` module uses this to turn a difference into a regression case.
+//!
+//! *Evidence* is a clause (a rule of DynamoDB) or a recorded AWS response that shows the model to be right.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -29,7 +33,7 @@ const LAG_S: u32 = 5;
 /// How long a table or an index may take to become ACTIVE, in seconds.
 const ACTIVE_WITHIN_S: u32 = 1800;
 
-/// Whether a case waits where its item program has let time pass.
+/// Whether a case keeps the waits (`gap_s`) between the steps of its item program.
 #[derive(Clone, Copy, PartialEq)]
 pub(crate) enum Gaps {
     Kept,
@@ -88,7 +92,7 @@ pub(crate) async fn failing_case(
         return None;
     }
     let run = pair.run_case(&case.program()).await?;
-    // A wrong item says more than a wrong count.
+    // Prefer any other failure to a wrong `Count`, because a wrong item is more informative.
     let failure = Failure::all_of(&run.failure?)
         .into_iter()
         .filter(|it| it.0.step.index >= Some(first_check))
@@ -106,9 +110,9 @@ fn clause_of(difference: &Difference) -> Option<&'static str> {
 
 /// The steps of a case.
 struct Steps {
-    /// Those before the difference.
+    /// The steps before the difference.
     setup: Vec<Value>,
-    /// Those that assert the model's response.
+    /// The steps that assert the model's response.
     checks: Vec<Value>,
 }
 
@@ -163,7 +167,7 @@ impl Steps {
 /// The steps for a call before the difference, with its `outcome` on the model. A call that cannot have caused it gets none.
 fn setup_steps(step: &ProgramStep, outcome: &Outcome) -> Vec<Value> {
     let mut call = call_step(step);
-    // The service may have applied a write of items that the model rejects.
+    // Keep an item write even if the model rejects it, because the service may have applied it.
     let may_have_effect = is_write(step) && (outcome.is_ok() || step.operation.contains("Item"));
     if !may_have_effect || call.has("raw") {
         return Vec::new();
@@ -214,7 +218,8 @@ fn checking_steps(
     let mut check = call_step(step);
     check.unset("observe");
     if check.has("pages") && cause.kind == Kind::Body {
-        // A case cannot join segments, and of pages it joins only the items. For anything else, one call reads all.
+        // A `pages` step cannot join Scan segments, and collects only the items of each page. So drop the segments, and use one call
+        // without a Limit unless the difference is in the items of a paginated read.
         check.unset("/in/TotalSegments");
         if !(is_about_item_list(cause) && check.has("/in/Limit")) {
             check.unset("/in/Limit");
@@ -226,7 +231,8 @@ fn checking_steps(
         check.set("expect", expectation);
         return Some(vec![check]);
     }
-    // The read may lag. A single call is repeated until it is right, and pages are read after a wait.
+    // The read is eventually consistent or may be incomplete. Poll a single call until it matches. A `pages` step gets a wait before
+    // it instead.
     if check.has("call") {
         check.set("until", expectation);
         check.set("within_s", LAG_S);

@@ -1,4 +1,6 @@
 //! Converts an item program into a test case file (docs/cases.md) that records responses without asserting them.
+//!
+//! `Saver` writes such a file for a difference that no case can assert. `assertion` shares the helpers that build its steps.
 
 use lookback_cases::json::Json;
 use lookback_protocol::wire::Operation;

@@ -1,4 +1,11 @@
-//! Decides which differences of a recovery program are findings.
+//! Decides which differences of a recovery program are findings. The search calls this for each program that has run.
+//!
+//! - A *finding* is a difference from the expected behaviour that the run reports.
+//! - A *cause* is the symptom by which failures are grouped.
+//! - A *path* is a way to recover items, such as a backup, a point-in-time restore or an export.
+//! - A *loss* is a finding of wrong or unrecoverable data.
+//! - The *gate* holds the settings that decide which findings fail the run.
+//! - A *ruling* says whether a difference counts as a failure, after its case was checked on the model and rerun.
 
 use lookback_cases::finding::{Blamed, Harm};
 use lookback_cases::released::outline::{StepDifference, by_step};
@@ -14,11 +21,12 @@ use crate::draw::Drawn;
 use crate::run::recovery::Execution;
 use crate::settings::Gate;
 
-/// How much of what a service has printed before an outage is shown.
+/// How many of the service's last output lines are shown with an outage.
 const OUTPUT_LINES: usize = 3;
 
 impl Execution {
-    /// The findings of the program's steps and of its fields, without those that a second run has withdrawn.
+    /// The findings from the program's steps and from its response fields. A finding is dropped if its cause was examined for
+    /// confirmation and the ruling was not a failure.
     pub fn findings(&self, gate: &Gate) -> Vec<Finding> {
         let mut findings = self.findings_of_steps(gate);
         for finding in &mut findings {
@@ -46,8 +54,8 @@ impl Execution {
         findings
     }
 
-    /// The findings up to the first step with wrong or unrecoverable data ([`Tier::Data`]). Later findings may only be
-    /// consequences. They count if the gate judges whole programs, or if a path of the state machine is blamed for them.
+    /// The findings up to the first loss. Later differences may be mere consequences of that loss, so they count only if the gate
+    /// judges whole programs, or if the state machine generated the program and a recovery path is blamed for wrong items.
     fn findings_of_steps(&self, gate: &Gate) -> Vec<Finding> {
         let is_of_machine = matches!(self.program, Drawn::Machine(_));
         let failures: Vec<Failure> = self.run.failure.iter().flat_map(Failure::all_of).collect();
@@ -62,7 +70,8 @@ impl Execution {
             if follows_loss && !has_own_cause {
                 continue;
             }
-            // If a write has got a wrong response, that is the finding. No shorter case could show its wrong items without it.
+            // A write that was wrongly accepted or rejected also leaves wrong items. If an earlier finding already fails the run,
+            // skip those items: no shrunk case could show them without the wrong response.
             let follows_wrong_response =
                 is_of_machine && difference.blamed == Blamed::MisansweredWrite;
             if follows_wrong_response
@@ -103,7 +112,7 @@ impl Execution {
 
 /// Whether the differences after this step may be mere consequences of it.
 fn ends_judging(step: &FailedStep<'_>, gate: &Gate) -> bool {
-    // The paths are still judged after a defect of the live table.
+    // Wrong items in the live table do not end the judging, so that the recovery paths are still tested.
     let spares_paths = step.blames_live_table() || (step.is_live_read() && !gate.ends_at_live_read);
     step.tier() == Tier::Data && !spares_paths && !gate.judges_whole_programs
 }

@@ -1,4 +1,6 @@
-//! Which of its goals a run has reached. They say what was tried, and decide no verdict.
+//! Works out which goals a run has reached, for the report and for the scheduler. Goals measure coverage and never affect a verdict.
+//!
+//! A *goal* is something that a run should try at least once, such as a kill during an export.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -36,7 +38,8 @@ pub(crate) fn table(all: BTreeSet<Goal>, reached: &BTreeSet<Goal>) -> Table {
 }
 
 impl Execution {
-    /// The goals whose results the program has read, or between whose request and result it has failed.
+    /// The goals that this program has reached. Each goal spans the steps from a request to the check of its result. It is reached if
+    /// the program got past the last of those steps, or failed at any of them.
     pub(crate) fn reached_goals(&self) -> BTreeSet<Goal> {
         let failed_steps: Vec<usize> = self
             .all_findings()

@@ -1,4 +1,11 @@
-//! Counts what came back right and wrong, on each path and in each situation.
+//! Counts right and wrong recoveries for each path and each situation. `search::record` adds the counts to the summary of the run.
+//!
+//! - A *path* is a way to recover items, such as a backup, a point-in-time restore or an export.
+//! - A *loss* is a finding of wrong or unrecoverable data.
+//! - The *gate* holds the settings that decide which findings fail the run.
+//! - A *frozen* program comes from the generator for `--expectations`, whose output for a seed never changes.
+//! - A *pair* is a path combined with a *situation*, a scenario in which frozen programs test that path.
+//! - The *origin* of a step is the generator's note on what the step tests.
 
 use std::collections::BTreeMap;
 
@@ -22,7 +29,7 @@ use crate::settings::Gate;
 pub struct PathCounts {
     pub right: usize,
     pub wrong: usize,
-    /// Those that were rejected or never completed.
+    /// Recoveries that were rejected or never completed.
     pub no_data: usize,
 }
 
@@ -41,15 +48,16 @@ enum Returned {
     Nothing,
 }
 
-/// A pair of a situation and a path that a frozen program has begun.
+/// A pair of situation and path whose first step a frozen program has completed.
 pub(crate) struct TriedPair {
     pub pair: Pair,
-    /// Whether the program has got through it without a loss.
+    /// Whether the program completed the pair's last step, with no loss up to there other than in the live table.
     pub is_right: bool,
 }
 
 impl Execution {
-    /// The recoveries and reads that were judged, as far as the `gate` takes the program's findings.
+    /// The outcome of each recovery and each read of a live table. A frozen program is counted only up to its first loss outside the
+    /// live table, unless `gate` judges whole programs.
     pub(crate) fn judged(&self, gate: &Gate) -> Vec<Judged<'_>> {
         let mut losses = self.findings(gate);
         losses.retain(|it| it.tier == Tier::Data);
@@ -75,7 +83,7 @@ impl Execution {
                     returned,
                 });
             }
-            // A difference that is no finding, since it may be a consequence, leaves its step unjudged.
+            // A step whose wrong items were dismissed as a possible consequence of an earlier loss counts as neither right nor wrong.
             let has_dropped_difference =
                 own_losses.is_empty() && differences.iter().any(|it| it.step.index == Some(step));
             if !has_dropped_difference
@@ -102,7 +110,7 @@ impl Execution {
             .iter()
             .find(|it| it.tier == Tier::Data && !it.is_of_live_table);
         let mut tried = Vec::new();
-        // The last step of a pair names it.
+        // Only the last step of a pair has `origin.pair` set.
         for (last_step, origin) in frozen.script.origins().iter().enumerate() {
             if let Some(pair) = origin.pair
                 && let Some(first_step) = first_step_of_pair(frozen, origin.step)
@@ -117,7 +125,8 @@ impl Execution {
     }
 }
 
-/// What each path, or the live table, has returned that is blamed for a loss. Its first loss decides.
+/// What each path that is blamed in `losses` returned. The key `None` is the live table. If a path has several losses, the first
+/// decides.
 fn culprits(losses: &[&Finding]) -> BTreeMap<Option<RecoveryPath>, Returned> {
     let mut culprits = BTreeMap::new();
     for loss in losses {
@@ -135,18 +144,19 @@ fn culprits(losses: &[&Finding]) -> BTreeMap<Option<RecoveryPath>, Returned> {
 
 /// Whether a step with these `losses` shows that its path, or its live table, has returned the right items.
 fn shows_right_items(origin: &Origin, action: &Action, losses: &[&Finding]) -> bool {
-    // A further read of the same items is no further recovery, and one that may be empty proves nothing by passing.
+    // Do not count a second read of the same items as another recovery. Nor count a read that may legally be empty: it proves
+    // nothing.
     if origin.first_read.is_some() || origin.may_be_empty {
         return false;
     }
     match origin.path {
-        // A path is right even if it has only passed on the wrong items of the live table.
+        // A path that faithfully copied wrong items from the live table counts as right.
         Some(_) => origin.compares_items && losses.iter().all(|it| it.is_of_live_table),
         None => matches!(action, Action::Items(_)) && losses.is_empty(),
     }
 }
 
-/// The step of the case at which the pair begins that contains the operation at `position`.
+/// The index of the case step at which a pair begins. `position` is the index of any of the pair's operations in the frozen program.
 fn first_step_of_pair(frozen: &Frozen, position: usize) -> Option<usize> {
     // After each pair, `Step::Crossed` says how many operations it had.
     let mut later = frozen.program.steps().iter().enumerate().skip(position);
@@ -174,7 +184,8 @@ fn needed_features(path: RecoveryPath) -> &'static [Feature] {
             Feature::SystemBackups,
         ],
         RecoveryPath::PointInTime => &[Feature::PointInTimeRecovery],
-        // The probe of incremental exports is also left out for want of time, which says nothing about the service.
+        // The feature of incremental exports is not required: it is also left out when there is too little time to wait, which says
+        // nothing about the service.
         RecoveryPath::Export | RecoveryPath::Incremental => {
             &[Feature::PointInTimeRecovery, Feature::Exports]
         }
@@ -199,7 +210,8 @@ impl Summary {
         }
     }
 
-    /// The live table and each path, with their counts unless the service does not offer them. Empty if no program has run.
+    /// The rows of the report's table: the live table, then each path. The counts are `None` for a path that the service does not
+    /// offer. There are no rows if nothing was counted.
     #[doc(hidden)]
     pub fn table_of_paths(&self) -> Vec<(&'static str, Option<PathCounts>)> {
         if self.paths.is_empty() {

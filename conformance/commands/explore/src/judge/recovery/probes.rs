@@ -1,4 +1,8 @@
-//! What the result of a probe says about its feature.
+//! Decides from the result of a probe whether its feature works, is broken or is missing. The search uses this to choose the features
+//! of later programs.
+//!
+//! - A *probe* is a short program that tests whether the service offers one feature.
+//! - A *path* is a way to recover items, such as a backup, a point-in-time restore or an export.
 
 use lookback_cases::finding::{Finding, Kind};
 use lookback_cases::run::Verdict;
@@ -16,7 +20,7 @@ impl Execution {
         }
     }
 
-    /// What this probe shows of its feature.
+    /// Whether this probe shows `feature` to be working, broken or missing.
     pub(crate) fn support(&self, feature: Feature) -> Support {
         let is_broken = self.all_findings().iter().any(|it| breaks(it, feature));
         match self.inconclusive_verdict() {
@@ -26,8 +30,8 @@ impl Execution {
         }
     }
 
-    /// If this is a probe that has failed, the name of its feature for `--lacks`. Features with an operation of their own have
-    /// none: a service that accepts the operation offers it.
+    /// If this is a failed probe, the name by which `--lacks` can declare its feature missing. Only features without an API operation
+    /// of their own have such a name here. For the others, a service that accepts the operation has shown that it offers the feature.
     pub(crate) fn broken_feature(&self) -> Option<&'static str> {
         let feature = self.probed?;
         if self.inconclusive_verdict().is_some() || self.support(feature) != Support::Broken {
@@ -47,8 +51,9 @@ impl Execution {
 fn breaks(finding: &Finding, feature: Feature) -> bool {
     match finding.kind {
         Kind::NotReturned | Kind::NotCompared => true,
-        // Wrong items count against a path only if a path is blamed, and not the live table.
+        // If the feature is not a recovery path, any wrong item counts against it.
         Kind::Listed { .. } if !feature.is_path() => true,
+        // Otherwise a finding counts only if a recovery path is blamed for it, rather than the live table.
         _ => finding.blamed.path().is_some(),
     }
 }

@@ -1,4 +1,13 @@
-//! The results of the recovery programs and of the saved regression cases.
+//! The results of the recovery programs and of the saved regression cases. `search` fills in the [`Summary`], and `report` and `save`
+//! read it.
+//!
+//! - A *cause* is the symptom by which failures are grouped.
+//! - A *path* is a way to recover items, such as a backup, a point-in-time restore or an export.
+//! - A *tier* is the severity of a failure: data, behaviour or wording.
+//! - A *probe* is a short program that tests whether the service offers one feature.
+//! - A *goal* is something that a run should try at least once, such as a kill during an export.
+//! - A *frozen* program comes from the generator for `--expectations`, whose output for a seed never changes.
+//! - A *pair* is a path combined with a *situation*, a scenario in which frozen programs test that path.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,6 +30,13 @@ use crate::draw::Drawn;
 use crate::judge::items::results::Report;
 use crate::settings::Gate;
 
+/// The maximum number of words of a cause that go into its file name.
+const FILE_NAME_WORDS_MAX: usize = 10;
+/// Longer words are left out of a file name.
+const WORD_BYTES_MAX: usize = 19;
+/// Replaces `WORD_BYTES_MAX` if the finding is a wrong response field.
+const FIELD_WORD_BYTES_MAX: usize = 40;
+
 /// A class of failures that differ from the expected behaviour in the same way.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -40,40 +56,42 @@ pub struct Finding {
     /// The shortest program that showed it, up to the failing step.
     #[serde(skip)]
     pub program: Option<Program>,
-    /// The whole program that showed it. Those of the state machine have only this.
+    /// The whole program that showed it. A finding of a state machine program has only this, and no `program`.
     #[serde(skip)]
     pub(crate) whole: Option<Drawn>,
-    /// The index of the failing step in the case of `program`, as it was before it was cut there.
+    /// The index of the failing step in the case of the whole program, before that was truncated.
     #[serde(skip)]
     pub(crate) step: Option<usize>,
-    /// Whether a live table is wrong, and no path.
+    /// Whether the live table is to blame, rather than a recovery path.
     #[serde(skip)]
     pub(crate) is_of_live_table: bool,
-    /// What a case that is made from its program must still show.
+    /// The failure that a case made from the program must reproduce.
     #[serde(skip)]
     pub(crate) failure: Option<Arc<Failure>>,
-    /// The defect behind the wrong items, if it is known. `cause` keeps the words that expectations have recorded.
+    /// A description of the defect behind the wrong items, if known. It is separate from `cause`, whose wording must stay as users'
+    /// expectations have recorded it.
     #[serde(skip)]
     pub(crate) title: Option<String>,
-    /// Whether it has not come again when its case ran alone.
+    /// Whether the failure did not recur when its case was rerun alone.
     #[serde(skip)]
     pub(crate) is_flaky: bool,
-    /// Set if a saved case has shown it.
+    /// Set if the finding comes from replaying a saved case.
     #[serde(skip)]
     pub(crate) replayed: Option<SavedFailure>,
     /// What the report shows in place of `cause`, for a saved case.
     #[serde(skip)]
     pub(crate) heading: Option<String>,
-    /// The path that has returned wrong items, or none.
+    /// The recovery path that returned wrong items or no items.
     #[serde(skip)]
     pub(crate) path: Option<RecoveryPath>,
     /// Whether the service returned wrong items rather than an error.
     #[serde(skip)]
     pub(crate) has_wrong_items: bool,
-    /// Set if its program passes without its fault.
+    /// The injected fault that the failure depends on. Set if the program passes without that fault.
     #[serde(skip)]
     pub(crate) fault: Option<NeededFault>,
-    /// The cause as expectations up to release 0.3.0 list it: under the subject of its step, whoever is blamed.
+    /// The cause as worded in expectations up to release 0.3.0, which named the subject of the failing step regardless of what was to
+    /// blame.
     #[serde(skip)]
     pub(crate) former_cause: Option<String>,
 }
@@ -86,7 +104,7 @@ pub(crate) struct SavedFailure {
     pub finding: Arc<finding::Finding>,
 }
 
-/// The fault that a finding needs. A milder fault is smaller.
+/// The injected fault without which a finding does not occur. Milder faults sort first.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct NeededFault {
     pub fault: Fault,
@@ -97,16 +115,25 @@ pub(crate) struct NeededFault {
 impl Finding {
     /// A file name, without its extension, that is made of the first words of the cause.
     pub fn file_name(&self) -> String {
-        // The cause of a wrong field is little more than an operation and a field, however long they are.
-        let word_bytes_max = if self.is_of_field() { 40 } else { 19 };
+        // Long words are left out of the name, but the cause of a wrong field consists of little more than the long names of an
+        // operation and a field. So it has a higher limit.
+        let word_bytes_max = if self.is_of_field() {
+            FIELD_WORD_BYTES_MAX
+        } else {
+            WORD_BYTES_MAX
+        };
         let words = self
             .cause
             .split(|it: char| !it.is_ascii_alphanumeric())
             .filter(|word| (1..=word_bytes_max).contains(&word.len()));
-        words.take(10).collect::<Vec<_>>().join("-").to_lowercase()
+        words
+            .take(FILE_NAME_WORDS_MAX)
+            .collect::<Vec<_>>()
+            .join("-")
+            .to_lowercase()
     }
 
-    /// One occurrence, as the runner has seen it.
+    /// One occurrence, as the case runner reported it.
     pub(crate) fn example(&self) -> Option<&finding::Finding> {
         match &self.failure {
             Some(failure) => Some(&failure.0),
@@ -135,7 +162,8 @@ impl Finding {
         self.cause == other.cause || self.differs_only_in_fault(other) || self.has_field_of(other)
     }
 
-    /// What a clean stop breaks, a kill breaks too, and likewise for the faults of the network.
+    /// Whether both have the same cause under related faults: either both faults are restarts, or neither is. A kill breaks whatever
+    /// a clean stop breaks, so reporting both would repeat one defect. The same holds among network faults.
     fn differs_only_in_fault(&self, other: &Self) -> bool {
         let (Some(own), Some(other)) = (&self.fault, &other.fault) else {
             return false;
@@ -146,7 +174,8 @@ impl Finding {
 
     /// Whether it is the better example of the same finding: it needs a milder fault, or else a shorter program.
     fn is_simpler_than(&self, other: &Self) -> bool {
-        // A wrong field keeps the name of the first response that has shown it, unless that needed a fault.
+        // One wrong field can show in the responses of several operations, under different causes. Keep the first cause, unless that
+        // needed a fault and this one does not.
         if other.is_of_field() && other.cause != self.cause {
             return self.fault.is_none() && other.fault.is_some();
         }
@@ -193,13 +222,13 @@ impl Finding {
 pub struct Summary {
     /// The saved cases that were run.
     pub replayed: u64,
-    /// The outcome of each saved case, and then the causes that none of them stands for.
+    /// The outcome of each saved case, followed by the new causes that no saved case covers.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) saved_cases: Vec<Replayed>,
     /// The causes of the saved cases that fail.
     #[serde(skip)]
     pub(crate) saved_causes: BTreeSet<String>,
-    /// Beside a baseline, the saved cases that have not run because nothing restarts the service.
+    /// In a comparison with a baseline: the saved cases that were skipped because Lookback cannot restart the service.
     #[serde(skip)]
     pub(crate) lacked_restarts: Vec<String>,
     /// The saved cases that only record responses, and so cannot fail.
@@ -216,16 +245,16 @@ pub struct Summary {
     /// For each pair of situation and path, how often it returned the right items. A pair that was not reached has 0.
     #[serde(default)]
     pub situations: BTreeMap<String, u64>,
-    /// The pairs that a program has begun.
+    /// The pairs of situation and path that at least one program has started.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) tried: BTreeSet<String>,
-    /// What was judged on each path, and of live tables.
+    /// The counts of right and wrong results for each path, and for live tables.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) paths: BTreeMap<String, PathCounts>,
-    /// What the run has made of each path.
+    /// For each path, whether it was judged, or else why not.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) coverage: BTreeMap<RecoveryPath, Coverage>,
-    /// The option that has kept the run to its probes, whose items are plain.
+    /// Set if only probes ran, which use simple items: the option (`--minutes` or `--steps`) that left no room for random programs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) only_probes_by: Option<String>,
     /// Whether the findings include those of the probes, in a run with expectations.
@@ -242,7 +271,7 @@ pub struct Summary {
     pub(crate) reached: BTreeSet<lookback_machine::Goal>,
     /// The features that were not tested because the service does not offer them, each with the reason.
     pub left_out: BTreeMap<String, String>,
-    /// The features that fail even with plain items, by their names in `--lacks`.
+    /// The features whose probes fail, by their names in `--lacks`.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) broken_features: BTreeSet<String>,
     /// The findings, with those about wrong data first.
@@ -265,7 +294,7 @@ pub struct Summary {
 }
 
 impl Summary {
-    /// If saved cases were replayed, lists after them the new causes that none of them stands for.
+    /// If saved cases were replayed, appends to their list each new cause that no saved case covers.
     pub(crate) fn note_new_causes(&mut self, items: &Report) {
         self.saved_cases.retain(|it| it.outcome != Outcome::New);
         if self.saved_cases.is_empty() {
@@ -307,8 +336,8 @@ impl Summary {
             }
             None => self.findings.push(finding),
         }
-        // A user who asks for faults looks for their findings first. Within a severity, wrong items come before errors, because
-        // they can go unnoticed in a user's tests.
+        // Findings that need a fault come first, because a user who asked for faults looks for them. Within a tier, wrong items come
+        // before errors, because they can go unnoticed in a user's tests.
         self.findings.sort_by_key(|it| {
             (
                 it.fault.is_none(),

@@ -1,5 +1,5 @@
-//! A target whose requests the AWS SDK serialises and retries, and whose responses it parses. The wrapped target signs and sends
-//! each attempt, since it has the address and the credentials.
+//! The target of `explore --sdk`, created by `SdkCheck::wrap`. The AWS SDK serialises and retries each request and parses the
+//! response. The wrapped target signs and sends each attempt, since it has the address and the credentials.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -19,7 +19,8 @@ use lookback_cases::target::{RawAnswer, Request, Target, Unreachable};
 use super::{SdkCheck, typed};
 use crate::run::TargetFactory;
 
-/// The SDK's default of a second would be spent in real time, also on a virtual clock.
+/// The delay before the SDK's first retry. The SDK sleeps in real time even if the service has a virtual clock, so its default of one
+/// second would slow the run.
 const INITIAL_BACKOFF: Duration = Duration::from_millis(25);
 /// The headers that the wrapped target sets itself.
 const SIGNING_HEADERS: [&str; 5] = [
@@ -38,6 +39,7 @@ struct Call {
 }
 
 tokio::task_local! {
+    // The request in progress. All requests share one SDK client, so this is how `Connector` finds the target to send to.
     static CALL: Arc<Call>;
 }
 
@@ -131,13 +133,14 @@ impl SdkTarget {
         if last.as_ref().is_ok_and(|answer| answer.status == 200) {
             return Some(last);
         }
-        // A retry may be rejected because an earlier attempt took effect. The runner has to know of that attempt.
+        // A retry may be rejected because an earlier attempt took effect. Return that earlier attempt, so that the case runner treats
+        // the outcome as unknown instead of as a rejection.
         let uncertain = attempts.drain(..).find(is_uncertain);
         Some(uncertain.unwrap_or(last))
     }
 }
 
-/// Whether an attempt may have taken effect without saying so.
+/// Whether the outcome of an attempt is unknown: it got no response, or a server error.
 fn is_uncertain(attempt: &Result<RawAnswer, Unreachable>) -> bool {
     !attempt.as_ref().is_ok_and(|answer| answer.status < 500)
 }

@@ -1,5 +1,5 @@
-//! Builds typed calls of the SDK from the JSON of requests, since its types cannot be deserialised. The tables list the members
-//! that recovery programs use.
+//! Builds typed SDK calls from the JSON of requests, for `sdk::target`. The SDK's types cannot be deserialised, so macro tables map
+//! each JSON member to its setter. They list only the members that recovery programs use.
 
 use std::collections::HashMap;
 
@@ -11,7 +11,7 @@ use base64::prelude::{BASE64_STANDARD, Engine as _};
 use futures::future::BoxFuture;
 use serde_json::Value;
 
-/// A value of the SDK; `None` if the JSON has a member or a type that it cannot hold.
+/// Converts JSON to a type of the SDK. Returns `None` if the JSON has a member or a type that the conversion does not support.
 trait FromJson: Sized {
     fn from_json(json: &Value) -> Option<Self>;
 }
@@ -131,8 +131,8 @@ structures! { Some:
     WriteRequest { PutRequest set_put_request, DeleteRequest set_delete_request }
 }
 
-/// The SDK's call for a request, unless the tables lack a part of it. The call yields the SDK's error, if that is not an
-/// error of the service.
+/// The SDK call for a request, or `None` if the tables lack its operation or one of its members. The future yields a message if the
+/// call fails without an error code from the service, as when the SDK cannot parse the response.
 #[allow(clippy::too_many_lines, reason = "it is one table")]
 pub(super) fn call(
     client: &Client,

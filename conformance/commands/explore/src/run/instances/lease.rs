@@ -1,4 +1,5 @@
-//! The use of one process by one program, and what that program's requests show about it.
+//! A lease: one program's use of a process from the pool in `instances`. It also tracks whether the program is sending requests, from
+//! which the pool decides whether there is a free core for another process.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
@@ -12,7 +13,7 @@ use lookback_launch::started::Instance;
 use super::{Instances, lock};
 use crate::run::TargetFactory;
 
-/// A program that has sent nothing for this long waits for a real timer, and leaves its core to another.
+/// A program that has sent no request for this long is assumed to be waiting in real time, so its core counts as free.
 const SILENCE_MIN: Duration = Duration::from_millis(400);
 
 /// A process that is lent to one program at a time.
@@ -65,7 +66,7 @@ impl Lease<'_> {
             .or_else(|| self.owner.first_instance.clone())
     }
 
-    /// Has the process replaced, so that no later case inherits what a restart has done to its store.
+    /// Marks the process for replacement, so that no later case runs on a store that a restart may have corrupted.
     pub fn note_damage(&self) {
         if let Some(instance) = self.own_instance() {
             self.owner.state().damaged.push(Arc::downgrade(&instance));
@@ -93,7 +94,7 @@ impl Lease<'_> {
 impl Drop for Lease<'_> {
     fn drop(&mut self) {
         let mut state = self.owner.state();
-        // A lease of a shared process is not listed.
+        // A lease of the shared process is not in `lent`, and has nothing to return.
         let Some(position) = state
             .lent
             .iter()

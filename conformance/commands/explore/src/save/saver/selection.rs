@@ -1,4 +1,9 @@
-//! Chooses the findings of a run that are shrunk.
+//! The first stage of `Saver`: chooses which findings of a run are shrunk.
+//!
+//! - A *cause* is the symptom by which failures are grouped.
+//! - A *path* is a way to recover items, such as a backup, a point-in-time restore or an export.
+//! - *Evidence* is a clause (a rule of DynamoDB) or a recorded AWS response that shows the model to be right.
+//! - *Twins* are two cases that seem to show the same defect. Only one of them gets a pytest file.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +18,7 @@ use crate::save::{Drafts, Options};
 /// A new finding that has no shrunk case yet.
 #[derive(Clone, Copy)]
 pub(super) enum Candidate<'a> {
-    /// Of a recovery program, or of a saved case.
+    /// A finding of a recovery program or of a saved case.
     Recovery(&'a Finding),
     Items(&'a CauseReport),
 }
@@ -22,15 +27,17 @@ pub(super) enum Candidate<'a> {
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Rank {
     lacks_evidence: bool,
-    /// A user who asks for faults wants their findings before all others.
+    /// Findings that need an injected fault sort first, because a user who asks for faults is looking for those.
     needs_no_fault: bool,
     severity: Severity,
 }
 
-/// How long a candidate takes to shrink. Within a rank the cheapest comes first, so that a long case cannot use up its time.
+/// An estimate of how long a candidate takes to shrink. Within a rank the cheapest comes first, so that a long case cannot use up the
+/// time for the others.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Cost {
-    /// Of two twins the first gets the test, and that should not be one that waits for the period of an incremental export.
+    /// Such a candidate sorts last. The first of two twins gets the pytest file, which should not have to wait for the period of an
+    /// incremental export.
     may_wait_long: bool,
     failing_step: usize,
 }
@@ -85,7 +92,8 @@ impl Candidate<'_> {
         }
     }
 
-    /// Whether a clause or a record says that the service is wrong. Recovery programs assert nothing else.
+    /// Whether a clause or a recorded AWS response shows that the service is wrong. This always holds for recovery programs, which
+    /// assert only guaranteed behaviour.
     pub fn has_evidence(self) -> bool {
         match self {
             Self::Recovery(_) => true,
@@ -107,7 +115,8 @@ impl<'a> Selection<'a> {
         let (first_of_kind, further_of_kind) = split_by_kind(recovery);
         items.sort_by_key(|it| Candidate::Items(it).rank());
 
-        // A run that has stopped at a difference of an item program saves that one in any event, and no other.
+        // If the run stops at its first new difference, the top difference of the item programs is saved regardless of
+        // `findings_max`, and their other differences are not selected.
         let has_stopped = !(options.keeps_going || options.repeats_kinds);
         let mut stopping = None;
         let mut others = Vec::new();
@@ -121,6 +130,7 @@ impl<'a> Selection<'a> {
             .into_iter()
             .partition(|it| titles.insert(it.story().title));
 
+        // For variety, the first finding of each kind or title comes before all repeats. The sorts are stable and keep that order.
         let mut selected: Vec<Candidate<'a>> =
             first_of_kind.into_iter().map(Candidate::Recovery).collect();
         selected.extend(first_of_title.into_iter().map(Candidate::Items));
@@ -169,7 +179,7 @@ fn candidates<'a>(
     (recovery, items)
 }
 
-/// What findings that probably show one defect have in common.
+/// A key that groups findings which probably show the same defect.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Kind<'a> {
     /// One defect of a path often shows as missing, extra and changed items at once, and in each format.

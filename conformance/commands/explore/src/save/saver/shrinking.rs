@@ -1,4 +1,7 @@
-//! Shrinks one finding on the service that has shown it.
+//! The second stage of `Saver`: shrinks one finding by running smaller versions of its case on the service.
+//!
+//! - A *draft* is a saved case that is not shrunk yet.
+//! - A *regression* is a case that fails on the service and passes on the reference model.
 
 use lookback_cases::corpus::Corpus;
 use lookback_cases::program::Program;
@@ -16,7 +19,7 @@ use crate::settings::Plan;
 use crate::shrink::assertion::Gaps;
 use crate::shrink::{Shrunk, shrink, shrink_until};
 
-/// What has come of shrinking a finding.
+/// The result of shrinking a finding.
 pub(super) enum Shrinking<'a> {
     Done {
         entry: Box<Entry>,
@@ -39,7 +42,7 @@ pub(super) struct Shrinker<'s> {
     pub explorer: &'s Explorer,
     /// Runs item programs.
     pub pair: &'s Pair,
-    /// Draws item programs again.
+    /// Regenerates an item program from its number.
     pub plan: &'s Plan,
     pub corpus: &'s Corpus,
     pub drafts: &'s Drafts,
@@ -80,7 +83,10 @@ impl Shrinker<'_> {
         tries_max: u32,
     ) -> Option<Shrinking<'a>> {
         let (number, _) = report.first();
-        let Some(whole) = shrink(self.pair, self.plan, number, &report.cause, 0).await else {
+        // With no tries, `shrink` only reruns the program and truncates it after the difference.
+        let no_tries = 0;
+        let Some(whole) = shrink(self.pair, self.plan, number, &report.cause, no_tries).await
+        else {
             return Some(Shrinking::Vanished(report));
         };
         let entry = Entry::of_difference(
@@ -122,7 +128,7 @@ impl Shrinker<'_> {
         let service = |program| self.run(candidate, program);
         let result = match Box::pin(reproduce(&case, &entry.failure, limits, service)).await {
             Ok(shrunk)
-                if candidate.is_recovery() && self.accuses_wrongly(&entry, &shrunk).await =>
+                if candidate.is_recovery() && self.is_false_positive(&entry, &shrunk).await =>
             {
                 Shrinking::Failed {
                     entry,
@@ -153,7 +159,7 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Whether the whole case of an entry that could not be shrunk is still a regression. In doubt, it is.
+    /// Whether the unshrunk case of an entry that could not be shrunk is still a regression. Returns true if that cannot be checked.
     async fn still_fails(
         &self,
         candidate: Candidate<'_>,
@@ -173,9 +179,9 @@ impl Shrinker<'_> {
         result.is_none_or(|it| it.failure.is_some())
     }
 
-    /// Whether a correct service could fail the shrunk case. The shrinker cannot tell: it trusts a moved clock, and asks only the
-    /// exact model.
-    async fn accuses_wrongly(&self, entry: &Entry, shrunk: &Reproduction) -> bool {
+    /// Whether a correct service could also fail the shrunk case. The shrinker cannot tell, because it does not rule out clock jumps,
+    /// and checks only against the model with `exact` choices.
+    async fn is_false_positive(&self, entry: &Entry, shrunk: &Reproduction) -> bool {
         let mut entry = entry.clone();
         entry.replace_case(shrunk, self.corpus, "");
         let may_run = self.explorer.instances.has_forced_clock();
@@ -183,8 +189,10 @@ impl Shrinker<'_> {
         else {
             return false;
         };
-        // One pass does not acquit the service, because the shrinker has measured how often the case fails.
+        // A single passing rerun does not clear the service: the case may be flaky, and the shrinker has already measured how often
+        // it fails.
         let difference = examined.difference;
-        difference.repetition != Repetition::Passes && !difference.rule(false).is_failure()
+        let is_strict = false;
+        difference.repetition != Repetition::Passes && !difference.rule(is_strict).is_failure()
     }
 }

@@ -1,6 +1,7 @@
-//! Writes what has come of shrinking a finding, and reports it.
+//! The last stage of `Saver`: writes the result of shrinking a finding, and reports it as an [`Event`].
 //!
-//! A regression goes into the folder that later runs replay. Anything else goes into its subfolder for unconfirmed cases.
+//! A *regression* is a case that passes on the reference model and fails on the service, against a clause or a recorded AWS response.
+//! It goes into the folder that later runs replay. Any other case goes into the subfolder for unconfirmed cases.
 
 use lookback_cases::corpus::Corpus;
 use lookback_command::CommandError;
@@ -60,7 +61,7 @@ impl Writer<'_> {
         }
     }
 
-    /// Saves a shrunk regression, and the other defects that the shrinker has met on its way.
+    /// Saves a shrunk regression, and any different defects that the shrinker found along the way.
     fn write_regression(
         &self,
         cause: &str,
@@ -81,11 +82,11 @@ impl Writer<'_> {
         Ok(())
     }
 
-    /// Saves a defect that the shrinker has met, unless the run has reported it or a case stands for it.
+    /// Saves a different defect that the shrinker found, unless the run has already reported it or a saved case covers it.
     fn write_other(&self, mut other: Entry) -> Result<(), CommandError> {
         let findings = &self.run.recovery.findings;
         let mut reported = findings.iter().filter_map(|it| it.failure.as_deref());
-        // Only an error says enough to be recognised among the findings of other programs.
+        // Only error responses are matched against the findings of other programs. Other failures are not distinctive enough.
         let is_reported =
             other.failure.0.got.is_error() && reported.any(|it| it.is_like(&other.failure));
         if is_reported || self.drafts.has_case_for(&other.title) {

@@ -1,4 +1,6 @@
-//! Confirms the differences of an item program.
+//! Confirms the new differences of an item program by running it a second time. `search::items` calls this before it records them.
+//!
+//! A *cause* is the symptom by which failures are grouped.
 
 use std::collections::BTreeMap;
 
@@ -13,11 +15,12 @@ use crate::judge::items::results::CampaignResult;
 use crate::run::side::{WAIT_MAX, operation_of};
 use crate::settings::CampaignControl;
 
-/// How long the token of a transaction lasts (ITEM-019). The pause between two changes of a time to live is longer.
+/// The shortest interval that a service times: the life of a transaction's client token (clause ITEM-019). The required pause between
+/// two UpdateTimeToLive calls is longer.
 const INTERVAL_S_MIN: u32 = 600;
 
-/// Runs the program with this number again if some of its `differences` would be the first of a failing cause. Those that are not
-/// confirmed are removed, and noted in `result`.
+/// Reruns program `number` if any of its `differences` has a cause that is neither known nor seen earlier in this run. New
+/// differences that the rerun does not confirm are removed, and listed in `result.unconfirmed`.
 pub(in crate::search) async fn confirm(
     pair: &Pair,
     control: &CampaignControl,
@@ -26,6 +29,7 @@ pub(in crate::search) async fn confirm(
     differences: &mut Vec<Difference>,
     result: &mut CampaignResult,
 ) {
+    // Advancing the wall clock does not expire this service's timers, so ignore all differences from the first step that needs that.
     if control.has_unmoved_timers
         && let Some(step) = first_after_interval(program)
     {
@@ -72,10 +76,11 @@ fn is_failure(difference: &Difference, second_run: &ProgramResult) -> bool {
         repetition,
         ..Default::default()
     };
-    known.rule(false).is_failure()
+    let is_strict = false;
+    known.rule(is_strict).is_failure()
 }
 
-/// An interval that a request begins, and that decides the response to a later one.
+/// An interval that starts with one request. The response to a later request depends on whether it has expired.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Interval<'a> {
     /// The pause between two changes of a time to live.
@@ -84,11 +89,12 @@ enum Interval<'a> {
     Token(Option<&'a str>),
 }
 
-/// The first step whose response depends on whether an interval has run out. A service may time those by its monotonic clock.
+/// The first step whose response may depend on an interval having expired. A service may time intervals with its monotonic clock,
+/// which does not always move when Lookback advances the wall clock.
 fn first_after_interval(program: &Program) -> Option<usize> {
     let mut starts_s = BTreeMap::new();
     let mut now_s = 0;
-    // The index of a step counts the CreateTable requests first.
+    // Step indexes start after the CreateTable requests, of which there is one per table.
     for (index, step) in (program.tables.len()..).zip(&program.steps) {
         now_s += step.gap_s;
         let interval = match &step.body {

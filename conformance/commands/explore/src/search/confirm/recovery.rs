@@ -1,5 +1,8 @@
-//! Confirms the findings of a recovery program. The case of each, as it would be saved, runs on the model, and then again on the
-//! service under the rules of `check`.
+//! Confirms the findings of a recovery program, for `search::batch`. Each finding is turned into the case that would be saved. That
+//! case runs on the reference model, and is then rerun on the service with the options of `lookback check`.
+//!
+//! - A *cause* is the symptom by which failures are grouped.
+//! - A *ruling* says whether a difference counts as a failure, after its case was checked on the model and rerun.
 
 use std::collections::BTreeSet;
 
@@ -19,12 +22,12 @@ use crate::save::Entry;
 /// What is known about a failure after its case has run on the model and on the service.
 pub(crate) struct Examined {
     pub difference: Difference,
-    /// What speaks against the failure, for the report if it does not count.
+    /// The reason to report if the failure is not confirmed.
     doubt: String,
 }
 
 impl Explorer {
-    /// Gives the new findings of a program their rulings.
+    /// Examines each cause of the program that would fail the run and is not confirmed yet, and stores its ruling in `execution`.
     pub(crate) async fn rule_on(&self, execution: &mut Execution) -> Result<(), TargetLost> {
         let gate = &self.settings.gate;
         let mut seen_causes = BTreeSet::new();
@@ -40,7 +43,8 @@ impl Explorer {
         for (Finding { cause, .. }, Examined { difference, doubt }) in
             findings.into_iter().zip(results)
         {
-            let ruling = difference.rule(false);
+            let is_strict = false;
+            let ruling = difference.rule(is_strict);
             match ruling {
                 Ruling::Failure => self.note_confirmed(&cause),
                 Ruling::FaultOfLookback => {
@@ -83,9 +87,10 @@ impl Explorer {
         };
         let wrong_writes = execution.wrong_writes_before(finding);
         let follows_wrong_write = !wrong_writes.is_empty();
-        // However late it is, a moved clock has to be ruled out.
+        // After the deadline, skip the rerun, unless Lookback moves the service's clock from outside: a clock jump must be ruled out.
         let may_run = !self.is_late() || self.instances.has_forced_clock();
         let mut examined = Box::pin(self.examine(&entry, wrong_writes, may_run)).await?;
+        // The rerun omitted the wrongly accepted writes. If it passed, they caused this finding, which is then no defect of its own.
         if follows_wrong_write && examined.difference.repetition == Repetition::Passes {
             examined.difference.repetition = Repetition::Explained;
         }
@@ -103,7 +108,8 @@ impl Explorer {
         }
     }
 
-    /// Runs the case of an entry on the model. If it `may_run` on the service, runs it there too, without the steps at `omitted`.
+    /// Runs an entry's case on the model. If it passes there and `may_run` is set, reruns it on the service without the `omitted`
+    /// steps.
     pub(crate) async fn examine(
         &self,
         entry: &Entry,
@@ -111,7 +117,7 @@ impl Explorer {
         may_run: bool,
     ) -> Result<Examined, TargetLost> {
         let mut examined = self.examine_on_model(&entry.program).await;
-        // No clock and no earlier write excuses an outage.
+        // An outage needs no rerun, because neither a clock jump nor an earlier write can excuse it.
         let is_outage = entry.failure.0.harm().is_some_and(Harm::is_outage);
         if is_outage || !examined.difference.passes_on_model || !may_run || !self.settings.confirms
         {
@@ -127,7 +133,7 @@ impl Explorer {
             return Ok(examined);
         };
         let repetition = repetition(&run, entry);
-        // A second run that the time limit has cut short has not ruled out the moved clock.
+        // If the time limit cut the rerun short, a clock jump has not been ruled out.
         let is_cut_short = self.time_limit().has_given_up() && !run.trail.calls.is_complete;
         if is_cut_short && repetition == Repetition::Unknown && self.instances.has_forced_clock() {
             examined.difference.repetition = Repetition::ClockInDoubt;
@@ -147,7 +153,7 @@ impl Explorer {
 /// What the second `run` of an entry's case shows.
 fn repetition(run: &CaseResult, entry: &Entry) -> Repetition {
     let first = &entry.failure;
-    // A wrong field has no step of its own, so its case ends with one that checks it.
+    // A wrong response field is checked by an extra step at the end of its case, so that is the step that should fail.
     let step = if first.0.assertion.is_some() {
         entry.program.steps.len().checked_sub(1)
     } else {
@@ -158,7 +164,7 @@ fn repetition(run: &CaseResult, entry: &Entry) -> Repetition {
         return Repetition::Fails;
     }
     match run.trail.clock_doubt {
-        // A run that has not come to its end has not passed.
+        // An incomplete run does not count as a pass.
         Some(Repetition::PassesOnAllClocks) | None if !run.trail.calls.is_complete => {
             Repetition::Unknown
         }
@@ -168,9 +174,9 @@ fn repetition(run: &CaseResult, entry: &Entry) -> Repetition {
 }
 
 impl Execution {
-    /// The positions of the requests before a finding that had to be rejected, and were not.
+    /// The positions of the requests before `finding` that the service accepted although it had to reject them.
     fn wrong_writes_before(&self, finding: &Finding) -> Vec<String> {
-        // The case of a wrong field has other positions than the program.
+        // The case for a wrong field numbers its steps differently from the program, so these positions would not apply to it.
         if finding.is_of_field() {
             return Vec::new();
         }
