@@ -133,6 +133,9 @@ fn is_attribute_value(value: &Value) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use lookback_cases::json::Json;
+
+    use super::super::known::Class;
     use super::*;
 
     #[test]
@@ -143,6 +146,58 @@ mod tests {
         for id in entries.causes.iter().flat_map(|it| &it.cite) {
             let is_strong = corpus.clauses.get(id).map(|it| !it.strength.is_weak());
             assert!(is_strong.unwrap_or(corpus.records.contains_key(id)), "{id}");
+        }
+    }
+
+    /// The field `operation` of each record, which the loader of the corpus does not keep.
+    fn recorded_operations() -> std::collections::BTreeMap<String, String> {
+        let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../corpus/records");
+        let mut operations = std::collections::BTreeMap::new();
+        for entry in std::fs::read_dir(folder).unwrap() {
+            let text = std::fs::read_to_string(entry.unwrap().path()).unwrap();
+            let file: Value = serde_json::from_str(&text).unwrap();
+            for record in file.list("records") {
+                let operation = record.text("operation").unwrap_or_default();
+                operations.insert(record.text("id").unwrap().to_owned(), operation.to_owned());
+            }
+        }
+        operations
+    }
+
+    /// A document states a rule, but a record shows only the calls that were made.
+    #[test]
+    fn an_entry_that_rests_on_records_covers_only_the_operations_that_they_name() {
+        let corpus = lookback_cases::corpus::shared().unwrap();
+        let operations = recorded_operations();
+        let words_for_several = [
+            ("reads", "GetItem Query Scan"),
+            ("writes", "PutItem UpdateItem DeleteItem"),
+            (
+                "transactions and batches",
+                "TransactWriteItems TransactGetItems BatchWriteItem BatchGetItem",
+            ),
+        ];
+        let entries = ENTRIES.0.causes.iter();
+        for entry in entries.filter(|it| it.class == Class::RecordSaysModel) {
+            let records = entry.cite.iter().filter_map(|it| corpus.records.get(it));
+            let text = String::from_iter(records.map(|record| {
+                let (exact, source) = (&record.exact, &record.source);
+                let operation = operations.get(&record.id);
+                format!("{operation:?} {} {exact:?} {source:?}", record.fact)
+            }));
+            let text = text.to_lowercase();
+            let is_named = |operation: &str| {
+                text.contains(&operation.to_lowercase())
+                    || words_for_several.iter().any(|(words, operations)| {
+                        text.contains(words) && operations.split(' ').any(|it| it == operation)
+                    })
+            };
+            let pattern = entry.operation.as_deref().unwrap_or(".*");
+            let pattern = regex::Regex::new(&format!("^(?:{pattern})$")).unwrap();
+            for operation in shape::api().unwrap().operations.keys() {
+                let is_beyond = pattern.is_match(operation) && !is_named(operation);
+                assert!(!is_beyond, "{operation}: {}", entry.about);
+            }
         }
     }
 
@@ -229,6 +284,14 @@ mod tests {
                 ["a text", "nothing"],
                 "{}",
                 true,
+            ),
+            (
+                "CreateTable",
+                Body,
+                "/TableDescription/BillingModeSummary/LastUpdateToPayPerRequestDateTime",
+                ["a text", "nothing"],
+                "{}",
+                false,
             ),
             (
                 "CreateTable",
