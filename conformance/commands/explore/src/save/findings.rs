@@ -66,6 +66,10 @@ impl Entry {
         file.set("why", json!(unchecked.why));
         file.set(FOUND, json!(self.found));
         file.set("clauses", json!([clause]));
+        // Without its detours, a case with PartiQL could not run on the model.
+        if let Some(detours) = unchecked.source.get("detours") {
+            file.set("detours", detours.clone());
+        }
         let case = load::of_file(ID, file).ok()?;
         Some(Self::of_case(self.name, &case, failure, self.found))
     }
