@@ -10,7 +10,7 @@ use lookback_conformance::run::{CaseResult, Options, Verdict, judge_program};
 use lookback_conformance::target::Target;
 use lookback_conformance::target::model::Model as ModelTarget;
 use lookback_machine::Plan;
-use lookback_reference::{Choices, Settings};
+use lookback_reference::{ChoiceKind, Choices, Settings};
 use lookback_reproduce::{Failure, Limits, reproduce, with_check};
 use lookback_runner::finding::{Finding, Findings};
 
@@ -130,6 +130,19 @@ fn program() -> Case {
         ),
         call("ListBackups", json!({ "TableName": table, "Limit": 1 })),
         call("DeleteBackup", json!({ "BackupArn": "${backup}" })),
+        bound(
+            "ListBackups",
+            json!({ "TableName": table, "BackupType": "SYSTEM" }),
+            "system",
+            "/BackupSummaries/0/BackupArn",
+        ),
+        // The table's recovery period is over, so the SYSTEM backup may be gone.
+        json!({ "wait_s": 8 * 86_400 }),
+        json!({ "call": "DescribeBackup", "in": { "BackupArn": "${system}" }, "observe": true }),
+        call(
+            "ListBackups",
+            json!({ "TableName": table, "BackupType": "ALL" }),
+        ),
     ];
     let file = json!({ "title": "Recoveries", "buckets": ["files"], "steps": Vec::from(steps) });
     load::parse(ID, ID, &file.to_string()).unwrap()
@@ -137,6 +150,10 @@ fn program() -> Case {
 
 fn on(operations: &'static str) -> MutantBuilder {
     mutant("", "").on(operations)
+}
+
+fn is_of_system_backup(call: &Call) -> bool {
+    call.backup_arn().ends_with("-00000000")
 }
 
 /// Adds to every number of this name.
@@ -173,7 +190,8 @@ fn shifts_writes(by_s: i64) -> Mutant {
 /// Each defect with the title of its finding.
 fn defects() -> Vec<(Mutant, &'static str)> {
     let from_live_table = |field: &'static str, live: &'static str| {
-        on("DescribeBackup").edits_response(move |model, _, body| {
+        let of_user = on("DescribeBackup").when(|_, call| !is_of_system_backup(call));
+        of_user.edits_response(move |model, _, body| {
             let source = &mut body["BackupDescription"]["SourceTableDetails"];
             let table = model.describe_table(source["TableName"].clone());
             *source.pointer_mut(field).unwrap() = match live {
@@ -351,6 +369,13 @@ fn defects() -> Vec<(Mutant, &'static str)> {
             shifts_writes(1000),
             "a record of an incremental export has a wrong Metadata/WriteTimestampMicros",
         ),
+        // The SYSTEM backup has reported 35 days, and ends with the recovery period.
+        (
+            on("DescribeBackup")
+                .when(|_, call| is_of_system_backup(call))
+                .rejects("BackupNotFoundException"),
+            "DescribeBackup rejects an ARN that it has described before",
+        ),
     ]
 }
 
@@ -441,6 +466,13 @@ async fn any_legal_service_passes() {
     }
     let rows = [
         (Choices::exact(), program()),
+        (
+            Choices {
+                applies_to: [ChoiceKind::SystemBackupExpiry].into_iter().collect(),
+                ..Choices::typical()
+            },
+            program(),
+        ),
         (Choices::typical(), drawn.clone()),
         (Choices::adversarial(1), drawn),
     ];
