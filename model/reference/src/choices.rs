@@ -61,6 +61,15 @@ pub struct Choices {
     /// Whether, in exact mode, every job and every change of a table ends within a millisecond.
     #[doc(hidden)]
     pub is_instant: bool,
+    /// How long a new table is CREATING in typical mode.
+    #[doc(hidden)]
+    pub typical_creation_us: i64,
+    /// How long a table is UPDATING in typical mode.
+    #[doc(hidden)]
+    pub typical_update_us: i64,
+    /// How long backup operations do not find a restore's table in typical mode.
+    #[doc(hidden)]
+    pub typical_target_found_us: i64,
 }
 
 impl Default for Choices {
@@ -86,6 +95,9 @@ impl Choices {
             has_long_restores: false,
             takes_longest: false,
             is_instant: false,
+            typical_creation_us: 3 * SECOND_US,
+            typical_update_us: 2 * SECOND_US,
+            typical_target_found_us: 9 * SECOND_US,
         }
     }
 

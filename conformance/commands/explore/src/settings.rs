@@ -155,7 +155,8 @@ pub struct Gate {
     /// Whether the findings of probes are ignored. Older expectations do not list them, so they would look new.
     pub(crate) omits_probes: bool,
     /// Whether a difference from the model fails a run only if a clause or a record supports the model.
-    pub(crate) needs_evidence: bool,
+    #[doc(hidden)]
+    pub needs_evidence: bool,
 }
 
 impl Gate {

@@ -2,6 +2,7 @@
 //! timing (restores take 200 seconds) and throttling. Runs are interrupted and killed, and must leave no resources behind.
 #![cfg(unix)]
 
+mod as_recorded;
 mod command;
 mod drill;
 mod drill_copy;

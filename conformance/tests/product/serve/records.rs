@@ -1,14 +1,20 @@
-//! With `--choices typical`, the model answers as each record about backups, restores, exports and imports says.
+//! With `--choices typical`, the model answers as each record says, unless the record has the field `not_followed`.
 //!
 //! A record is shown by a case that cites it. But cases tolerate durations, absent fields and the form of files, so a record
-//! about those needs a scenario that demands exactly what it says, or a reason in its field `not_followed`.
+//! about those of a recovery needs a scenario that demands exactly what it says. `all::stand_in::as_recorded` applies the records
+//! that are not followed.
 
 mod scenarios;
 
-use lookback_conformance::run::{Options, Verdict, run_case};
+use lookback_conformance::case::Case;
+use lookback_conformance::run::{CaseRun, Options, Verdict, run_case};
 use lookback_conformance::target::model::Model;
+use lookback_conformance::target::{Identities, reference};
 use lookback_reference::{Choices, Settings};
 use regex::Regex;
+
+/// This record stands for a whole catalogue of messages, and states no fact that could be checked.
+const CATALOGUE_OF_MESSAGES: &str = "7.25";
 
 fn typical() -> Model {
     Model::new(Settings {
@@ -17,8 +23,24 @@ fn typical() -> Model {
     })
 }
 
+/// Runs a case in this process, or on a server if it needs HTTP.
+async fn run_on_typical(case: &Case) -> CaseRun {
+    let options = Options::new();
+    let run = run_case(&typical(), case, 0, &options).await.unwrap();
+    if run.reason.as_deref() != Some("needs HTTP") {
+        return run;
+    }
+    let settings = Settings {
+        choices: Choices::typical(),
+        ..Settings::default()
+    };
+    let server = reference::start(settings, Identities::default()).await;
+    let server = server.unwrap();
+    run_case(&server.endpoint, case, 0, &options).await.unwrap()
+}
+
 #[tokio::test]
-async fn every_record_about_recovery_is_shown_or_has_a_reason() {
+async fn every_record_is_shown_or_has_a_reason() {
     let corpus = lookback_conformance::corpus::shared().unwrap();
     let pattern = |text| Regex::new(text).unwrap();
     let (numbered, worded) = (
@@ -34,15 +56,15 @@ async fn every_record_about_recovery_is_shown_or_has_a_reason() {
         let text = format!("{} {}", record.fact, record.exact.as_deref().unwrap_or(""));
         let has_reason = corpus.not_followed.contains_key(id);
         assert!(!(has_reason && exact.contains(&id)), "{id} is shown");
-        if !(numbered.is_match(id) || worded.is_match(&text)) || has_reason || exact.contains(&id) {
+        if has_reason || exact.contains(&id) || id == CATALOGUE_OF_MESSAGES {
             continue;
         }
+        let is_of_recovery = numbered.is_match(id) || worded.is_match(&text);
+        let needs_scenario = is_of_recovery && is_tolerated.is_match(&text);
         let mut is_shown = false;
         for case in corpus.cases.iter().filter(|it| !it.has_generated_data()) {
-            if !is_shown && case.records.contains(&record.id) && !is_tolerated.is_match(&text) {
-                let run = run_case(&typical(), case, 0, &Options::new())
-                    .await
-                    .unwrap();
+            if !is_shown && case.records.contains(&record.id) && !needs_scenario {
+                let run = run_on_typical(case).await;
                 assert_ne!(run.verdict, Verdict::Fail, "{}", case.id);
                 is_shown = run.verdict == Verdict::Pass;
             }
@@ -50,6 +72,27 @@ async fn every_record_about_recovery_is_shown_or_has_a_reason() {
         open.extend((!is_shown).then(|| format!("{id}: {text}")));
     }
     assert!(open.is_empty(), "{open:#?}");
+}
+
+/// The test above has checked each record that this figure counts.
+#[test]
+fn the_results_count_the_records() {
+    let corpus = lookback_conformance::corpus::shared().unwrap();
+    let records = corpus.records.keys();
+    let checked_count = records.filter(|it| *it != CATALOGUE_OF_MESSAGES).count();
+    let figure = format!(
+        "The model is checked against {checked_count} recorded facts. It does not follow {} of them, in whole or in part.",
+        corpus.not_followed.len()
+    );
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/results.md");
+    let page = std::fs::read_to_string(path).unwrap();
+    let (before, rest) = page.split_once("<!-- records:begin -->\n").unwrap();
+    let (written, after) = rest.split_once("\n<!-- records:end -->").unwrap();
+    if std::env::var_os("LOOKBACK_UPDATE_DOCS").is_some() {
+        let page = format!("{before}<!-- records:begin -->\n{figure}\n<!-- records:end -->{after}");
+        return std::fs::write(path, page).unwrap();
+    }
+    assert_eq!(written, figure, "run this test with LOOKBACK_UPDATE_DOCS=1");
 }
 
 /// A test of the classes demands evidence for the clause. That says nothing about a field that it does not mention.

@@ -29,7 +29,7 @@ impl Choices {
             "create",
             serial,
             50 * MILLISECOND_US,
-            3 * SECOND_US,
+            self.typical_creation_us,
             (0, longest_s * SECOND_US),
         )
     }
@@ -50,7 +50,13 @@ impl Choices {
     /// and once 43 s (record 21.24).
     pub(crate) fn restore_target_found_us(&self, serial: u64) -> i64 {
         let (exact_us, permitted_us) = (500 * MILLISECOND_US, (0, 22 * SECOND_US));
-        self.choose("found", serial, exact_us, 9 * SECOND_US, permitted_us)
+        self.choose(
+            "found",
+            serial,
+            exact_us,
+            self.typical_target_found_us,
+            permitted_us,
+        )
     }
 
     /// The time from UpdateTable to ACTIVE again (TABLE-009). A switch of the billing mode took 113 s (record 20.13),
@@ -61,7 +67,7 @@ impl Choices {
             "update",
             serial,
             50 * MILLISECOND_US,
-            2 * SECOND_US,
+            self.typical_update_us,
             (0, longest_s * SECOND_US),
         )
     }

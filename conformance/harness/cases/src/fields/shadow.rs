@@ -418,6 +418,10 @@ impl Shadow {
                     self.open_windows.insert(table);
                 }
             }
+            // The records disagree about whether this response names the default type (conflict C4).
+            "ExportTableToPointInTime" if input.get("ExportType").is_none() => {
+                open.push("ExportType");
+            }
             "RestoreTableToPointInTime" => {
                 let instant_s = input.get("RestoreDateTime").and_then(Value::as_f64);
                 let from_s = instant_s.unwrap_or(sent_s - crate::case::LAG_WAIT_S)

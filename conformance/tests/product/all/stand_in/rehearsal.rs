@@ -1,4 +1,4 @@
-//! Rehearses whole runs with `--aws`, in virtual time, on a server that answers as the records do. Each run has a process of
+//! Rehearses whole runs with `--aws`, in virtual time, on [a service that answers as the records do](as_recorded). Each run has a process of
 //! its own, which captures its output.
 
 mod account;
@@ -14,6 +14,7 @@ use lookback_runner::aws::cost::Estimate;
 use regex::Regex;
 use tokio::runtime::Builder;
 
+use super::as_recorded;
 use super::gateway::{ACCOUNT, Gateway};
 use crate::hooks::proxy::edit_json;
 use crate::program::run_to_end;
@@ -58,7 +59,10 @@ pub fn run_in_this_process() {
     let runtime = runtime.enable_all().start_paused(true).build().unwrap();
     let whole = async || {
         let service = InVirtualTime::new(&gateway, clock, sockets.handle().clone(), &bill);
-        lookback_service::setup::serve_in_process(&gateway.url, Arc::new(service));
+        lookback_service::setup::serve_in_process(
+            &gateway.url,
+            as_recorded::wrap(Arc::new(service)),
+        );
         let started = tokio::time::Instant::now();
         (run(&line, &gateway).await, started.elapsed().as_secs())
     };

@@ -1,6 +1,7 @@
 //! Demands of the typical model exactly what the records say about durations, absent fields and files.
 
 mod captured;
+mod uncited;
 
 use std::io::Read as _;
 use std::ops::RangeInclusive;
@@ -584,5 +585,6 @@ pub async fn run_all() -> (Vec<&'static str>, Vec<String>) {
     service.edges().await;
     service.imports().await;
     service.captures().await;
+    service.uncited().await;
     (service.shown, service.wrong)
 }

@@ -1,4 +1,4 @@
-//! An AWS account for a whole run: the server with typical choices and observed throttles, behind the gateway on loopback.
+//! An AWS account for a whole run: the server with the recorded delays and throttles, behind the gateway on loopback.
 //!
 //! The command runs in this process, on a runtime whose time is virtual. That time stands still while a request crosses the
 //! sockets, and the server's clock is moved to it before.
@@ -11,12 +11,12 @@ use lookback_client::s3::S3Error;
 use lookback_client::wrapper::{Pending, S3Reply, S3Request, Wrapper};
 use lookback_client::{RawAnswer, Request, Target};
 use lookback_conformance::server::clock::ClockKind;
-use lookback_reference::{Choices, Settings, Throttling};
 use lookback_runner::aws::cost::Estimate;
 use serde_json::json;
 use tokio::runtime::Handle;
 use tokio::time::Instant;
 
+use crate::all::stand_in::as_recorded;
 use crate::all::stand_in::gateway::Gateway;
 
 pub const REGION: &str = "eu-west-1";
@@ -28,10 +28,7 @@ const HALF_LATENCY: Duration = Duration::from_millis(15);
 
 /// Starts the server, with a table, a backup, an export and an import that are not Lookback's.
 pub async fn start() -> (Gateway, MovableClock) {
-    let settings = Settings {
-        choices: Choices::typical(),
-        throttling: Throttling::Observed,
-    };
+    let settings = as_recorded::settings();
     let gateway = Gateway::with_clock(REGION, settings, ClockKind::Manual).await;
     let url = gateway.server.url();
     let clock = MovableClock::probe(&format!("{url}{}", clock::PATH))
@@ -76,7 +73,7 @@ pub async fn start() -> (Gateway, MovableClock) {
     ] {
         let answer = owner.call(&Request::of(operation, &request)).await.unwrap();
         assert_eq!(answer.status, 200, "{operation}");
-        clock.advance(10.0).await.unwrap();
+        clock.advance(30.0).await.unwrap();
     }
     clock.advance(200.0).await.unwrap();
     (gateway, clock)

@@ -1,0 +1,213 @@
+//! Every record that the server does not follow is applied, and neither the catalogue nor `explore` fails the result.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::join_all;
+use lookback_client::{Answer, Request, Target};
+use lookback_conformance::case::Case;
+use lookback_conformance::corpus::{self, Source};
+use lookback_conformance::explore::campaign::{self, CampaignControl, Pair, Plan};
+use lookback_conformance::explore::expectations::Gate;
+use lookback_conformance::explore::known::{KnownCauses, Matchers};
+use lookback_conformance::explore::message::EquivalentMessages;
+use lookback_conformance::explore::recovery::{self, Explorer, Summary};
+use lookback_conformance::run::{Options, Verdict, run_case};
+use lookback_conformance::target::model::Model;
+use lookback_conformance::target::{Identities, reference};
+use lookback_reference::Settings;
+use lookback_traffic::program::Programs;
+use serde_json::{Value, json};
+
+use super::{Application, applications, settings, settings_with, wrap, wrap_with};
+
+fn service() -> Arc<dyn Target> {
+    wrap(Arc::new(Model::new(settings())))
+}
+
+pub fn definition(table: &str) -> Value {
+    let key = |name| json!([{ "AttributeName": name, "KeyType": "HASH" }]);
+    let attribute = |name| json!({ "AttributeName": name, "AttributeType": "S" });
+    json!({
+        "TableName": table, "BillingMode": "PAY_PER_REQUEST", "KeySchema": key("pk"),
+        "AttributeDefinitions": [attribute("artist"), attribute("pk")],
+        "GlobalSecondaryIndexes": [{ "IndexName": "by-artist", "KeySchema": key("artist"), "Projection": { "ProjectionType": "ALL" } }],
+    })
+}
+
+/// Sends `[operation, input]`, which may have a third element with a `path` or an `authorization`.
+async fn send(service: &dyn Target, call: &Value, variables: &Value) -> Value {
+    let mut input = call[1].clone();
+    for value in input.as_object_mut().unwrap().values_mut() {
+        if let Some(known) = value.as_str().and_then(|it| variables.get(it)) {
+            *value = known.clone();
+        }
+    }
+    let mut request = Request::of(call[0].as_str().unwrap(), &input);
+    request.path = call[2]["path"].as_str().map(str::to_owned);
+    if let Some(header) = call[2]["authorization"].as_str() {
+        request.headers = vec![("authorization".to_owned(), Some(header.to_owned()))];
+    }
+    let answer = Answer::new(service.call(&request).await.unwrap());
+    answer.json.unwrap_or_default()
+}
+
+/// The responses to some steps, which find the table `music` with recovery and a backup. A step is a call, a number of seconds
+/// to wait, or a `call` that is sent several `times` at once.
+async fn transcript(applications: Vec<&'static Application>, steps: &Value) -> Vec<Value> {
+    let server = Arc::new(Model::new(settings_with(&applications)));
+    let service = wrap_with(applications, server);
+    let recovery = json!({ "TableName": "music", "PointInTimeRecoverySpecification": { "PointInTimeRecoveryEnabled": true } });
+    let set_up = json!([
+        ["CreateTable", definition("music")], 60, ["DescribeTable", { "TableName": "music" }],
+        ["UpdateContinuousBackups", recovery], ["CreateBackup", { "TableName": "music", "BackupName": "nightly" }], 600,
+    ]);
+    let (mut variables, mut responses) = (json!({}), Vec::new());
+    for step in [&set_up, steps]
+        .iter()
+        .flat_map(|it| it.as_array().unwrap())
+    {
+        if let Some(seconds) = step.as_u64() {
+            service.wait(Duration::from_secs(seconds)).await.unwrap();
+            continue;
+        }
+        variables["${a second ago}"] = json!(service.now().await.unwrap() - 1.5);
+        let (call, times) = match step.get("call") {
+            Some(call) => (call, step["times"].as_u64().unwrap()),
+            None => (step, 1),
+        };
+        responses.extend(join_all((0..times).map(|_| send(&*service, call, &variables))).await);
+        for (name, pointer) in [
+            ("${arn}", "/Table/TableArn"),
+            ("${backup}", "/BackupDetails/BackupArn"),
+            (
+                "${earliest}",
+                "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/EarliestRestorableDateTime",
+            ),
+        ] {
+            if let Some(value) = responses.last().unwrap().pointer(pointer) {
+                variables[name] = value.clone();
+            }
+        }
+    }
+    responses
+}
+
+#[test]
+fn exactly_the_records_that_are_not_followed_are_applied() {
+    let corpus = corpus::shared().unwrap();
+    let applied = applications().into_iter().flat_map(|it| it.records);
+    let applied = BTreeSet::from_iter(applied.copied());
+    let not_followed = BTreeSet::from_iter(corpus.not_followed.keys().map(String::as_str));
+    let unmatched = Vec::from_iter(applied.symmetric_difference(&not_followed));
+    assert!(
+        unmatched.is_empty(),
+        "each of {unmatched:?} needs both the field `not_followed` and an `Application`, or neither"
+    );
+}
+
+#[tokio::test]
+async fn each_application_changes_an_answer_of_the_typical_server() {
+    let mut idle = Vec::new();
+    for application in applications() {
+        let steps = (application.occasion)();
+        let typical = transcript(Vec::new(), &steps).await;
+        assert!(typical == transcript(Vec::new(), &steps).await);
+        let recorded = transcript(vec![application], &steps).await;
+        if recorded == typical {
+            idle.push(format!("{:?}: {:?}", application.records, typical.last()));
+        }
+    }
+    assert!(idle.is_empty(), "{idle:#?}");
+}
+
+async fn assert_none_fails(is_chosen: fn(&Case) -> bool) {
+    let (corpus, options) = (corpus::shared().unwrap(), Options::new());
+    let (mut problems, mut passed_count) = (Vec::new(), 0);
+    let cases = Vec::from_iter(corpus.cases.iter().filter(|it| is_chosen(it)));
+    for case in &cases {
+        let mut run = run_case(&*service(), case, 0, &options).await.unwrap();
+        if run.reason.as_deref() == Some("needs HTTP") {
+            let server = reference::start(settings(), Identities::default()).await;
+            let reference::Reference { running, endpoint } = server.unwrap();
+            let service = wrap(Arc::new(endpoint));
+            run = run_case(&*service, case, 0, &options).await.unwrap();
+            drop(running);
+        }
+        passed_count += usize::from(run.verdict == Verdict::Pass);
+        let is_lost = matches!(run.verdict, Verdict::Fail | Verdict::Indeterminate);
+        if is_lost || !run.leftovers.is_empty() {
+            let failure = run.failure.map(|it| it.summary());
+            let (id, reason, leftovers) = (run.id, run.reason, run.leftovers);
+            problems.push(format!("{id} {failure:?} {reason:?} {leftovers:?}"));
+        }
+    }
+    assert!(problems.is_empty(), "{problems:#?}");
+    // A service that the cases take for incapable would fail none of them either.
+    assert!(passed_count * 4 > cases.len() * 3, "{passed_count} passed");
+}
+
+#[tokio::test]
+async fn the_cases_without_generated_data_pass() {
+    assert_none_fails(|it| !it.has_generated_data()).await;
+}
+
+#[tokio::test]
+#[ignore = "takes minutes; .ci/run full runs it"]
+async fn the_cases_with_generated_data_pass() {
+    assert_none_fails(Case::has_generated_data).await;
+}
+
+async fn assert_recovery_programs_pass(seed: u64, steps: u64) {
+    let mut settings = recovery::Settings::default();
+    settings.seed = seed;
+    settings.steps = steps;
+    settings.keeps_going = true;
+    settings.is_guided = true;
+    settings.programs.has_small_data = true;
+    let mut summary = Summary::default();
+    let explorer = Explorer::new(Arc::new(service), settings);
+    explorer.explore(&mut summary).await;
+    let has_passed = summary.findings.is_empty() && summary.not_compared.is_empty();
+    assert!(has_passed && summary.steps > 0, "seed {seed}: {summary}");
+}
+
+async fn assert_item_programs_pass(seed: u64, steps: u64) {
+    let mut gate = Gate::default();
+    gate.needs_evidence = true;
+    let matchers = Matchers::new(&KnownCauses::default()).unwrap();
+    let pair = Pair {
+        target: Arc::new(service),
+        reference: Arc::new(|| Arc::new(Model::new(Settings::default()))),
+        permitted: Arc::new(EquivalentMessages::load(&Source::BuiltIn).unwrap()),
+        matchers: Arc::new(matchers.with_gate(gate)),
+        prefix: "lb-test".to_owned(),
+        tears_down: false,
+    };
+    let plan = Plan {
+        seed,
+        steps,
+        jobs: 2,
+        keeps_going: true,
+        programs: Programs::default(),
+    };
+    let campaign = campaign::explore(&pair, &plan, &CampaignControl::default()).await;
+    let unknown = campaign.causes.keys().filter(|it| it.0.is_none());
+    assert_eq!(Vec::from_iter(unknown.map(|it| it.1.to_string())), [""; 0]);
+}
+
+#[tokio::test]
+async fn explore_passes() {
+    assert_item_programs_pass(12, 6_000).await;
+    assert_recovery_programs_pass(12, 800).await;
+}
+
+#[tokio::test]
+#[ignore = "takes minutes; .ci/run full runs it"]
+async fn explore_passes_with_more_seeds() {
+    for seed in 0..5 {
+        assert_item_programs_pass(seed, 20_000).await;
+        assert_recovery_programs_pass(seed, 2_500).await;
+    }
+}
