@@ -127,7 +127,10 @@ async fn assert_none_fails(is_chosen: fn(&Case) -> bool) {
     let (mut problems, mut passed_count) = (Vec::new(), 0);
     let cases = Vec::from_iter(corpus.cases.iter().filter(|it| is_chosen(it)));
     for case in &cases {
+        // The pauses after a throttle are real ones. Sockets need real time, but the model in this process does not.
+        tokio::time::pause();
         let mut run = run_case(&*service(), case, 0, &options).await.unwrap();
+        tokio::time::resume();
         if run.reason.as_deref() == Some("needs HTTP") {
             let server = reference::start(settings(), Identities::default()).await;
             let reference::Reference { running, endpoint } = server.unwrap();
