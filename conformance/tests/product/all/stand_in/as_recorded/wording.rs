@@ -197,7 +197,7 @@ fn with_the_name_alone(call: &Call, message: &str) -> Option<String> {
 
 fn with_the_first_set_alone(call: &Call, message: &str) -> Option<String> {
     let has_two =
-        message.matches("enum value set").count() == 2 && message.contains("returnValues");
+        message.starts_with("2 validation") && message.matches("enum value set").count() == 2;
     (call.is("UpdateItem") && has_two).then(|| {
         format!("{ONE_ERROR}Failed to satisfy constraint: Member must satisfy enum value set: [ALL_OLD, UPDATED_OLD, ALL_NEW, UPDATE_NEW, NONE]")
     })
