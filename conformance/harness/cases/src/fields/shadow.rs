@@ -4,11 +4,12 @@
 //! unknown, the table is *stale*: nothing more that is made from it is compared.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use lookback_client::access::Access;
 use lookback_client::body::table_name;
 use serde_json::{Value, json};
+use tokio::time::Instant;
 
 use super::classes::{Section, sections_of};
 use super::compare::{Call, Part, Walk, arn_of, is_pending, status_of};
