@@ -7,7 +7,14 @@ from dataclasses import dataclass
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[3]
-NOT_FOR_USERS = {"CONTRIBUTING.md", "architecture.md", "commands.md", "upgrading.md", "upgrading-before-0.4.md"}
+NOT_FOR_USERS = {
+    "CONTRIBUTING.md",
+    "maintainers.md",
+    "architecture.md",
+    "commands.md",
+    "upgrading.md",
+    "upgrading-before-0.4.md",
+}
 PAGES = {
     path.stem: path for path in [ROOT / "README.md", *sorted(ROOT.glob("docs/*.md"))] if path.name not in NOT_FOR_USERS
 }

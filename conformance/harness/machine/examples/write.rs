@@ -1,4 +1,4 @@
-//! Prints what the machine writes (docs/CONTRIBUTING.md).
+//! Prints what the machine writes (docs/maintainers.md).
 //!
 //! - `fixed NAME`: the file of a fixed scenario, for `corpus/stories/`.
 //! - `checksums`: a line for each probe, and for the first programs of a few seeds. A refactoring changes none.
