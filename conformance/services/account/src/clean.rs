@@ -74,11 +74,11 @@ impl CleanupReport {
         match self.system {
             0 => None,
             1 => Some(
-                "1 SYSTEM backup stays: it cannot be deleted, and expires 35 days after its table was deleted"
+                "1 SYSTEM backup stays: it cannot be deleted, and expires at most 35 days after its table was deleted"
                     .to_owned(),
             ),
             count => Some(format!(
-                "{count} SYSTEM backups stay: they cannot be deleted, and expire 35 days after their tables were deleted"
+                "{count} SYSTEM backups stay: they cannot be deleted, and expire at most 35 days after their tables were deleted"
             )),
         }
     }
