@@ -17,7 +17,7 @@ use crate::reproduction::Reproduction;
 use crate::step::Access;
 use clauses::{LIVE_GROUPS, REJECTIONS, general_clause, operations_of_group};
 
-/// A clause with its id, which outlives the corpus.
+/// A clause and its id. The id is borrowed from the failure or from the caller's list, so it can be returned without borrowing the corpus.
 #[derive(Clone, Copy)]
 struct Cited<'c, 'corpus> {
     id: &'c str,
@@ -29,7 +29,7 @@ struct Candidates<'c, 'corpus> {
     /// The clauses cited by the failure or by its case that concern the failing call, the most likely first.
     related: Vec<Cited<'c, 'corpus>>,
     /// The first related clause, if the case is a scenario. Its author chose the clauses, so they take precedence.
-    of_author: Option<&'c str>,
+    chosen_by_author: Option<&'c str>,
     /// The clause by which a valid call of the failing operation succeeds.
     general: Option<&'static str>,
     corpus: &'corpus Corpus,
@@ -41,19 +41,20 @@ fn group_of(clause: &Clause) -> &str {
 }
 
 impl<'c> Candidates<'c, '_> {
-    /// The first related clause, or else the general one, that has one of these words.
-    fn saying(&self, words: &[&str]) -> Option<&'c str> {
+    /// The first related clause, or else the general one, whose prose (statement or facts) contains one of these words. A clause has no
+    /// list of the response fields and errors that it governs, so their names are searched for in its text.
+    fn mentioning(&self, words: &[&str]) -> Option<&'c str> {
         let has_word = |text: &str| {
             let mut own_words = text.split(|letter: char| !letter.is_ascii_alphanumeric());
             own_words.any(|word| words.contains(&word))
         };
-        let says_it =
+        let mentions_word =
             |it: &Clause| has_word(&it.statement) || it.facts.as_deref().is_some_and(has_word);
-        if let Some(cited) = self.related.iter().find(|it| says_it(it.clause)) {
+        if let Some(cited) = self.related.iter().find(|it| mentions_word(it.clause)) {
             return Some(cited.id);
         }
         self.general
-            .filter(|id| self.corpus.clauses.get(*id).is_some_and(says_it))
+            .filter(|id| self.corpus.clauses.get(*id).is_some_and(mentions_word))
     }
 
     /// The first related clause whose group meets a condition.
@@ -66,21 +67,30 @@ impl<'c> Candidates<'c, '_> {
 impl Reproduction {
     /// The id of the clause that its failing assertion is about. `cited` are those that the whole case was reported under, the most
     /// likely first. Without any, only the reference model says what is right.
+    ///
+    /// The first rule that applies decides, so the more specific evidence comes first:
+    ///
+    /// 1. The failure itself settles the matter: damage after a fault, `ReturnValues`, a check of one field, or unreadable export files.
+    /// 2. Items are wrong, in a recovery or else in the live table.
+    /// 3. A field of a successful response is wrong.
+    /// 4. The request had to be rejected.
+    /// 5. Any other failure of a read or write of items, and then of any other operation.
     pub fn clause<'c>(&'c self, corpus: &Corpus, cited: &[&'c str]) -> Option<&'c str> {
         let finding = self.finding();
         let check = self.check();
         if let Some(harm) = finding.harm() {
             return harm.clause();
         }
-        // No clause says which attributes `ReturnValues` selects.
-        let selects = check
+        // No clause says which attributes `ReturnValues` selects. `ALL_NEW` is exempt, because it simply returns the stored item.
+        let selects_attributes = check
             .input()
             .text("ReturnValues")
             .is_some_and(|it| it != "ALL_NEW");
-        if selects && self.has_wrong_returned_attributes() {
+        if selects_attributes && self.has_wrong_returned_attributes() {
             return None;
         }
         let most_likely = cited.iter().find(|id| !id.is_empty())?;
+        // The check was generated for one response field that differed from the reference model's. It keeps the reported clause.
         if check.marks.field.is_some() {
             return Some(most_likely);
         }
@@ -89,7 +99,7 @@ impl Reproduction {
         }
 
         let candidates = self.candidates(corpus, cited);
-        let of_author = candidates.of_author;
+        let chosen_by_author = candidates.chosen_by_author;
         if let Some(path) = self.path_of_items() {
             if self.sequence.is_scenario
                 && let Some(id) = candidates.in_group(|group| !LIVE_GROUPS.contains(&group))
@@ -99,7 +109,7 @@ impl Reproduction {
             return Some(self.clause_of_path(path));
         }
         if self.has_wrong_live_items() {
-            return of_author.or(Some(self.clause_of_live_items()));
+            return chosen_by_author.or(Some(self.clause_of_live_items()));
         }
         if !finding.got.is_error()
             && let Some(pointer) = finding.pointer()
@@ -110,7 +120,7 @@ impl Reproduction {
             return self.clause_of_rejection(&candidates);
         }
         if check.writes_items() || check.reads_items() {
-            let specific = of_author
+            let specific = chosen_by_author
                 .or(self.clause_of_limit())
                 .or(self.clause_of_feature());
             // The general clause of a put says what it does, and not which items it accepts.
@@ -119,7 +129,7 @@ impl Reproduction {
             }
             return specific.or(candidates.general);
         }
-        of_author
+        chosen_by_author
             .or(self.clause_of_changed_source())
             .or(candidates.general)
     }
@@ -129,22 +139,22 @@ impl Reproduction {
         corpus: &'corpus Corpus,
         cited: &[&'c str],
     ) -> Candidates<'c, 'corpus> {
-        let of_finding = self.finding().clause.as_deref();
+        let cited_by_finding = self.finding().clause.as_deref();
         let mut related = Vec::new();
-        for id in of_finding.into_iter().chain(cited.iter().copied()) {
+        for id in cited_by_finding.into_iter().chain(cited.iter().copied()) {
             if let Some(clause) = corpus.clauses.get(id)
                 && self.is_related(clause)
             {
                 related.push(Cited { id, clause });
             }
         }
-        let of_author = match related.first() {
+        let chosen_by_author = match related.first() {
             Some(first) if self.sequence.is_scenario => Some(first.id),
             _ => None,
         };
         Candidates {
             related,
-            of_author,
+            chosen_by_author,
             general: general_clause(self.operation(), self.check()),
             corpus,
         }
@@ -179,8 +189,8 @@ impl Reproduction {
         // The runner demands some fields by itself, whatever the case is about.
         let is_demanded_by_runner =
             finding.clause.is_some() || matches!(finding.wanted, Wanted::Binding(_));
-        if !is_demanded_by_runner && candidates.of_author.is_some() {
-            return candidates.of_author;
+        if !is_demanded_by_runner && candidates.chosen_by_author.is_some() {
+            return candidates.chosen_by_author;
         }
         let fields = Vec::from_iter(
             pointer
@@ -193,13 +203,14 @@ impl Reproduction {
         }
         let innermost = fields.last()?;
         candidates
-            .saying(&[innermost])
-            .or_else(|| candidates.saying(&fields))
+            .mentioning(&[innermost])
+            .or_else(|| candidates.mentioning(&fields))
     }
 
     /// The clause by which the last request has to be rejected.
     fn clause_of_rejection<'c>(&self, candidates: &Candidates<'c, '_>) -> Option<&'c str> {
         if self.has_mistyped_key() {
+            // An item with a key of the wrong type is rejected.
             return Some("ITEM-004");
         }
         let errors = match &self.finding().wanted {
@@ -207,10 +218,10 @@ impl Reproduction {
             _ => Vec::new(),
         };
         candidates
-            .saying(&errors)
-            .or(candidates.of_author)
+            .mentioning(&errors)
+            .or(candidates.chosen_by_author)
             .or_else(|| candidates.in_group(|group| matches!(group, "VALIDATION" | "ERRORS")))
-            .or_else(|| candidates.saying(&REJECTIONS))
+            .or_else(|| candidates.mentioning(&REJECTIONS))
     }
 
     /// The clause by which a restore depends on its backup alone, if the failure needs a later change of the table.
@@ -223,6 +234,7 @@ impl Reproduction {
             .iter()
             .skip_while(|it| !it.calls(CreateBackup));
         let changes_indexes = since_backup.any(|it| it.input().has("GlobalSecondaryIndexUpdates"));
+        // A restored table inherits its indexes.
         changes_indexes.then_some("RESTORED-SETTINGS-002")
     }
 }

@@ -10,6 +10,7 @@
 //!
 //! Nothing here reads a clock, so a busy machine arrives at the same case.
 //!
+//! - A *literal sequence* is a case as a flat list of steps, with its tables, loops and generated data written out. See `literal`.
 //! - The *check* is the step that fails, which is the last step of a shrunk case.
 //! - A *candidate* is an edited case that may replace the *best* one, the smallest so far that still fails.
 //! - A *try* is one run of an edited case on the service.
@@ -141,6 +142,8 @@ pub async fn reproduce<F: Future<Output = Option<CaseResult>>>(
     let whole = literal::sequence(case, first::last_step(failure)).ok_or(NotReproduced::ByModel)?;
     let clause = case.clauses.first().map(String::as_str);
     let mut hasty = Shrinker::new(&service, limits, clause);
+    // Shortened waits can cause a false failure, so a shrunk case is confirmed with full waits at the end. With `tries_max` 0 that step
+    // is skipped. Shortening is then safe only with a movable clock, where the same time still passes on the service.
     hasty.is_hasty = limits.tries_max > 0 || limits.has_movable_clock;
     let mut result = hasty.reproduce(&whole, failure).await;
     // Shortened waits can hide a failure or cause a false one, so start again with full waits.
@@ -176,19 +179,21 @@ impl<'a, S: Service> Shrinker<'a, S> {
         }
     }
 
+    /// Runs `shrink_and_confirm`. If the oracle has failed meanwhile, returns that error instead of the result.
     async fn reproduce(
         &mut self,
         whole: &Sequence,
         failure: &Failure,
     ) -> Result<Reproduction, NotReproduced> {
-        let result = Box::pin(self.shrunk(whole, failure)).await;
+        let result = Box::pin(self.shrink_and_confirm(whole, failure)).await;
         match self.broken.take() {
             Some(Broken(why)) => Err(NotReproduced::Internal(why)),
             None => result,
         }
     }
 
-    async fn shrunk(
+    /// All stages in order: finds a failing sequence, minimises it, confirms it with full waits, and prepares its test.
+    async fn shrink_and_confirm(
         &mut self,
         whole: &Sequence,
         failure: &Failure,
@@ -226,8 +231,8 @@ impl<'a, S: Service> Shrinker<'a, S> {
         })
     }
 
-    /// Shrinks a case. Shrinks again if an earlier step turns out to be the real failure, or if the failure turns out to be flaky.
-    /// Returns whether the result is minimal, and its failure rate.
+    /// Calls `shrink`, the search for edits that keep the failure. Calls it again if an earlier step turns out to be the real failure,
+    /// or if the failure turns out to be flaky. Returns whether the result is minimal, and its failure rate.
     async fn minimise(&mut self, best: &mut Failing) -> Result<(bool, Rate), NotReproduced> {
         self.repeats = self.measure(best, chance::FIRST_RUNS).await?.repeats();
         let mut has_origin = false;
@@ -256,6 +261,7 @@ impl<'a, S: Service> Shrinker<'a, S> {
             let seen = self.run(&sequence, failure, Likeness::Same).await;
             seen.same.is_some() && seen.earlier.len() <= earlier_count
         };
+        // Record how far the test may shorten each wait and still fail.
         let marking = timing::mark(
             &mut best.sequence,
             self.limits,
@@ -263,13 +269,16 @@ impl<'a, S: Service> Shrinker<'a, S> {
             fails_as_before,
         );
         Box::pin(marking).await;
+        // Assert that the response repeats the options of the request, so that a fix which ignores them does not pass.
         Box::pin(echo::expect(&mut best.sequence)).await;
 
         let mut test = best.sequence.clone();
+        // Where a write accepts any HTTP 400, expect the specific error.
         Box::pin(echo::expect_error(&mut test)).await;
         if !best.rejections.has_failed_job {
             sequel::demand_completion(&mut test);
         }
+        // Add reads of what was stored, or an item that exposes a wrong fix, so that merely reporting success does not pass.
         let extended = Box::pin(sequel::extended(&test)).await;
         match self.unless_oracle_failed(extended).flatten() {
             Some(longer) if self.is_legal(&longer).await => longer,

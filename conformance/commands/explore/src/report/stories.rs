@@ -31,7 +31,8 @@ impl Finding {
             }
         };
         story.severity = self.severity();
-        // If the request had to be rejected, replace the operation's name in the title by the goal, which also says why it had to be.
+        // A `Refusal` goal is a request that the service must reject. It prints as "OPERATION with OBSTACLE", so putting it in place of
+        // the operation's name makes the title say why a rejection was expected.
         if let Some(goal @ Goal::Refusal(operation, _)) = &self.goal_of_step() {
             story.title = story.title.replacen(operation.name(), &goal.to_string(), 1);
         }
@@ -142,8 +143,10 @@ impl CauseReport {
         let expected = body(&self.expected)?;
         let found = body(&self.found)?;
         let at = self.cause.at.trim_start_matches(READ_BACK_PREFIX);
-        // A path with `/../` ends at a type tag, as in `/Item/../S`. Go up one level, so that the value is shown with its tag.
-        let levels_up = usize::from(at.contains("/../"));
+        // `generic_path` writes `/../` for the segments that it omits, as in `/Item/../S`. What follows is a type tag, or a member of a
+        // cancellation reason. Show the enclosing object then, so that a value appears with its tag.
+        let has_omitted_segments = at.contains("/../");
+        let levels_up = usize::from(has_omitted_segments);
         let mut pointers = Vec::new();
         visit_differences(&expected, &found, &mut Vec::new(), &mut |path, _, _| {
             if generic_path(path) == at {

@@ -1,5 +1,7 @@
 //! Appends the request that starts a restore from a backup or to a point in time. Called from `Machine::apply`. `jobs` compares the
 //! *copy*, the restored table, when the restore has ended.
+//!
+//! A *probe* is a short program that tests whether the service supports a feature.
 
 use lookback_cases::program::Call;
 use serde_json::json;
@@ -22,6 +24,8 @@ struct Restore {
 }
 
 impl Machine {
+    /// Starts a restore. `name` is the name by which later operations use the copy. With `None`, the copy gets a generated name and is
+    /// only compared. `writers` are writes to send concurrently with the request.
     pub fn restore(
         &mut self,
         source: Source,
@@ -48,7 +52,8 @@ impl Machine {
         let mut request = restore.request;
         if let Source::Backup(_) = source {
             request = self.retried_while_busy(request);
-            // `table` has already saved the clause for the comparison of its items. The request itself falls under a different clause.
+            // `new_table` has copied the current clause into `table`, for the later comparison of the items. So changing it now affects
+            // only the request, whose clause says that a restore returns the description of the new table.
             self.origin.clause = "RESTORE-002";
         }
         self.send_amid(request, writers);
@@ -79,6 +84,7 @@ impl Machine {
         target: &str,
         options: Options,
     ) -> Restore {
+        // `number_count` counts the unique names generated so far. It serves here to vary the request without a random draw.
         let source = if self.has(Feature::Arns) && self.number_count.is_multiple_of(ARN_INTERVAL) {
             json!({ "SourceTableArn": self.arn(table), "TargetTableName": target })
         } else {
@@ -102,6 +108,7 @@ impl Machine {
         self.about_path(Path::PointInTime, subject, "PITR-RESTORE-011");
 
         let mut request = call(Api::RestoreTableToPointInTime, merged(source, time));
+        // This probe restores to a time after the latest restorable one. A rejection means that the feature is missing, and is no failure.
         if self.is_probe() && self.has(Feature::RecentRestores) {
             request = request
                 .expect(status(200))

@@ -19,6 +19,17 @@ use crate::time::{BAND_S, DAY_S, EXPIRY_WAIT_S, HOUR_S};
 const DUE_S_MAX: i64 = 3 * DAY_S;
 /// After a wait of this length, all items that are meant to expire are gone.
 pub(super) const WAIT_FOR_ALL_DUE_S: i64 = DUE_S_MAX + EXPIRY_WAIT_S;
+/// The choices for a further expiry time, in seconds from now: recently past, imminent, tomorrow, and long past. The last is within the
+/// five years beyond which DynamoDB ignores an expiry time.
+const FURTHER_EXPIRIES_S: [i64; 4] = [-HOUR_S, 30, DAY_S, -400 * DAY_S];
+/// How often an expiry time gets an unusual spelling, instead of whole seconds.
+const UNUSUAL_SPELLING_PERCENT: u32 = 35;
+/// How often a time to live that is already on is turned off, or moved to the other attribute.
+const CHANGE_SETTING_PERCENT: u32 = 50;
+/// How often the program then waits for the items to expire.
+const AWAIT_EXPIRY_PERCENT: u32 = 70;
+/// How often an attribute gets a value that only resembles an expiry time.
+const LOOKALIKE_PERCENT: u32 = 20;
 
 impl Draw {
     /// Defines the times that the first items can have: one soon, one in days, and one that no program reaches.
@@ -31,7 +42,7 @@ impl Draw {
     }
 
     fn define_expiry(&mut self, ahead_s: i64) {
-        let unusual = self.perhaps_one_of(35, &Spelling::UNUSUAL);
+        let unusual = self.perhaps_one_of(UNUSUAL_SPELLING_PERCENT, &Spelling::UNUSUAL);
         // Make every time distinct, because the expected state would treat two spellings of the same time as different values.
         let shift_s = self.state().expiries.len() as i64;
         self.apply(DefineExpiry {
@@ -43,13 +54,14 @@ impl Draw {
     /// Writes items before and after a change of the time to live, and usually waits for them to expire.
     pub fn time_to_live(&mut self, table: Name) -> Drawn {
         self.require(Feature::TimeToLive)?;
-        let ahead_s = self.rng.one_of(&[-HOUR_S, 30, DAY_S, -400 * DAY_S]);
+        let ahead_s = self.rng.one_of(&FURTHER_EXPIRIES_S);
         self.define_expiry(ahead_s);
         self.batch(table);
+        // Save an instant before the setting changes, which a later restore or export can read, and write again after it.
         self.pause(table);
         if self.state().table(table)?.expiry_attribute.is_none() {
             self.toggle_time_to_live(table);
-        } else if self.chance(50) {
+        } else if self.chance(CHANGE_SETTING_PERCENT) {
             // The first toggle turns it off, and a second turns it on for the other attribute.
             let toggle = Configure(
                 table,
@@ -59,7 +71,7 @@ impl Draw {
             self.apply_all(vec![toggle; count]);
         }
         self.batch(table);
-        if self.chance(70) {
+        if self.chance(AWAIT_EXPIRY_PERCENT) {
             self.wait_between_instants(WAIT_FOR_ALL_DUE_S);
         }
         Some(())
@@ -80,7 +92,7 @@ impl Draw {
         let name = self
             .rng
             .one_of(&[self.world.other_expiry_name, usual, usual, usual]);
-        match self.perhaps_one_of(20, &lookalikes()) {
+        match self.perhaps_one_of(LOOKALIKE_PERCENT, &lookalikes()) {
             Some(lookalike) => Some((name, lookalike.value)),
             None => Some((name, Scalar::N.value(&text))),
         }

@@ -1,4 +1,6 @@
 //! Shrinking passes that replace requests by simpler ones, such as a batch by single writes. Used by `edit::PASSES` and `guesses`.
+//!
+//! A *scenario* is a handwritten case for one rule of DynamoDB. A `put` step (`Step::is_put`) uploads a file to S3, and is not a PutItem.
 
 use lookback_protocol::wire::Operation::{
     BatchWriteItem, ImportTable, PutItem, TransactWriteItems, UpdateItem,
@@ -32,14 +34,15 @@ pub fn request_pointers(step: &Step) -> Vec<String> {
 /// Decodes the source files of imports into items, so that the passes on items apply to them. `InputFormatOptions` is removed, because
 /// CSV is encoded again with commas and a header line.
 pub fn decoded_sources(sequence: &Sequence) -> Vec<Edit> {
+    // A scenario keeps its files as written, because its rule may be about their exact text or their format options.
     if sequence.is_scenario {
         return Vec::new();
     }
     let mut edits = Vec::new();
-    for (position, put) in sequence.select(Step::is_put) {
-        let mut readers = sequence.select(|step| imports_object_of(step, put));
+    for (position, upload) in sequence.select(Step::is_put) {
+        let mut readers = sequence.select(|step| imports_object_of(step, upload));
         if let Some((import_position, import)) = readers.find(|(later, _)| *later > position)
-            && let Some(decoded) = source::decoded(put, import.input())
+            && let Some(decoded) = source::decoded(upload, import.input())
         {
             let without_options = remove(import_position, "/InputFormatOptions");
             edits.push(both(replace(position, decoded), without_options));
@@ -48,6 +51,7 @@ pub fn decoded_sources(sequence: &Sequence) -> Vec<Edit> {
     edits
 }
 
+/// Whether `step` is an import whose key prefix covers the S3 object that `put` uploads.
 fn imports_object_of(step: &Step, put: &Step) -> bool {
     let Action::Put(upload) = &put.action else {
         return false;
@@ -115,6 +119,7 @@ fn single_write(step: &Step, entry: &Entry<'_>) -> Option<Step> {
 
 /// Replaces an update by a put of its key, with an attribute that tells it from other versions.
 pub fn plain_puts(sequence: &Sequence) -> Vec<Edit> {
+    // `marks.winner` is set on a write that races with others. Such a write is kept, because its values identify the winner.
     let updates = sequence.select_setup(|it| it.calls(UpdateItem) && it.marks.winner.is_none());
     let edits = updates.map(|(position, step)| {
         let mut item = step.input().at("Key").clone();

@@ -17,10 +17,13 @@ use crate::sequence::Sequence;
 use crate::step::{self, Step};
 
 pub const LETTERS: [&str; 8] = ["a", "b", "c", "d", "e", "f", "g", "h"];
-/// A text longer than this is also tried as a repetition of one character.
+/// The module `smaller` also tries to replace a text longer than this by a repetition of one character.
 const SHORT_BYTES: usize = 64;
-/// In a scenario, a value whose JSON is shorter than this is kept: its author probably chose it as a meaningful word.
-const TELLING_BYTES: usize = 20;
+/// In a scenario, the pass `smaller` keeps a value whose JSON has at most this length. It is already short enough to read.
+const SCENARIO_UNCUT_BYTES_MAX: usize = 64;
+/// In a scenario, the pass `plain` replaces a value only if its JSON has at least this length. The author probably chose a shorter one
+/// as a meaningful word.
+const SCENARIO_REPLACED_BYTES_MIN: usize = 20;
 const PLACEHOLDERS: [&str; 1] = ["ExpressionAttributeValues"];
 
 /// A value that is worth an edit of its own.
@@ -72,6 +75,8 @@ fn sent_values(sequence: &Sequence) -> Vec<Sent> {
         }
         let keeps_type = key_names.contains(&name.as_str()) || name.starts_with(':');
         for value in values {
+            // An expiry time can also be sent under another name, such as a placeholder. So if the sequence configures a TTL, skip every
+            // value that contains a variable, which may hold a time.
             let may_be_expiry = !expiry_names.is_empty() && !step::variables(&value).is_empty();
             if !may_be_expiry && distinct.iter().all(|it| it.value != value) {
                 distinct.push(Sent { value, keeps_type });
@@ -96,7 +101,8 @@ fn replaced(old: Value, new: Value) -> Edit {
     })
 }
 
-/// The simplest values of a value's type if that is N or B, or else the simplest strings.
+/// The plain values that can replace `like`, simplest first: 1 to 8 for a number, and `a` to `h` as binary for a binary value. For
+/// anything else they are the strings `a` to `h`.
 pub fn plainest(like: &Value) -> Vec<Value> {
     let numbered_letters = (1_u8..).zip(LETTERS);
     let values = numbered_letters.map(|(number, letter)| match only_field(like) {
@@ -107,24 +113,25 @@ pub fn plainest(like: &Value) -> Vec<Value> {
     values.collect()
 }
 
-/// Whether a value is as simple as one of its type can be.
+/// Whether a value is one of those that [`plainest`] lists.
 pub fn is_plain(value: &Value) -> bool {
     plainest(value).contains(value)
 }
 
-/// Replaces each value by the plainest one that is still free.
+/// A shrinking pass that replaces each value by the first unused plain value. A plain value is replaced only by an earlier one.
 pub fn plain(sequence: &Sequence) -> Vec<Edit> {
     let sent = sent_values(sequence);
     let mut used = Vec::from_iter(sent.iter().map(|it| it.value.clone()));
     let mut edits = Vec::new();
     for Sent { value, keeps_type } in sent {
-        if sequence.is_scenario && value.to_string().len() < TELLING_BYTES {
+        if sequence.is_scenario && value.to_string().len() < SCENARIO_REPLACED_BYTES_MIN {
             continue;
         }
+        // `Null` has no DynamoDB type, so `plainest` returns strings for it. A value whose type may change thus becomes a string.
         let candidates = plainest(if keeps_type { &value } else { &Value::Null });
-        let mut plainer = candidates.into_iter().take_while(|it| *it != value);
+        let mut simpler_values = candidates.into_iter().take_while(|it| *it != value);
         let is_free = |candidate: &Value| !used.iter().any(|other| equal(candidate, other));
-        if let Some(new) = plainer.find(is_free) {
+        if let Some(new) = simpler_values.find(is_free) {
             used.push(new.clone());
             edits.push(replaced(value, new));
         }
@@ -138,12 +145,14 @@ pub fn smaller(sequence: &Sequence) -> Vec<Edit> {
     let is_free = |candidate: &Value| !sent.iter().any(|it| equal(&it.value, candidate));
     let mut edits = Vec::new();
     for Sent { value, .. } in &sent {
-        if is_plain(value) || (sequence.is_scenario && value.to_string().len() <= SHORT_BYTES) {
+        if is_plain(value)
+            || (sequence.is_scenario && value.to_string().len() <= SCENARIO_UNCUT_BYTES_MAX)
+        {
             continue;
         }
-        let plain = plainest(value).into_iter().find(is_free);
+        let first_unused = plainest(value).into_iter().find(is_free);
         let parts = smaller::values(value).into_iter().filter(is_free);
-        for new in plain.into_iter().chain(parts) {
+        for new in first_unused.into_iter().chain(parts) {
             edits.push(replaced(value.clone(), new));
         }
     }

@@ -63,7 +63,7 @@ impl Reproduction {
         ["GZIP", "ZSTD"].into_iter().find(|name| self.needs(name))
     }
 
-    /// The path that has failed to deliver its items.
+    /// The recovery path, if the failure is that a recovery has wrong items or that its job has failed. Otherwise `None`.
     pub(super) fn path_of_items(&self) -> Option<RecoveryPath> {
         let finding = self.finding();
         let is_about_items = self.failure.mismatch().is_some()
@@ -89,16 +89,21 @@ impl Reproduction {
         let sequence = &self.sequence;
         let check = self.check();
         if path == RecoveryPath::Import && check.index().is_some() {
+            // The global indexes of an import are ready when its table is.
             return "IMPORT-051";
         }
         if check.reads_index() {
+            // The indexes of a restored table agree with its items.
             return "CONSISTENCY-008";
         }
         match path {
+            // `UseLatestRestorableTime` restores to `LatestRestorableDateTime`.
             RecoveryPath::PointInTime if sequence.mentions("UseLatestRestorableTime") => {
                 "PITR-RESTORE-008"
             }
+            // A filter limits what is exported.
             RecoveryPath::Export if sequence.has_filter() => "EXPORT-FULL-023",
+            // An export shows the table at its export time, to within a minute.
             RecoveryPath::Export if sequence.mentions("ExportTime") => "EXPORT-FULL-009",
             RecoveryPath::Incremental => self.clause_of_records(),
             RecoveryPath::Import => self.clause_of_import(),
@@ -109,15 +114,22 @@ impl Reproduction {
     /// The clause about the compression or the format of the last import.
     fn clause_of_import(&self) -> &'static str {
         if self.compression().is_some() {
+            // An import accepts GZIP and ZSTD.
             return "IMPORT-027";
         }
         let mut last_first = self.sequence.iter().rev();
         match last_first.find_map(|step| step.input().text("InputFormat")) {
+            // CSV is quoted as in RFC 4180.
             Some("CSV") if self.uploads_quotes() => "IMPORT-053",
+            // The delimiter of CSV, which is a comma by default.
             Some("CSV") if self.sequence.mentions("Delimiter") => "IMPORT-034",
+            // CSV has a header line, unless `HeaderList` is given.
             Some("CSV") if self.failure.job_failure().is_some() => "IMPORT-032",
+            // Columns become strings, except for key attributes.
             Some("CSV") => "IMPORT-033",
+            // Ion has one item per line.
             Some("ION") => "IMPORT-031",
+            // DynamoDB JSON has one item per line.
             _ => "IMPORT-030",
         }
     }
@@ -130,31 +142,39 @@ impl Reproduction {
     /// The clause about the kind of record that an incremental export has wrong.
     fn clause_of_records(&self) -> &'static str {
         if self.sequence.has_filter() {
+            // A filter applies to the new image, or to the old image of a deleted item.
             return "EXPORT-INCR-027";
         }
         let mut records = self.check().lists().changes.unwrap_or_default().iter();
         let expected = records.find(|record| self.failure.key() == Some(record.at("keys")));
         match (self.failure.mismatch(), expected) {
-            // The record of a deletion, of an update, or of an insertion is missing.
+            // A deleted item has one delete record.
             (Some(Mismatch::Missing), Some(record)) if !record.has("new") => "EXPORT-INCR-014",
+            // A changed item has one update record.
             (Some(Mismatch::Missing), Some(record)) if record.has("old") => "EXPORT-INCR-013",
+            // A new item has one insert record. With the view type NEW_IMAGE, an update has no old image either, so the record may be
+            // of either kind.
             (Some(Mismatch::Missing), Some(_)) if !self.sequence.mentions("NEW_IMAGE") => {
                 "EXPORT-INCR-012"
             }
             (Some(Mismatch::Changed | Mismatch::Repeated), _) => {
                 RecoveryPath::Incremental.guarantee_clause()
             }
+            // Contiguous incremental exports lose and duplicate nothing.
             _ => "CONSISTENCY-007",
         }
     }
 
     pub(super) fn clause_of_live_items(&self) -> &'static str {
         if self.needs_respelled_key() {
+            // Numbers in keys are compared by value.
             return "ITEM-023";
         }
         if self.loses_digits() {
+            // Numbers keep up to 38 significant digits.
             return "ITEM-007";
         }
+        // The fallback says that a successful write is durable and visible to later consistent reads.
         self.clause_of_feature().unwrap_or("ITEM-024")
     }
 
@@ -193,9 +213,11 @@ impl Reproduction {
                 continue;
             };
             if expanded.to_string().len() >= LARGE_ITEM_BYTES {
+                // An item may have up to 400 KB.
                 return Some("ITEM-006");
             }
             if has_long_number(item) {
+                // Numbers keep up to 38 significant digits.
                 return Some("ITEM-007");
             }
         }
@@ -207,6 +229,7 @@ impl Reproduction {
         if let Some((_, clause)) = FEATURES.into_iter().find(|(word, _)| self.needs(word)) {
             return Some(clause);
         }
+        // The failure needs a read of an index. The clause says that a Scan visits every item.
         (self.is_minimal && self.check().index().is_some()).then_some("ITEM-021")
     }
 }
