@@ -310,6 +310,24 @@ pub fn trials(mutants: &'static [Mutant]) -> Vec<Trial> {
                 trial.with_ignored_flag(number > 0)
             }),
     );
+    trials.push(trial("kept-one-restore-at-a-time", || {
+        let defect = mutant("one-restore-at-a-time", "").handles(|model, call| {
+            if call.has("TargetTableName") {
+                let last = model
+                    .recall("last copy")
+                    .as_str()
+                    .unwrap_or("none")
+                    .to_owned();
+                if model.describe_table(&last)["TableStatus"] == "CREATING" {
+                    return Reply::error("LimitExceededException", "too many restores");
+                }
+                model.remember("last copy", call.text("TargetTableName"));
+            }
+            model.forward(&call)
+        });
+        let others = Vec::from_iter((0..Promise::all().len()).filter(|it| *it != RATES));
+        assert_breaks_only(defect.name, &defect, RATES, &others);
+    }));
     trials.push(trial("kept-on-a-real-clock-only-without-days", || {
         let correct = mutant("correct", "").handles(|model, call| model.forward(&call));
         let expected = [

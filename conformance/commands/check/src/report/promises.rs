@@ -210,7 +210,8 @@ fn shown(corpus: &Corpus, report: &Judged, promise: &Promise, sampled: &Sampled)
     let breaches = breach::of(promise, case, &findings);
     let base_cases = promise.base().into_iter().flat_map(|it| &it.sample);
     let base_runs = base_cases.filter_map(|it| run_of(report, it));
-    let known = Vec::from_iter(base_runs.flat_map(JudgedCase::findings));
+    let mut known = Vec::from_iter(base_runs.flat_map(JudgedCase::findings));
+    known.retain(|it| !breach::is_of_restore_limit(it));
     let is_new = |breach: &&&Finding| !known.iter().any(|it| breach::are_alike(breach, it));
     if let Some(breach) = breaches.iter().find(is_new) {
         let how = breach::reason(promise, sampled, case, breach);
@@ -220,7 +221,7 @@ fn shown(corpus: &Corpus, report: &Judged, promise: &Promise, sampled: &Sampled)
         };
     }
     if !breaches.is_empty() {
-        return Shown::Stopped("any backup has the defect of the first row".to_owned());
+        return Shown::Stopped("its test meets the defect of the first row".to_owned());
     }
     let ending = run.failure.as_ref().and_then(Findings::ending);
     match ending.unwrap_or((run.verdict, run.reason.as_deref().unwrap_or_default())) {

@@ -2,7 +2,7 @@
 //!
 //! Any failure of a promise's own case breaks it, with three exceptions:
 //!
-//! - the live table explains it, or it is of a call that only prepares the table;
+//! - it is another's: the live table explains it, a limit on restores does, or it is of a call that only prepares the table;
 //! - a request was rightly rejected, only with another error or message;
 //! - a case of the promise that it [rests on](Promise::rests_on) has the same failure. A backup that is wrong while its table exists
 //!   says nothing about the deletion of that table.
@@ -51,6 +51,7 @@ fn is_own(promise: &Promise, case: &Case, finding: &Finding) -> bool {
     let is_check = finding.early_end_verdict().is_none() && finding.kind != Kind::NotCompared;
     match finding.blamed {
         _ if !is_check || finding.is_broken_relation() => false,
+        _ if is_of_restore_limit(finding) => promise.path.is_none(),
         Blamed::Path(path) => promise.path == Some(path),
         Blamed::Step => {
             operations(promise.path).contains(&finding.operation())
@@ -58,6 +59,16 @@ fn is_own(promise: &Promise, case: &Case, finding: &Finding) -> bool {
         }
         Blamed::LiveTable | Blamed::MisansweredWrite | Blamed::Unjudged => false,
     }
+}
+
+/// Whether a restore was rejected because others were running. That is a limit which is too low, whatever the case is about.
+pub fn is_of_restore_limit(finding: &Finding) -> bool {
+    let error = finding.got.reply().and_then(|it| it.error.as_deref());
+    error == Some("LimitExceededException")
+        && matches!(
+            finding.operation(),
+            "RestoreTableFromBackup" | "RestoreTableToPointInTime"
+        )
 }
 
 /// The operations of a path, or else those that have a rate limit.
