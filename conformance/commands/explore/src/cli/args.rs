@@ -137,6 +137,7 @@ pub struct ExploreArgs {
     /// run still checks each kind of recovery once and confirms its failures. It gives up when it has waited 30 s for one job or
     /// start, and at the latest after N more minutes, or 10 if that is longer. What is left is not judged. Shrinking then has N
     /// minutes of its own, at least one, and on a real clock three times --max-wait more; its last try ends by the same rule.
+    /// The first start of a service, and its first restart, always have 180 s each.
     #[arg(long, value_name = "N", value_parser = lookback_service::values::minutes, conflicts_with_all = ["expectations", "aws", "report"])]
     pub(crate) minutes: Option<f64>,
     /// Continue after a new difference, and group differences by cause

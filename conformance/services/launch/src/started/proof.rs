@@ -208,19 +208,33 @@ pub(super) async fn why_no_table(target: &dyn Target) -> Option<String> {
     problem
 }
 
-/// Starts another instance beside `first`. The error says why the two do not have tables of their own.
+/// Why two instances cannot run side by side.
+pub(super) struct NoSecond {
+    pub why: String,
+    pub may_have_harmed_first: bool,
+}
+
+/// Starts another instance beside `first`, and checks that the two have tables of their own.
 pub(super) async fn second_instance(
     launcher: &Launcher,
     first: &Instance,
-) -> Result<Arc<Instance>, String> {
+) -> Result<Arc<Instance>, NoSecond> {
     let mut of_first = Tables::new(first);
     // A service may read its files only when it starts.
     let earlier = of_first.create("of-first").await;
     let second = match launcher.start().await {
         Ok(second) => second,
         Err(error) => {
+            let has_table = match &earlier {
+                Some(table) => of_first.has(table).await,
+                None => false,
+            };
             of_first.delete().await;
-            return Err(format!("a second one does not start. {}", error.0));
+            return Err(NoSecond {
+                why: format!("a second one does not start. {}", error.0),
+                // Damage to the files of a running service shows only at its next start.
+                may_have_harmed_first: !has_table || first.may_be_restarted(),
+            });
         }
     };
     let mut of_second = Tables::new(second.as_ref());
@@ -248,7 +262,10 @@ pub(super) async fn second_instance(
     futures::future::join_all(deletions).await;
     let Some(why) = why else { return Ok(second) };
     second.stop().await;
-    Err(why.to_owned())
+    Err(NoSecond {
+        why: why.to_owned(),
+        may_have_harmed_first: true,
+    })
 }
 
 /// Stops both before either starts again. Returns whether they are back; if not, a later restart shows that defect.

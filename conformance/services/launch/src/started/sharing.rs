@@ -8,6 +8,7 @@ use std::sync::Arc;
 use lookback_client::Target as _;
 use lookback_command::CommandError;
 
+use super::proof::NoSecond;
 use super::{Instance, Launcher, proof};
 
 impl Launcher {
@@ -21,23 +22,31 @@ impl Launcher {
         &self,
         first: &Instance,
     ) -> Result<Option<Arc<Instance>>, CommandError> {
-        let why = match proof::second_instance(self, first).await {
+        let NoSecond {
+            why,
+            may_have_harmed_first,
+        } = match proof::second_instance(self, first).await {
             Ok(second) => match shared_file(first, &second) {
                 None => return Ok(Some(second)),
                 Some(file) => {
                     second.stop().await;
-                    format!("they share the file {}", file.display())
+                    NoSecond {
+                        why: format!("they share the file {}", file.display()),
+                        may_have_harmed_first: true,
+                    }
                 }
             },
-            Err(why) => why,
+            Err(no_second) => no_second,
         };
         tracing::warn!(
             "instances of {} cannot run side by side, so the cases run on one, which takes longer; put {{port}} into the names of \
              its files. The reason: {why}",
             first.describe().name
         );
-        first.revive().await;
-        first.restart_by(first.shutdown()).await?;
+        if may_have_harmed_first {
+            first.revive().await;
+            first.restart_by(first.shutdown()).await?;
+        }
         Ok(None)
     }
 }

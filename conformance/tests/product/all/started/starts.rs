@@ -44,6 +44,18 @@ fn a_first_start_that_fails_once_keeps_its_clock() {
 }
 
 #[test]
+fn a_service_that_starts_only_once_runs_all_cases() {
+    let folder = tempdir().unwrap();
+    let command = failing_if("$n -gt 1", &folder, &service::command("protocol"));
+    let options = format!("--jobs 2 --case restore/all-items --case {LONG_WAIT}");
+    assert_ends_with(
+        &run("check", &command, &options),
+        0,
+        "a second one does not start",
+    );
+}
+
+#[test]
 fn bench_tries_another_port() {
     let folder = tempdir().unwrap();
     let command = failing_if("$n = 2", &folder, &service::command("protocol"));

@@ -172,7 +172,9 @@ impl Health {
             || self.has_process_ended()
             || may_break_target(program);
         let mut is_only_suspect = false;
-        if (may_be_victim || may_be_culprit) && !self.is_broken() && !options.is_interrupted() {
+        // A run that ends early may have abandoned a restart, which leaves its service down.
+        let is_ending = options.is_interrupted() || options.shared.time_limit.has_given_up();
+        if (may_be_victim || may_be_culprit) && !self.is_broken() && !is_ending {
             let ended_before_probe = lock(&self.suspects).ended.clone();
             // Usually only the first probe (ListTables) is sent, because ListBackups has a low rate limit.
             let probe_count = if may_be_victim || may_break_target(program) {

@@ -333,10 +333,13 @@ impl<F: FnMut(&CaseResult)> Pool<'_, F> {
             Err(error) => {
                 let why = "it was not run, because no further instance of the service has started";
                 if self.failed_start.set(why.to_owned()).is_ok() && !self.options.is_interrupted() {
-                    tracing::warn!(
-                        "no further instance is started. If instances cannot run side by side, put {{port}} into the names of their \
-                         files, or give --jobs 1. {error}"
-                    );
+                    let advice = match self.lent_count.get() {
+                        0 => "",
+                        _ => {
+                            "If instances cannot run side by side, put {port} into the names of their files, or give --jobs 1. "
+                        }
+                    };
+                    tracing::warn!("no further instance is started. {advice}{error}");
                 }
             }
         }
