@@ -65,7 +65,7 @@ fn check_and_the_commands_that_read_its_report() {
     assert!(report.lines().count() <= 15, "{report}");
     run(
         "table a.json",
-        "| calls within the rate limits succeed | kept |",
+        "| calls within the rate limits succeed | kept: enforces the limits |",
     );
     run("compare a.json a.json", "");
     run("triage a.json --expectations known.json", "");

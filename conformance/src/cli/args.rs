@@ -35,7 +35,7 @@ is missing, or nothing was judged. Other commands: see their help.";
 const USAGE: &str = "lookback [OPTIONS]
        lookback <COMMAND>";
 
-/// Checks that a service keeps DynamoDB's promises: backups are right to a minute and survive their table, SYSTEM backups last 35 days, rate limits hold, restores are right to a second and exports to a minute
+/// Checks DynamoDB's promises: backups and exports are right to a minute, point-in-time restores to a second, backups survive their table, SYSTEM backups last 35 days, and rate limits hold
 #[derive(Debug, Parser)]
 #[command(name = "lookback", version, after_help = EXAMPLES, args_conflicts_with_subcommands = true)]
 #[command(max_term_width = 110)]

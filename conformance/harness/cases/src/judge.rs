@@ -15,6 +15,7 @@ pub mod export;
 pub mod export_content;
 pub mod export_files;
 pub mod generated;
+mod history_cause;
 pub mod insight;
 pub mod listed;
 pub mod parts;

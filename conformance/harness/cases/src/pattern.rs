@@ -5,6 +5,7 @@
 
 pub mod check;
 pub mod difference;
+pub(crate) mod index;
 pub mod item;
 mod matching;
 mod operators;

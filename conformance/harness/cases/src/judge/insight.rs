@@ -11,9 +11,9 @@ use serde_json::Value;
 
 use super::wrong::Compared;
 use crate::case::ExportStep;
-use crate::case::generated::history;
 use crate::finding::{Blamed, Finding, Insight, Mismatch, Place, Read, RecoveryPath};
 use crate::json::Json;
+use crate::judge::history_cause;
 use crate::program::{Action, Program};
 
 /// The longest call or reason that an insight keeps, in characters.
@@ -82,7 +82,7 @@ pub fn of_fixed_scenario(
     };
     let wrongs = compared.wrongs.iter().zip(blames);
     let wrongs = Vec::from_iter(wrongs.filter(|it| Some(it.1) == leading).map(|it| it.0));
-    if let Some(cause) = history::common_cause(list?, &wrongs) {
+    if let Some(cause) = history_cause::common_cause(list?, &wrongs) {
         return Some(Insight::Generated(cause));
     }
     let [missing, changed, extra] =

@@ -12,18 +12,16 @@
 //!
 //! Released cases consist of these writes, so a change needs a new history.
 
-mod cause;
-mod rounds;
+pub(crate) mod rounds;
 
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-pub(crate) use cause::common_cause;
 use rounds::{is_large, items_after};
 
 use crate::case::walk::{Problem, deserialize_at};
 use crate::json::{Json, anywhere};
-use crate::judge::agreement::entries;
+use crate::pattern::index::entries;
 
 const HISTORY: &str = "$history";
 const HELP: &str =

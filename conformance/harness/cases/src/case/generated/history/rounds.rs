@@ -10,11 +10,11 @@ use serde_json::{Value, json};
 
 use crate::json::Json;
 
-pub(super) const LAST_ROUND: usize = 3;
+pub(crate) const LAST_ROUND: usize = 3;
 /// Five such items do not fit into a page of 1 MB, even if the last one may exceed it.
 const LARGE_TEXT: &str = "${repeat:0123456789:27000}";
 const LARGE: &str = "large";
-pub(super) const LARGE_COUNT: usize = 5;
+pub(crate) const LARGE_COUNT: usize = 5;
 /// More than a batch, a transaction or a BatchGetItem holds.
 const MANY_COUNT: usize = 125;
 const VERSIONS_COUNT: usize = 20;
@@ -23,11 +23,11 @@ const BATCH_WRITES_MAX: usize = 25;
 const IS_NEW: &str = "attribute_not_exists(pk)";
 
 /// The partition key and the sort key.
-pub(super) type Key = (String, usize);
+pub(crate) type Key = (String, usize);
 type Items = BTreeMap<Key, Value>;
 
 /// One request, without the name of its table.
-pub(super) struct Write {
+pub(crate) struct Write {
     pub operation: &'static str,
     /// For a batch or a transaction, its list of writes.
     input: Value,
@@ -115,23 +115,23 @@ static HISTORY: LazyLock<History> = LazyLock::new(|| {
 });
 
 /// The writes of each round.
-pub(super) fn all() -> &'static [Vec<Write>] {
+pub(crate) fn all() -> &'static [Vec<Write>] {
     &HISTORY.rounds
 }
 
-pub(super) fn items_after(round: usize) -> Option<&'static Items> {
+pub(crate) fn items_after(round: usize) -> Option<&'static Items> {
     HISTORY.states.get(round)
 }
 
 /// The key of an item, if it has the form of this history's.
-pub(super) fn key_of(item: &Value) -> Option<Key> {
+pub(crate) fn key_of(item: &Value) -> Option<Key> {
     Some((
         item.text("/pk/S")?.to_owned(),
         item.text("/sk/N")?.parse().ok()?,
     ))
 }
 
-pub(super) fn is_large(key: &Key) -> bool {
+pub(crate) fn is_large(key: &Key) -> bool {
     key.0 == LARGE
 }
 
@@ -173,7 +173,7 @@ fn tags(rounds: std::ops::RangeInclusive<usize>) -> Value {
 }
 
 /// Every type of value, each with the partition key of the item that holds it.
-pub(super) fn typed_values() -> [(&'static str, Value); 13] {
+pub(crate) fn typed_values() -> [(&'static str, Value); 13] {
     let mixed = json!([{ "N": "2" }, { "S": "one" }, { "N": "2" }, { "B": "/w==" }, { "NULL": true }, { "L": [] }]);
     let members = json!({ "set": { "NS": ["1"] }, "flag": { "BOOL": false }, "none": { "M": {} }, "list": { "L": mixed } });
     [

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use super::rounds::{
+use crate::case::generated::history::rounds::{
     self, Key, LARGE_COUNT, LAST_ROUND, Write, is_large, items_after, key_of, typed_values,
 };
 use crate::finding::Mismatch;
