@@ -10,6 +10,9 @@ const POLL_PAUSE_MAX: Duration = Duration::from_secs(5);
 /// The calls that begin a run and search for its leftovers, and the time for that.
 const FRAME: (Duration, f64) = (Duration::from_secs(60), 100.0);
 
+/// The calls that AWS throttles or puts off are sent again, which the model that makes the plan never asks for.
+const SHARE_OF_RETRIES: f64 = 0.1;
+
 /// The time of one case.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct CaseTime {
@@ -81,7 +84,7 @@ impl fmt::Display for Timetable {
             minutes @ ..=2_880 => format!("{} hours", minutes.div_ceil(60)),
             minutes => format!("{} days", minutes.div_ceil(1_440)),
         };
-        let calls = (whole.calls / 100.0).ceil() * 100.0;
+        let calls = (whole.calls * (1.0 + SHARE_OF_RETRIES) / 100.0).ceil() * 100.0;
         write!(
             out,
             "duration: up to {time} and {calls} calls, if restores and exports are as slow as the slowest on record"
