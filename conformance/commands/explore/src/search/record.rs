@@ -9,6 +9,7 @@
 
 use std::collections::BTreeSet;
 
+use lookback_cases::run::Verdict;
 use lookback_cases::tier::Tier;
 
 use crate::judge::recovery::{Finding, Summary};
@@ -61,7 +62,12 @@ impl Explorer {
         // steps after that are ignored anyway.
         let ends_at_loss =
             !gate.judges_whole_programs && findings.iter().any(|it| it.tier == Tier::Data);
+        // The frozen programs of `--expectations` may count on a SYSTEM backup that has lawfully expired. Nothing is promised about
+        // their remaining steps, so leaving those out is no gap.
+        let ends_lawfully =
+            !self.settings.is_guided && execution.run.verdict == Verdict::Unspecified;
         if let Some((_, reason)) = execution.inconclusive_verdict()
+            && !ends_lawfully
             && !execution.is_uncounted
             && !ends_at_loss
         {

@@ -11,7 +11,6 @@ use crate::json::{Json, body_of};
 use crate::run::Answer;
 use crate::run::observe::session::Session;
 use crate::target::Request;
-use crate::verdict::reason::NOT_SHOWN;
 
 const DAY_S: f64 = 86_400.0;
 const LIFETIME_DAYS_MAX: f64 = 35.0;
@@ -65,9 +64,8 @@ pub async fn stop_after_early_expiry(
     let expiry_s = session.bindings.get(&variable).and_then(|it| it.as_f64());
     match expiry_s {
         Some(expiry_s) if session.env.service_clock_s().await? + TOLERANCE_S >= expiry_s => {
-            Err(Stop::StateNotReached(format!(
-                "{NOT_SHOWN}the SYSTEM backup has expired after its table's recovery period, which SYSTEM-BACKUP-005 allows"
-            )))
+            let why = "the SYSTEM backup has expired after its table's recovery period, which SYSTEM-BACKUP-005 allows";
+            Err(Stop::NotPromised(why.to_owned()))
         }
         _ => Ok(()),
     }
