@@ -4,7 +4,7 @@
 
 use std::process::Command;
 
-fn assert_passes(options: &[&str]) {
+fn assert_passes(options: &[&str], row: &str) {
     // Windows has the smallest main stack, of 1 MiB.
     let mut command = Command::new("sh");
     command.args(["-c", r#"ulimit -s 1024 && exec "$0" "$@""#]);
@@ -13,15 +13,18 @@ fn assert_passes(options: &[&str]) {
     let output = command.arg("simulate").args(options).output().unwrap();
     let [out, err] = [&output.stdout, &output.stderr].map(|it| String::from_utf8_lossy(it));
     assert!(output.status.success(), "{out}{err}");
-    assert!(out.contains("to within a minute"), "{out}");
+    assert!(out.contains(row), "{out}");
 }
 
 #[test]
 fn the_reference_model_keeps_its_promises() {
-    assert_passes(&["--system", "reference", "--seeds", "4"]);
+    assert_passes(
+        &["--system", "reference", "--seeds", "4"],
+        "to within a minute",
+    );
 }
 
 #[test]
 fn the_raft_store_keeps_its_promises() {
-    assert_passes(&["--seeds", "2"]);
+    assert_passes(&["--seeds", "2"], "each item are linearizable");
 }

@@ -66,12 +66,12 @@ fn is_unix_timestamp(number: &Value) -> bool {
     number.is_some_and(|number| number > 10_000_000)
 }
 
-/// Removes sizes, which depend on the digits of the timestamps in the items.
+/// Removes sizes, which depend on the digits of the timestamps in the items, and the count that starts again at midnight.
 fn without_sizes(value: Value) -> Value {
     match value {
         Value::Object(members) => members
             .into_iter()
-            .filter(|(name, _)| !name.ends_with("SizeBytes"))
+            .filter(|(name, _)| !name.ends_with("SizeBytes") && name != "NumberOfDecreasesToday")
             .map(|(name, value)| (name, without_sizes(value)))
             .collect(),
         Value::Array(list) => list.into_iter().map(without_sizes).collect(),
