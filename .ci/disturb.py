@@ -22,6 +22,7 @@ BUSY_LOOP = 'while kill -0 "$PPID" 2>/dev/null; do :; done'
 
 
 def beside_busy_loops(count: int, command: list[str]) -> int:
+    """Runs the command beside `count` busy loops."""
     loops = [subprocess.Popen(["sh", "-c", BUSY_LOOP]) for _ in range(count)]
     try:
         return subprocess.call(command)
@@ -32,7 +33,8 @@ def beside_busy_loops(count: int, command: list[str]) -> int:
 
 
 def descendants(pid: int) -> list[int]:
-    found = []
+    """Lists the children of a process, and theirs."""
+    found: list[int] = []
     # A process may end at any moment.
     with contextlib.suppress(OSError):
         for thread in Path(f"/proc/{pid}/task").iterdir():
@@ -42,13 +44,14 @@ def descendants(pid: int) -> list[int]:
 
 
 def send(pids: list[int], number: signal.Signals) -> None:
+    """Signals those of the processes that still exist."""
     for pid in pids:
         with contextlib.suppress(ProcessLookupError):
             os.kill(pid, number)
 
 
 def frozen_at_random(seed: int, command: list[str]) -> int:
-    """Each process is frozen with a chance of one half, so a client may stand while its server runs, and the other way round."""
+    """Freezes each process with a chance of one half, so a client may stand while its server runs, or the reverse."""
     draws = random.Random(seed)
     process = subprocess.Popen(command)
     freeze_count = 0
@@ -69,6 +72,7 @@ def frozen_at_random(seed: int, command: list[str]) -> int:
 
 
 def main() -> int:
+    """Runs the command line, and returns the exit status."""
     # SIGTERM then runs the `finally` blocks, which leave no process frozen.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     match sys.argv[1:]:
