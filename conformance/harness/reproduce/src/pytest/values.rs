@@ -202,6 +202,10 @@ impl Python<'_> {
             "$add" if second == "0" => first,
             "$add" if let Some(amount) = second.strip_prefix('-') => format!("{first} - {amount}"),
             "$add" => format!("{first} + {second}"),
+            // A text with variables is a concatenation, which has its parentheses already.
+            "$number" if arguments.at("/0").is_string() && first.starts_with('(') => {
+                format!("float{first}")
+            }
             "$number" => format!("float({first})"),
             "$replace" => format!("{first}.replace({second}, {third})"),
             "$first" if let Some(time) = truncated_time(arguments) => {
