@@ -318,7 +318,7 @@ pub fn trials(mutants: &'static [Mutant]) -> Vec<Trial> {
                     .as_str()
                     .unwrap_or("none")
                     .to_owned();
-                if model.describe_table(&last)["TableStatus"] == "CREATING" {
+                if model.describe_table(last)["TableStatus"] == "CREATING" {
                     return Reply::error("LimitExceededException", "too many restores");
                 }
                 model.remember("last copy", call.text("TargetTableName"));
