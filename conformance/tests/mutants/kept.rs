@@ -95,12 +95,29 @@ const CELLS: [(&str, &str); 8] = [
 ];
 
 /// The further rows that a defect affects, because their paths share the operation that has it.
-const SHARED: [(&str, &[usize]); 1] = [(
-    "backup-goes-a-month-after-its-table backup-is-hidden-without-its-table restore-needs-the-table name-of-the-table-stays-taken \
+const SHARED: [(&str, &[usize]); 4] = [
+    (
+        "backup-goes-a-month-after-its-table backup-is-hidden-without-its-table restore-needs-the-table name-of-the-table-stays-taken \
      delete-table-deletes-backups backups-of-deleted-tables-are-hidden a-restore-needs-its-source restore-to-original-name-rejected \
-     recreating-table-deletes-old-backups",
-    &[SYSTEM_BACKUP],
-)];
+     recreating-table-deletes-old-backups backup-restorable-only-once",
+        &[SYSTEM_BACKUP],
+    ),
+    (
+        "backup-captured-when-first-seen-available later-backups-repeat-the-first",
+        &[SURVIVAL],
+    ),
+    (
+        "history-forgets-deletes-in-batches history-is-kept-by-table-name recovery-window-one-day-short",
+        &[EXPORTS],
+    ),
+    (
+        "history-kept-after-pitr-re-enabled",
+        &[SYSTEM_BACKUP, EXPORTS],
+    ),
+];
+
+/// This defect shows as wrong items in a live table, so it leaves its row without a verdict, which gives status 3.
+const BLAMED_ON_THE_LIVE_TABLE: &str = "writes-reach-the-source";
 
 /// The row of the promise that lists a clause.
 fn row_of_clause(clause: &str) -> Option<usize> {
@@ -134,7 +151,11 @@ fn named(mutants: &[Mutant]) -> Vec<(usize, Mutant)> {
 
 fn assert_is_broken(name: &str, row: &Row) {
     println!("{name}: {}", cell(row));
-    assert_eq!(row.answer, Answer::Broken, "{row:?}");
+    let expected = match name {
+        BLAMED_ON_THE_LIVE_TABLE => Answer::NotJudged,
+        _ => Answer::Broken,
+    };
+    assert_eq!(row.answer, expected, "{row:?}");
     if let Some((_, reason)) = CELLS.iter().find(|it| it.0 == name) {
         assert_eq!(row.reason.as_deref(), Some(*reason));
     }

@@ -44,6 +44,10 @@ fn history_mutants() -> Vec<Mutant> {
             .does("The writes of a cancelled transaction are rolled back, but their versions stay.")
             .tells_history(|_, call| match call.is("TransactWriteItems") {
                 true => Some(call.edited(|body| {
+                    // A check without its condition would make the whole request invalid.
+                    if let Some(actions) = body["TransactItems"].as_array_mut() {
+                        actions.retain(|it| it.get("ConditionCheck").is_none());
+                    }
                     body.for_each_object(|it| it.remove_at("/ConditionExpression"))
                 })),
                 false => Some(call),

@@ -26,6 +26,10 @@ pub fn of<'f>(promise: &Promise, case: &Case, findings: &[&'f Finding]) -> Vec<&
     {
         breaches.retain(|it| !(is_of_index(it) && it.shows_wrong_items()));
     }
+    // The items of a restore that a limit has rejected are not the path's loss.
+    if findings.iter().any(|it| is_of_restore_limit(it)) {
+        breaches.retain(|it| it.kind != Kind::NotReturned);
+    }
     breaches.sort_by_key(|it| (rank(it), it.step.index));
     breaches
 }
@@ -40,6 +44,12 @@ pub fn is_harmless(finding: &Finding) -> bool {
 
 /// Whether two cases have found the same. Messages are left out, because they name tables.
 pub fn are_alike(one: &Finding, other: &Finding) -> bool {
+    // One defect of backups spoils other items in each case.
+    let has_wrong_items =
+        |it: &Finding| matches!(it.blamed, Blamed::Path(_)) && it.shows_wrong_items();
+    if has_wrong_items(one) && has_wrong_items(other) {
+        return true;
+    }
     let is_same_result = match (one.got.reply(), other.got.reply()) {
         (Some(one), Some(other)) => one.status == other.status && one.error == other.error,
         _ => one.wanted == other.wanted && one.got == other.got,
