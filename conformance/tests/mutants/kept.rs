@@ -99,15 +99,16 @@ const SHARED: [(&str, &[usize]); 4] = [
     (
         "backup-goes-a-month-after-its-table backup-is-hidden-without-its-table restore-needs-the-table name-of-the-table-stays-taken \
      delete-table-deletes-backups backups-of-deleted-tables-are-hidden a-restore-needs-its-source restore-to-original-name-rejected \
-     recreating-table-deletes-old-backups backup-restorable-only-once",
+     recreating-table-deletes-old-backups backup-restorable-only-once backup-shares-nested-values",
         &[SYSTEM_BACKUP],
     ),
     (
-        "backup-captured-when-first-seen-available later-backups-repeat-the-first",
+        "backup-captured-when-first-seen-available later-backups-repeat-the-first restore-copies-live-table \
+         restore-includes-later-source-writes backup-includes-next-two-minutes",
         &[SURVIVAL],
     ),
     (
-        "history-forgets-deletes-in-batches history-is-kept-by-table-name recovery-window-one-day-short",
+        "history-forgets-deletes-in-batches history-is-kept-by-table-name recovery-window-one-day-short history-keeps-cancelled-transactions",
         &[EXPORTS],
     ),
     (
