@@ -9,11 +9,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use criterion::{Criterion, SamplingMode, criterion_group, criterion_main};
-use lookback_conformance::case::Case;
-use lookback_conformance::corpus::{Corpus, Source};
-use lookback_conformance::run::{CaseRun, Options, Verdict, run_many};
-use lookback_conformance::target::model::Model;
-use lookback_conformance::target::{Identities, Target, reference};
+use lookback_cases::case::Case;
+use lookback_cases::corpus::{Corpus, Source};
+use lookback_cases::run::{CaseRun, Options, Verdict, run_many};
+use lookback_cases::target::model::Model;
+use lookback_cases::target::reference;
+use lookback_client::{Identities, Target};
 use lookback_reference::Settings;
 use tokio::runtime::Runtime;
 

@@ -15,11 +15,11 @@ mod program;
 use std::path::Path;
 use std::process::Command;
 
-use lookback_conformance::target::{Identities, Request, Target, reference};
+use lookback_cases::target::reference;
+use lookback_client::{Identities, Request, Target};
+use program::{program, run_to_end};
 use serde_json::{Value, json};
 use tempfile::tempdir;
-
-use program::{program, run_to_end};
 
 const LOOKBACK: &str = env!("CARGO_BIN_EXE_lookback");
 const CHECKOUT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");

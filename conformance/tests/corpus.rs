@@ -11,15 +11,15 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
-use lookback_conformance::case::lint::{self, Finding};
-use lookback_conformance::case::load;
-use lookback_conformance::corpus::{Corpus, Source, Strength};
-use lookback_conformance::expectations::Expectations;
-use lookback_conformance::explore::known::{Class, KnownCauses, Matchers};
-use lookback_conformance::explore::table;
-use lookback_conformance::report::compare::{Column, MARKS, replace_section, totals};
-use lookback_conformance::report::paths::{self, Row};
-use lookback_conformance::run::Verdict;
+use lookback_cases::case::lint::{self, Finding};
+use lookback_cases::case::load;
+use lookback_cases::corpus::{Corpus, Source, Strength};
+use lookback_cases::expectations::Expectations;
+use lookback_cases::run::Verdict;
+use lookback_check::report::paths::{self, Row};
+use lookback_check::report::table::{Column, MARKS, replace_section, totals};
+use lookback_explore::judge::items::known::{Class, KnownCauses, Matchers};
+use lookback_explore::report::table;
 use serde_json::json;
 
 fn root() -> PathBuf {
@@ -428,7 +428,7 @@ fn every_bug_in_the_track_record_is_still_an_expected_failure() {
 
 #[test]
 fn the_case_of_each_real_fix_is_in_the_gate_profile() {
-    let smoke = lookback_runner::check::SmokeProfile::read(&source()).unwrap();
+    let smoke = lookback_check::check::SmokeProfile::read(&source()).unwrap();
     let (corpus, fixes) = (corpus(), page("corpus/fixes.tsv"));
     let gate = smoke.clone().for_gate(corpus);
     let spared = smoke

@@ -35,7 +35,6 @@ macro_rules! bugs {
     };
     ($(#[doc = $about:literal] $variant:ident $name:literal $profile:literal;)*) => {
         /// A deliberate defect that can be switched on to test the checker. Serialised as its name.
-        #[doc(hidden)]
         #[non_exhaustive]
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
         pub enum PlantedBug { $(#[doc = $about] #[serde(rename = $name)] $variant,)* }

@@ -18,7 +18,6 @@ use crate::plan::{Plan, Profile};
 use crate::run::Report;
 
 pub use file::{ResultFile, ShardedSeeds};
-#[doc(hidden)]
 pub use tally::{PROMISES, Promise};
 
 /// The format version of a result file that lacks no shard. [`ResultFile`] describes the other format.
@@ -39,7 +38,6 @@ pub struct Kind {
 
 impl Kind {
     /// The campaign of a profile with this bug, in place of any that the profile names.
-    #[doc(hidden)]
     pub fn planting(profile: &str, bug: PlantedBug) -> Self {
         let ((profile, _), mutant) = (PlantedBug::split_off(profile), bug.released());
         let profile = match mutant {
@@ -49,12 +47,10 @@ impl Kind {
         Self { profile, mutant }
     }
 
-    #[doc(hidden)]
     pub fn planted_bug(&self) -> Option<PlantedBug> {
         PlantedBug::of(self.mutant, &self.profile)
     }
 
-    #[doc(hidden)]
     pub fn profile_without_bug(&self) -> &str {
         PlantedBug::split_off(&self.profile).0
     }
@@ -112,7 +108,6 @@ pub struct SeedResult {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub checks_by_promise: BTreeMap<String, u64>,
     /// What the findings break. `None` without findings, after a panic, and in the files of releases before 0.9.0.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub broken_guarantees: Option<BTreeSet<Guarantee>>,
 }

@@ -19,7 +19,6 @@ use serde_json::Value;
 use crate::run::Report;
 
 /// What a row of a summary is about. Each but the first belongs to a promise of `corpus/promises.json`.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]

@@ -30,7 +30,6 @@ mod bus;
 mod calls;
 pub mod campaign;
 mod clock;
-mod compat;
 pub mod contract;
 mod control;
 mod disk;
@@ -63,16 +62,11 @@ mod workload;
 mod world;
 
 pub use bugs::Bug;
-#[doc(hidden)]
 pub use bugs::PlantedBug;
 pub use campaign::Campaign;
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use compat::{Broken, Doing, Found, Listed, Logged, Planned, Stage, TableDeed, Tally, Watch};
 pub use event_log::{Level, LogSummary};
 pub use fault::{Fault, Moment, ScheduledFault, schedule};
 pub use finding::{BrokenPromise, Finding};
-#[doc(hidden)]
 pub use guarantee::Guarantee;
 pub use plan::{Action, AdminStep, Call, Lane, Plan, Profile, Rates, Step, StepList, Steps};
 pub use run::{Report, RunOptions, Stats, run, run_on};

@@ -30,10 +30,6 @@ use crate::plan::{Profile, Rates};
 use crate::system::{CallResult, Store};
 use crate::time;
 
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::{Plain, Verbs};
-
 /// The one-way latency of requests and responses.
 const LATENCY_US: i64 = 2_000;
 

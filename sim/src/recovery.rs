@@ -24,7 +24,6 @@ use crate::Guarantee;
 use crate::run::{Report, RunOptions, run_and_judge};
 use crate::system::System;
 
-#[doc(hidden)]
 pub use lookback_traffic::recovery::Place;
 pub use scenario::Scenario;
 pub use shrink::{ShrunkScenario, shrink};
@@ -36,12 +35,10 @@ pub const PROFILE: &str = "reference";
 pub const OBJECT_STORE_FAILURE: &str = "S3Unavailable";
 
 /// The finding about a restore or export that is wrong by less than the checker tolerates for the clocks of real services.
-#[doc(hidden)]
 pub const INEXACT_TIME: &str =
     "the items are not those of the requested time (PITR-RESTORE-011, EXPORT-INCR-003)";
 
 /// The name and description of each rare situation of these runs, except the pairs of situation and path.
-#[doc(hidden)]
 pub fn rare_situations() -> impl Iterator<Item = (&'static str, &'static str)> {
     let points = coverage::CoveragePoint::ALL.iter();
     points.map(|it| (it.name(), it.about()))

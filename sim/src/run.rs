@@ -36,7 +36,6 @@ pub struct RunOptions {
     /// Whether the report lists the generated steps.
     pub list_steps: bool,
     /// Whether the caller needs only the findings, and so no minimal witness.
-    #[doc(hidden)]
     pub findings_only: bool,
 }
 

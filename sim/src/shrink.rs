@@ -21,10 +21,6 @@ use crate::plan::{Plan, StepList, Steps};
 use crate::run::{Report, RunOptions, run_on};
 use crate::system::System;
 
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::{Bound, Shrunk};
-
 /// How large a plan is.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Size {

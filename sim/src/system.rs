@@ -22,9 +22,6 @@ use lookback_protocol::error::ServiceError;
 use lookback_protocol::wire::{Request, Response};
 use lookback_traffic::recovery::Place;
 
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::{Answered, Figures, Stage};
 use crate::event_log::EventLog;
 use crate::fault::ScheduledFault;
 use crate::plan::{Plan, Profile};
@@ -58,7 +55,6 @@ pub trait Store {
     fn call(self: Rc<Self>, client: u32, request: Request) -> LocalBoxFuture<'static, CallResult>;
 
     /// Handles a request of another region or account, which no history records. `None` if the store has no such place.
-    #[doc(hidden)]
     fn call_elsewhere(&self, _place: Place, _request: Request) -> CallResult {
         None
     }
@@ -73,13 +69,11 @@ pub trait Store {
     }
 
     /// Whether [`Self::fault`] also takes the kinds of fault that have no variant of [`crate::Fault`].
-    #[doc(hidden)]
     fn knows_later_faults(&self) -> bool {
         false
     }
 
     /// The crashes so far of a store that has no [`RunContext`] to record them with. The run records them instead.
-    #[doc(hidden)]
     fn crash_count(&self) -> u32 {
         0
     }

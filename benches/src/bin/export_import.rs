@@ -22,13 +22,13 @@ use lookback_benches::{
     Figures, exported_item, median, peak_resident_bytes, process_cpu_ns, request, reset_peak,
     resident_bytes,
 };
-use lookback_conformance::s3::{Location, ModelHandle, Store, export, import};
 use lookback_formats::{DATA_FILES, ExportPlan, Format};
 use lookback_protocol::export::ExportRecords;
 use lookback_protocol::time::SECOND_US;
 use lookback_protocol::wire::Request;
 use lookback_protocol::wire::item::PutItemInput;
 use lookback_reference::{Buckets, Caller, DueExport, Service, Settings};
+use lookback_reference_server::storage::{Location, ModelHandle, Store, export, import};
 use serde_json::{Value, json};
 use tokio::runtime::Handle;
 

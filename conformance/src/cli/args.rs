@@ -2,25 +2,25 @@
 
 use clap::{Args, CommandFactory, Parser, Subcommand, ValueEnum};
 use lookback_bench::cli::args::{self as bench, BenchArgs};
+use lookback_check::cli::args::{CHECK_EXAMPLES, MORE_CHECK_EXAMPLES};
+use lookback_check::cli::cases;
+use lookback_check::cli::compare::{self, CompareArgs};
+use lookback_check::cli::triage::{self, TriageArgs};
+use lookback_check::cli::{CasesArgs, CheckArgs, ClausesArgs, TableArgs};
 use lookback_command::with_short_help;
+use lookback_drill::cli::args::DrillArgs;
 use lookback_explore::cli::args::{self as explore, ExploreArgs};
 use lookback_history::args::HistoryArgs;
-use lookback_runner::cli::args::{CHECK_EXAMPLES, MORE_CHECK_EXAMPLES};
-use lookback_runner::cli::cases;
-use lookback_runner::cli::compare::{self, CompareArgs};
-use lookback_runner::cli::triage::{self, TriageArgs};
-pub use lookback_runner::cli::{CasesArgs, CheckArgs, ClausesArgs, Profile, TableArgs};
+use lookback_rehearse::cli::{self as rehearse, RehearseArgs};
 use lookback_service::values::url;
-pub use lookback_service::{AwsArgs, BudgetArgs, Seconds};
 use lookback_soak_command::args::{self as soak, SoakArgs};
 use lookback_verify_export::cli::{self as verify, VerifyExportArgs};
 
-use super::more_commands::MoreCommands;
 use super::overview::with_commands_by_job;
 use super::sibling::Words;
 use super::sweep::args::SWEEP_EXAMPLES;
-pub use super::sweep::args::SweepArgs;
-use crate::serve;
+use super::sweep::args::SweepArgs;
+use lookback_serve::cli as serve;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -32,45 +32,31 @@ Examples:
 Exit status: 0 nothing unexpected, 1 unexpected verdicts, 2 the run could not be made, 3 an expected verdict \
 is missing, or nothing was judged. Other commands: see their help.";
 
-const USAGE: &str = "lookback [OPTIONS]
-       lookback <COMMAND>";
-
 /// Checks DynamoDB's promises: backups and exports are right to a minute, point-in-time restores to a second, backups survive their table, SYSTEM backups last 35 days, and rate limits hold
 #[derive(Debug, Parser)]
-#[command(name = "lookback", version, after_help = EXAMPLES, args_conflicts_with_subcommands = true)]
+#[command(name = "lookback", version, after_help = EXAMPLES, arg_required_else_help = true)]
 #[command(max_term_width = 110)]
 pub struct Cli {
-    /// The subcommand; `check` by default.
+    /// The subcommand.
     #[command(subcommand)]
-    pub command: Option<Command>,
-    /// The options of `check`.
-    #[command(flatten)]
-    pub check: CheckArgs,
+    pub command: Command,
 }
 
 impl Cli {
-    pub(super) fn with_all_commands() -> clap::Command {
-        MoreCommands::augment_subcommands(Self::command())
-    }
-
-    /// The argument parser. The top-level help hides the options of `check`, which `check --help` lists.
+    /// The argument parser.
     pub fn parser() -> clap::Command {
-        let command = Self::with_all_commands().override_usage(USAGE);
-        with_commands_by_job(with_short_help(
-            command.mut_args(|option| option.hide(true)),
-        ))
+        with_commands_by_job(with_short_help(Self::command()))
     }
 }
 
 /// The subcommands.
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Run the catalogue of cases on a service (the default)
+    /// Run the catalogue of cases on a service
     #[command(after_help = CHECK_EXAMPLES, after_long_help = MORE_CHECK_EXAMPLES)]
     Check(Box<CheckArgs>),
     /// Run the reference server until Ctrl-C
-    #[command(args = serve::MoreArgs::arguments())]
-    Serve(serve::Args),
+    Serve(Box<serve::Args>),
     /// Put a service under load, restore backups, and check them
     #[command(after_help = soak::EXAMPLES)]
     Soak(Box<SoakArgs>),
@@ -98,16 +84,13 @@ pub enum Command {
     #[command(after_help = SWEEP_EXAMPLES)]
     Sweep(Box<SweepArgs>),
     /// List the cases, or print what one recovery path has to do
-    #[command(arg = cases::path_argument(), after_help = cases::EXAMPLES)]
+    #[command(after_help = cases::EXAMPLES)]
     Cases(CasesArgs),
     /// Show which documented requirements (clauses) have cases
     #[command(hide = true)]
     Clauses(ClausesArgs),
     /// Compare several services in a Markdown table
     Table(TableArgs),
-    /// The former name of `simulate merge`
-    #[command(disable_help_flag = true, hide = true)]
-    Report(Words),
     /// Print the JSON Schema of a file format
     Schema(SchemaArgs),
     /// Print completions for a shell
@@ -118,6 +101,11 @@ pub enum Command {
     /// Check that a reference server responds
     #[command(after_help = HEALTH_HELP)]
     Health(HealthArgs),
+    /// Run your recovery script under many seeds of faults
+    #[command(after_help = rehearse::EXAMPLES)]
+    Rehearse(Box<RehearseArgs>),
+    /// Restore your own table into a copy, time it and compare it
+    Drill(Box<DrillArgs>),
 }
 
 const COMPLETIONS_EXAMPLE: &str = "\

@@ -1,9 +1,9 @@
 //! The soak that `check --level` runs for some levels.
 
 use clap::{Args as _, FromArgMatches as _};
+use lookback_check::cli::args::CheckArgs;
 use lookback_command::CommandError;
 use lookback_gate::outcome::NOT_JUDGED;
-use lookback_runner::cli::args::CheckArgs;
 use lookback_soak_command as soak;
 use lookback_soak_command::args::SoakArgs;
 

@@ -1,13 +1,13 @@
 //! The modes of the commands, with the options that each does not read. Those that clap rejects already are not listed.
 
-use lookback_command::modes::Unread::{AllBut, Only};
-use lookback_command::modes::{Given, Mode, Unread};
+use lookback_command::modes::Unread::{self, AllBut, Only};
+use lookback_command::modes::{Given, Mode};
 use lookback_explore::cli::args::MODEL;
-use lookback_verify_export::table::SCHEME;
+use lookback_verifier::table::SCHEME;
 
 /// `check` is also the program without a command.
-const CHECK: &[&str] = &["check", ""];
-const SERVICE_TESTS: &[&str] = &["check", "", "explore", "soak"];
+const CHECK: &[&str] = &["check"];
+const SERVICE_TESTS: &[&str] = &["check", "explore", "soak"];
 /// The inputs of `verify-export`.
 const LOCATIONS: &str = "export against incremental";
 
@@ -228,7 +228,7 @@ pub(super) const MODES: &[Mode] = &[
         Only("profile-name"),
     ),
     warns(
-        &["check", "", "soak"],
+        &["check", "soak"],
         |it| !it.has("endpoint aws start-cmd"),
         "without --endpoint or --start-cmd",
         Only("clock-url s3-endpoint access-key secret-key"),

@@ -1,7 +1,8 @@
 //! Commands for packagers: shell completions, the manual page and a health check.
 
-use crate::target::http::HttpClient;
+use clap::CommandFactory;
 use clap_complete::Shell;
+use lookback_client::http::HttpClient;
 use lookback_command::{CommandError, print};
 
 use super::args::{Cli, HealthArgs};
@@ -9,7 +10,7 @@ use super::args::{Cli, HealthArgs};
 /// Prints the completions of a shell.
 pub fn completions(shell: Shell) {
     let mut text = Vec::new();
-    clap_complete::generate(shell, &mut Cli::with_all_commands(), "lookback", &mut text);
+    clap_complete::generate(shell, &mut Cli::command(), "lookback", &mut text);
     print(&String::from_utf8_lossy(&text));
 }
 
@@ -19,7 +20,7 @@ pub fn completions(shell: Shell) {
 /// Rendering fails.
 pub fn man() -> Result<(), CommandError> {
     let mut text = Vec::new();
-    let page = clap_mangen::Man::new(Cli::with_all_commands());
+    let page = clap_mangen::Man::new(Cli::command());
     page.render(&mut text)
         .map_err(|error| CommandError(error.to_string()))?;
     print(&String::from_utf8_lossy(&text));

@@ -27,7 +27,7 @@ fn remedy(error: &clap::Error, program: &Command, words: &[String]) -> Option<St
         .to_string();
     let command = words.get(1).and_then(|name| program.find_subcommand(name));
     let has_option = |name: &str| {
-        let mut options = command.unwrap_or(program).get_arguments();
+        let mut options = command.into_iter().flat_map(Command::get_arguments);
         options.any(|option| option.get_long() == Some(name))
     };
     if let Some(option) = unquoted_command(words, &unexpected) {
@@ -39,6 +39,11 @@ fn remedy(error: &clap::Error, program: &Command, words: &[String]) -> Option<St
         && has_option("endpoint")
     {
         return Some(format!("name a running service by --endpoint {unexpected}"));
+    }
+    if command.is_none() && unexpected.starts_with("--") {
+        return Some(format!(
+            "name a command first, as in `lookback check {unexpected}`"
+        ));
     }
     if GUESSED_DURATIONS.contains(&unexpected.as_str()) {
         let option = DURATIONS.into_iter().find(|it| has_option(it))?;
@@ -91,10 +96,7 @@ mod tests {
                 "lookback check http://127.0.0.1:1",
                 "--endpoint http://127.0.0.1:1",
             ),
-            (
-                "lookback http://127.0.0.1:1",
-                "--endpoint http://127.0.0.1:1",
-            ),
+            ("lookback --profile smoke", "`lookback check --profile`"),
         ] {
             assert!(message(line).contains(remedy), "{}", message(line));
         }

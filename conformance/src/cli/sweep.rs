@@ -6,17 +6,15 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::aws::clean::{CleanupReport, clean, dry_run};
-use crate::aws::names::{ResourceFilter, now_ms};
-use crate::aws::shared_bucket::SharedBucket;
-use crate::target::Target;
-use lookback_client::RateLimitedTarget;
+use args::SweepArgs;
+use lookback_account::clean::{CleanupReport, clean, dry_run};
+use lookback_account::names::{ResourceFilter, now_ms};
+use lookback_account::shared_bucket::SharedBucket;
+use lookback_client::{RateLimitedTarget, Target};
 use lookback_command::{CommandError, EXIT_ERROR, print};
 use lookback_drill::sweep::Sweep;
 use lookback_service::aws::args::AwsArgs;
 use lookback_service::setup;
-
-use args::SweepArgs;
 
 /// The exit status if something could not be deleted.
 const EXIT_LEFTOVERS: u8 = 1;
@@ -38,7 +36,7 @@ pub async fn run(args: &SweepArgs) -> Result<u8, CommandError> {
     let (mut resumable_runs, mut suspended_prefixes) = (BTreeSet::new(), BTreeSet::new());
     let mut locks = Vec::new();
     for path in &args.resume {
-        let (lock, state) = crate::resume::invocation::read(path).map_err(|error| {
+        let (lock, state) = lookback_cases::resume::invocation::read(path).map_err(|error| {
             CommandError(format!(
                 "{error}. For the file of a drill, give its field `name` as --prefix instead"
             ))

@@ -12,10 +12,10 @@ use std::path::Path;
 
 use libtest_mimic::{Arguments, Failed, Trial};
 use lookback_allocator as _;
-use lookback_conformance::case::Case;
-use lookback_conformance::corpus::{Corpus, Source};
-use lookback_conformance::run::{Options, Verdict, run_case};
-use lookback_conformance::target::model::Model;
+use lookback_cases::case::Case;
+use lookback_cases::corpus::{Corpus, Source};
+use lookback_cases::run::{Options, Verdict, run_case};
+use lookback_cases::target::model::Model;
 use lookback_reference::Settings;
 
 /// Whether a case has many or large items.

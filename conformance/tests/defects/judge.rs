@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, LazyLock, Mutex};
 
-use lookback_conformance::run::Shared;
+use lookback_cases::run::Shared;
 use regex::Regex;
 use serde::{Deserialize, Serialize};
 

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 
 use lookback_client::fault::Shutdown;
 use lookback_client::wrapper::{Pending, Wrapper};
-use lookback_conformance::target::{RawAnswer, Request, Target};
+use lookback_client::{RawAnswer, Request, Target};
 use lookback_launch::unproved::UnprovedChanges;
 
 /// It serves one case.

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 
+use lookback_cases::run::Shared;
 use lookback_client::fault::Shutdown;
 use lookback_client::wrapper::{Pending, Wrapper};
-use lookback_conformance::run::Shared;
-use lookback_conformance::target::{RawAnswer, Request, Target};
+use lookback_client::{RawAnswer, Request, Target};
 use lookback_protocol::error::ErrorCode;
 use serde_json::{Value, json};
 

@@ -3,19 +3,19 @@
 use std::sync::Arc;
 
 use clap::Parser;
-use lookback_conformance::case::Case;
-use lookback_conformance::corpus::{self, Corpus};
-use lookback_conformance::expectations::standing::Rules;
-use lookback_conformance::expectations::{Policy, Standing};
-use lookback_conformance::report::terminal::{self, Layout};
-use lookback_conformance::report::{Judged, Outcome, RunInfo, TargetReport};
-use lookback_conformance::run::{CaseResult, Options, Shared, Verdict, judge_case};
-use lookback_conformance::target::Target;
-use lookback_conformance::target::model::Model;
-use lookback_conformance::tier::Tier;
-use lookback_explore::campaign::TargetFactory;
+use lookback_cases::case::Case;
+use lookback_cases::corpus::{self, Corpus};
+use lookback_cases::expectations::standing::Rules;
+use lookback_cases::expectations::{Policy, Standing};
+use lookback_cases::finding::Tier;
+use lookback_cases::run::{CaseResult, Options, Shared, Verdict, judge_case};
+use lookback_cases::target::model::Model;
+use lookback_check::report::terminal::{self, Layout};
+use lookback_check::report::{Judged, Outcome, RunInfo, TargetReport};
+use lookback_client::Target;
 use lookback_explore::cli::args::ExploreArgs;
 use lookback_explore::cli::one_by_one::{RecoveryProgram, Run};
+use lookback_explore::run::TargetFactory;
 use lookback_reference::Settings;
 use lookback_traffic::program::Program;
 

@@ -1,9 +1,9 @@
 //! The reference model behind a hook, which sees every request and decides its response.
 
-use lookback_conformance::server::backend::Backend;
-use lookback_conformance::server::clock::ClockKind;
-use lookback_conformance::server::{Config, Running, Server};
 use lookback_reference::{Answer, Caller, Service};
+use lookback_reference_server::server::backend::Backend;
+use lookback_reference_server::server::clock::ClockKind;
+use lookback_reference_server::server::{Config, Running, Server};
 use serde_json::Value;
 
 /// A request that has not reached the model yet.

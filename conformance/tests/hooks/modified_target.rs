@@ -10,9 +10,9 @@ use flate2::Compression;
 use flate2::read::MultiGzDecoder;
 use flate2::write::GzEncoder;
 use futures::future::{BoxFuture, ready};
+use lookback_client::s3::{FetchedObject, ListedObject, S3Error};
 use lookback_client::wrapper::{S3Action, S3Reply, S3Request};
-use lookback_conformance::target::buckets::{FetchedObject, ListedObject, S3Error};
-use lookback_conformance::target::{Description, RawAnswer, Request, Target, Unreachable};
+use lookback_client::{Description, RawAnswer, Request, Target, Unreachable};
 
 /// Objects by key.
 pub type Objects = BTreeMap<String, FetchedObject>;

@@ -9,7 +9,7 @@ use axum::http::request::Parts;
 use axum::response::Response;
 use lookback_client::Unreachable;
 use lookback_client::http::{HttpClient, HttpResponse};
-use lookback_conformance::server::{Config, Running, Server};
+use lookback_reference_server::server::{Config, Running, Server};
 use serde_json::Value;
 use tokio::net::TcpListener;
 

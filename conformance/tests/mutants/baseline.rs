@@ -3,8 +3,8 @@
 use fastrand::Rng;
 use libtest_mimic::Trial;
 use lookback_cases::baseline::Examined;
-use lookback_conformance::case::Case;
-use lookback_conformance::tier::Tier;
+use lookback_cases::case::Case;
+use lookback_cases::finding::Tier;
 
 use crate::mutant::Layer;
 use crate::prelude::*;
@@ -74,7 +74,7 @@ fn regressions(baseline: &Examined, change: &Examined) -> Vec<String> {
             format!(
                 "{}: {}",
                 it.id.position,
-                lookback_runner::words::difference(&it.defects[0].example())
+                lookback_cases::words::difference(&it.defects[0].example())
             )
         })
         .collect()

@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use libtest_mimic::Trial;
-use lookback_conformance::case::Case;
-use lookback_conformance::expectations::standing::Rules;
-use lookback_conformance::report::{Report, RunInfo, TargetReport, causes, terminal};
+use lookback_cases::case::Case;
+use lookback_cases::expectations::standing::Rules;
+use lookback_check::report::{Report, RunInfo, TargetReport, causes, terminal};
 
 use crate::mutant::Layer;
 use crate::prelude::*;
@@ -53,7 +53,7 @@ fn loses_index_entries(suffix: &'static str) -> Layer {
 
 /// The clause, the cause and the text of the failure of one case.
 fn finding(layer: &Layer, id: &str) -> (String, String, String) {
-    let corpus = lookback_conformance::corpus::shared().unwrap();
+    let corpus = lookback_cases::corpus::shared().unwrap();
     let cases: Vec<&Case> = corpus.cases.iter().filter(|it| it.id == id).collect();
     let target = TargetReport {
         name: String::new(),
@@ -194,7 +194,7 @@ fn the_timer_decides_nothing() {
         }
         reply
     }));
-    let corpus = lookback_conformance::corpus::shared().unwrap();
+    let corpus = lookback_cases::corpus::shared().unwrap();
     for (name, fails) in [
         ("a-minute-after-re-creation", false),
         ("after-expiry", true),

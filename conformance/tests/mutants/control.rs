@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 
 use libtest_mimic::Trial;
-use lookback_conformance::case::{Case, load};
-use lookback_conformance::corpus::Corpus;
-use lookback_conformance::expectations::{Expectations, KnownDifferences};
-use lookback_conformance::report::paths::{self, Row};
-use lookback_conformance::run::{CaseResult, CaseRun, Verdict};
-use lookback_runner::finding::{Blamed, Finding, Findings, Got, Kind, RecoveryPath, Tier, Wanted};
-use lookback_runner::words;
+use lookback_cases::case::{Case, load};
+use lookback_cases::corpus::Corpus;
+use lookback_cases::expectations::{Expectations, KnownDifferences};
+use lookback_cases::finding::{Blamed, Finding, Findings, Got, Kind, RecoveryPath, Tier, Wanted};
+use lookback_cases::run::{CaseResult, CaseRun, Verdict};
+use lookback_cases::words;
+use lookback_check::report::paths::{self, Row};
 
 use crate::hooks::modified_target::{Objects, gzip};
 use crate::live_tables::{LIVE_TABLES, beside, habits, of_the_live_table};

@@ -4,12 +4,12 @@
 //! A sample runs by default, and `-- --include-ignored culprit-` runs all. With `--nocapture`, each prints its story.
 
 use libtest_mimic::Trial;
+use lookback_cases::corpus::Corpus;
 use lookback_cases::finding::{Finding, Kind, Mismatch};
+use lookback_cases::run::CaseResult;
 use lookback_cases::story;
-use lookback_conformance::corpus::Corpus;
-use lookback_conformance::run::CaseResult;
-use lookback_gate::story::{Event, plain};
-use lookback_runner::report::{Outcome, terminal};
+use lookback_check::report::{Outcome, terminal};
+use lookback_reporting::story::{Event, plain};
 
 use crate::kept::generated::{self, Damage, Generated};
 use crate::kept::profile::{self, CORPUS, Clock, EXPORTS, RECOVERY};

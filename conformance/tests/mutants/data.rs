@@ -10,10 +10,10 @@ pub mod target;
 use std::sync::Arc;
 
 use libtest_mimic::Trial;
-use lookback_conformance::case::Case;
-use lookback_conformance::expectations::{Policy, Standing};
-use lookback_conformance::run::{CaseRun, Verdict};
-use lookback_runner::check::SmokeProfile;
+use lookback_cases::case::Case;
+use lookback_cases::expectations::{Policy, Standing};
+use lookback_cases::run::{CaseRun, Verdict};
+use lookback_check::check::SmokeProfile;
 
 use crate::live_tables::{LIVE_TABLES, beside};
 use crate::smoke::{self, Goal};

@@ -1,10 +1,10 @@
 //! For each dimension of the stories, slips that its case blames on the right path, and explains.
 
 use libtest_mimic::Trial;
-use lookback_conformance::case::paths::RecoveryPath::{self, Backup, Incremental, PointInTime};
-use lookback_conformance::corpus::Corpus;
-use lookback_conformance::report::{Outcome, terminal};
-use lookback_runner::words;
+use lookback_cases::case::paths::RecoveryPath::{self, Backup, Incremental, PointInTime};
+use lookback_cases::corpus::Corpus;
+use lookback_cases::words;
+use lookback_check::report::{Outcome, terminal};
 
 use crate::prelude::*;
 use crate::{control, evidence, trial};

@@ -7,13 +7,13 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use libtest_mimic::Trial;
-use lookback_conformance::case::Step;
-use lookback_conformance::corpus::Corpus;
-use lookback_conformance::run::{CaseResult, Verdict};
-use lookback_conformance::target::{RawAnswer, Request, Target, Unreachable};
-use lookback_runner::finding::RecoveryPath::{
+use lookback_cases::case::Step;
+use lookback_cases::corpus::Corpus;
+use lookback_cases::finding::RecoveryPath::{
     self, Backup, Export, Import, Incremental, PointInTime, SystemBackup,
 };
+use lookback_cases::run::{CaseResult, Verdict};
+use lookback_client::{RawAnswer, Request, Target, Unreachable};
 
 use crate::control::{SAMPLE_STRIDE, blamed_paths, case, findings, is_judged, judge, summary};
 use crate::evidence::delete;

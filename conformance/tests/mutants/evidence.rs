@@ -4,18 +4,19 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use libtest_mimic::Trial;
-use lookback_conformance::corpus::Corpus;
-use lookback_conformance::expectations::{Expectations, Standing};
-use lookback_conformance::report::{Outcome, RunInfo, TargetReport, paths, terminal};
-use lookback_conformance::run::{CaseResult, Verdict};
-use lookback_runner::finding::{Blamed, Insight, RecoveryPath};
-use lookback_runner::report::Judged;
+use lookback_cases::corpus::Corpus;
+use lookback_cases::expectations::{Expectations, Standing};
+use lookback_cases::finding::{Blamed, Insight, RecoveryPath};
+use lookback_cases::run::{CaseResult, Verdict};
+use lookback_check::report::{Judged, Outcome, RunInfo, TargetReport, paths, terminal};
+use lookback_explore::judge::recovery::Summary;
+use lookback_explore::run::Explorer;
+use lookback_explore::settings::Settings;
 
 use crate::control::{self, blamed_paths, case, findings, judge, summary};
 use crate::data::target::{Defect, damaged_model};
 use crate::prelude::*;
 use crate::{gate, runner, trial};
-use lookback_conformance::explore::recovery::{Explorer, Settings, Summary};
 
 const STORY: &str = "data-backup/story-short";
 const BULK: &str = "data-backup/complete-when-active-large";

@@ -9,15 +9,18 @@ use std::sync::Arc;
 
 use libtest_mimic::Trial;
 use lookback_cases::case::fault::Fault;
+use lookback_cases::case::{Case, load};
+use lookback_cases::corpus::Corpus;
 use lookback_cases::program::Program;
-use lookback_cases::run::{CaseResult, judge_program};
-use lookback_conformance::case::{Case, load};
-use lookback_conformance::corpus::Corpus;
-use lookback_conformance::explore::recovery::{Explorer, Settings, Summary};
-use lookback_conformance::run::{Options, Shared, UnsupportedCapabilities, Verdict};
-use lookback_conformance::server::clock::ClockKind;
-use lookback_conformance::server::{Config, Server};
+use lookback_cases::run::{
+    CaseResult, Options, Shared, UnsupportedCapabilities, Verdict, judge_program,
+};
+use lookback_explore::judge::recovery::Summary;
+use lookback_explore::run::Explorer;
+use lookback_explore::settings::Settings;
 use lookback_reference::Choices;
+use lookback_reference_server::server::clock::ClockKind;
+use lookback_reference_server::server::{Config, Server};
 use lookback_reproduce::{Failure, Limits, Reproduction, reproduce, test_of_whole_case};
 use serde_json::{Value, json};
 use service::Defect;

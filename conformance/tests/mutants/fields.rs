@@ -4,15 +4,15 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use libtest_mimic::Trial;
+use lookback_cases::case::{Case, load};
+use lookback_cases::finding::{Finding, Findings};
 use lookback_cases::program::Program;
-use lookback_conformance::case::{Case, load};
-use lookback_conformance::run::{CaseResult, Options, Verdict, judge_program};
-use lookback_conformance::target::Target;
-use lookback_conformance::target::model::Model as ModelTarget;
+use lookback_cases::run::{CaseResult, Options, Verdict, judge_program};
+use lookback_cases::target::model::Model as ModelTarget;
+use lookback_client::Target;
 use lookback_machine::Plan;
 use lookback_reference::{ChoiceKind, Choices, Settings};
 use lookback_reproduce::{Failure, Limits, reproduce, with_check};
-use lookback_runner::finding::{Finding, Findings};
 
 use crate::hooks::modified_target::{ModifiedTarget, edit_data_lines, edit_texts};
 use crate::model::unmodified;

@@ -3,14 +3,13 @@
 use std::io::Read as _;
 
 use libtest_mimic::Trial;
-use lookback_conformance::case::Case;
-use lookback_conformance::corpus::Corpus;
-use lookback_conformance::expectations::standing::Rules;
-use lookback_conformance::expectations::{Expectations, Policy};
-use lookback_conformance::report::{RunInfo, TargetReport, terminal};
-use lookback_conformance::run::CaseResult;
-use lookback_conformance::tier::Tier;
-use lookback_runner::report::Judged;
+use lookback_cases::case::Case;
+use lookback_cases::corpus::Corpus;
+use lookback_cases::expectations::standing::Rules;
+use lookback_cases::expectations::{Expectations, Policy};
+use lookback_cases::finding::Tier;
+use lookback_cases::run::CaseResult;
+use lookback_check::report::{Judged, RunInfo, TargetReport, terminal};
 
 use crate::prelude::*;
 use crate::{control, trial};
@@ -59,7 +58,7 @@ fn losing(positions: &'static [usize], case: &Case) -> Vec<CaseResult> {
 fn the_example_is_a_new_loss(corpus: &Corpus, id: &str) {
     let case = control::case(corpus, id);
     let lost_item = |runs: &[CaseResult]| {
-        lookback_runner::words::wanted(&runs[0].failure.as_ref().unwrap().0[0])
+        lookback_cases::words::wanted(&runs[0].failure.as_ref().unwrap().0[0])
     };
     let [first, second, both] = [&[0][..], &[1], &[0, 1]].map(|it| losing(it, case));
     for (old, new) in [(&first, &second), (&second, &first)] {

@@ -5,11 +5,11 @@ mod generated;
 
 use libtest_mimic::Trial;
 use lookback_cases::case::found::{FOUND, Found};
+use lookback_cases::case::load;
+use lookback_cases::finding::Tier;
 use lookback_cases::program::Program;
-use lookback_cases::tier::Tier;
-use lookback_conformance::case::load;
-use lookback_conformance::run::{Options, Verdict, judge_program};
-use lookback_conformance::target::model::Model;
+use lookback_cases::run::{Options, Verdict, judge_program};
+use lookback_cases::target::model::Model;
 use lookback_machine::{Goal, Group, Plan};
 use lookback_reference::{Choices, Settings};
 use lookback_reproduce::{Failure, Limits, reproduce};

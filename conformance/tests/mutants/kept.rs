@@ -15,9 +15,9 @@ mod limits;
 pub mod profile;
 
 use libtest_mimic::Trial;
-use lookback_conformance::case::paths::RecoveryPath;
-use lookback_runner::check::Promise;
-use lookback_runner::report::promises::{Answer, Row};
+use lookback_cases::case::paths::RecoveryPath;
+use lookback_check::check::Promise;
+use lookback_check::report::promises::{Answer, Row};
 
 use crate::prelude::*;
 use crate::trial;

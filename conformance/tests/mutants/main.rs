@@ -101,14 +101,13 @@ use std::path::Path;
 
 use libtest_mimic::{Arguments, Trial};
 use lookback_allocator as _;
-use lookback_conformance::case::Case;
-use lookback_conformance::corpus::{Corpus, Source};
-use lookback_conformance::run::{CaseRun, Verdict};
-use lookback_runner::check::SmokeProfile;
-use serde_json::Value;
-
+use lookback_cases::case::Case;
+use lookback_cases::corpus::{Corpus, Source};
+use lookback_cases::run::{CaseRun, Verdict};
+use lookback_check::check::SmokeProfile;
 use mutant::{Layer, Mutant};
 use report::CaseScope;
+use serde_json::Value;
 
 /// Every mutant, group by group.
 fn mutants() -> Vec<Mutant> {
@@ -149,7 +148,7 @@ fn main() {
     let arguments = Arguments::from_args();
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../corpus");
     let source = Source::Folder(folder.clone());
-    let whole_corpus = lookback_conformance::corpus::shared().unwrap();
+    let whole_corpus = lookback_cases::corpus::shared().unwrap();
     let smoke: &'static SmokeProfile = Box::leak(Box::new(SmokeProfile::read(&source).unwrap()));
     // Cases with generated data are slow, and have mutants of their own.
     let generated_data_cases = whole_corpus.part(Case::has_generated_data).cases;

@@ -2,8 +2,8 @@
 //! defect would not show this.
 
 use libtest_mimic::Trial;
-use lookback_conformance::corpus::Corpus;
-use lookback_conformance::run::{CaseRun, Verdict};
+use lookback_cases::corpus::Corpus;
+use lookback_cases::run::{CaseRun, Verdict};
 
 use crate::mutant::MutantBuilder;
 use crate::prelude::*;

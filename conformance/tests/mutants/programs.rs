@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use libtest_mimic::Trial;
-use lookback_conformance::case::{Case, load};
-use lookback_conformance::corpus::Corpus;
-use lookback_conformance::run::Verdict;
-use lookback_conformance::target::{RawAnswer, Request, Target, Unreachable};
+use lookback_cases::case::{Case, load};
+use lookback_cases::corpus::Corpus;
+use lookback_cases::finding::RecoveryPath;
+use lookback_cases::run::Verdict;
+use lookback_client::{RawAnswer, Request, Target, Unreachable};
 use lookback_machine::{Feature, Plan, Script};
-use lookback_runner::finding::RecoveryPath;
 
 use crate::hooks::modified_target::{Hooks, ModifiedTarget};
 use crate::mutant::Layer;

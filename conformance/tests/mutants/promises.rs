@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use libtest_mimic::Trial;
-use lookback_conformance::corpus::Corpus;
-use lookback_conformance::run::Verdict;
+use lookback_cases::corpus::Corpus;
+use lookback_cases::run::Verdict;
 
 use crate::lifecycle::limit_per_second;
 use crate::mutant::Layer;

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 use std::time::Instant;
 
-use lookback_conformance::case::Case;
+use lookback_cases::case::Case;
 
 use crate::mutant::{Layer, Mutant};
 use crate::runner;

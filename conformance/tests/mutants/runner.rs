@@ -3,13 +3,12 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use lookback_conformance::case::{Case, Need};
-use lookback_conformance::cli::args::{CheckArgs, Profile};
-use lookback_conformance::run::{
-    CaseResult, CaseRun, Options, Shared, Verdict, judge_many, run_many,
-};
-use lookback_conformance::target::model::Model as ModelTarget;
-use lookback_conformance::target::{Identities, Target, reference};
+use lookback_cases::case::Case;
+use lookback_cases::run::{CaseResult, CaseRun, Options, Shared, Verdict, judge_many, run_many};
+use lookback_cases::target::model::Model as ModelTarget;
+use lookback_cases::target::reference;
+use lookback_check::cli::{CheckArgs, Profile};
+use lookback_client::{Identities, Need, Target};
 use lookback_reference::Settings;
 use tokio::runtime::{Builder, Runtime};
 

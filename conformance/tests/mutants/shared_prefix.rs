@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use libtest_mimic::Trial;
-use lookback_conformance::case::Case;
-use lookback_conformance::corpus::Corpus;
-use lookback_conformance::expectations::Standing;
-use lookback_conformance::run::{CaseResult, Verdict};
-use lookback_runner::finding::{Kind, Mismatch};
+use lookback_cases::case::Case;
+use lookback_cases::corpus::Corpus;
+use lookback_cases::expectations::Standing;
+use lookback_cases::finding::{Kind, Mismatch};
+use lookback_cases::run::{CaseResult, Verdict};
 use serde_json::json;
 
 use crate::export_files::rename_keys;

@@ -4,7 +4,7 @@
 //! and takes restores and exports from there. The slip is in what that table is told.
 
 use libtest_mimic::Trial;
-use lookback_conformance::corpus::Corpus;
+use lookback_cases::corpus::Corpus;
 use lookback_traffic::story::without_statements;
 
 use crate::mutant::{Layer, MutantBuilder, ThreadSafe};

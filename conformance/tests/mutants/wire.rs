@@ -1,6 +1,6 @@
 //! Mutants for the wire protocol (clauses `WIRE-*`).
 
-use lookback_conformance::target::RawAnswer;
+use lookback_client::RawAnswer;
 use lookback_protocol::shape::{ApiOperation, Kind};
 
 use crate::prelude::*;

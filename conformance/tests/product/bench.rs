@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use axum::response::Response;
 use lookback_bench::report::Report;
-use lookback_conformance::server::Config;
+use lookback_reference_server::server::Config;
 use serde_json::{Value, json};
 
 use crate::closed_port;

@@ -4,9 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use lookback_client::Need;
-use lookback_conformance::target::model::Model;
-use lookback_conformance::target::{RawAnswer, Request, Target, Unreachable};
+use lookback_cases::target::model::Model;
+use lookback_client::{Need, RawAnswer, Request, Target, Unreachable};
 use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep};
 

@@ -32,8 +32,8 @@ mod prelude;
 mod profile;
 
 use lookback_allocator as _;
-use lookback_runner::report::promises::{Answer, doubt_rates};
-use lookback_runner::report::{Outcome, terminal};
+use lookback_check::report::promises::{Answer, doubt_rates};
+use lookback_check::report::{Outcome, terminal};
 
 use limits::{Algorithm, DOCUMENTED, Limited};
 use prelude::*;

@@ -2,17 +2,16 @@
 
 use std::sync::{Arc, LazyLock};
 
-use lookback_conformance::case::Need;
-use lookback_conformance::corpus::{Corpus, Source};
-use lookback_conformance::expectations::Policy;
-use lookback_conformance::expectations::standing::Rules;
-use lookback_conformance::run::{CaseResult, Options, judge_many};
-use lookback_conformance::target::Target;
-use lookback_conformance::target::model::Model as ModelTarget;
-use lookback_conformance::tier::Tier;
-use lookback_runner::check::Promise;
-use lookback_runner::report::promises::{Answer, Row};
-use lookback_runner::report::{Judged, RunInfo, TargetReport};
+use lookback_cases::corpus::{Corpus, Source};
+use lookback_cases::expectations::Policy;
+use lookback_cases::expectations::standing::Rules;
+use lookback_cases::finding::Tier;
+use lookback_cases::run::{CaseResult, Options, judge_many};
+use lookback_cases::target::model::Model as ModelTarget;
+use lookback_check::check::Promise;
+use lookback_check::report::promises::{Answer, Row};
+use lookback_check::report::{Judged, RunInfo, TargetReport};
+use lookback_client::{Need, Target};
 
 use crate::hooks::modified_target::ModifiedTarget;
 use crate::model;

@@ -26,7 +26,6 @@ impl Conclusion {
     }
 
     /// Like [`Self::of`]. A store that does not offer recovery is judged by its live tables alone.
-    #[doc(hidden)]
     pub fn of_store(verdict: &Verdict, offers_recovery: bool) -> Self {
         let mut conclusion = Self::default();
         let (violation_count, unknown_count) = (verdict.violations.len(), verdict.unknowns.len());

@@ -13,10 +13,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::Around;
-
 /// One second in microseconds.
 pub const SECOND_US: i64 = lookback_protocol::time::SECOND_US;
 
@@ -222,7 +218,6 @@ impl Contract {
     }
 
     /// The kinds of artefacts that no built-in contract has.
-    #[doc(hidden)]
     pub fn own_kinds(&self) -> impl Iterator<Item = &String> {
         let known = known_kinds();
         self.artefacts.keys().filter(move |it| !known.contains(*it))

@@ -28,21 +28,15 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::value::RawValue;
 
 pub use filter::Filter;
-#[doc(hidden)]
 pub use kinds::Kinds;
 pub use parse::{HistoryError, Location, Problem, Reader, Truncation, read};
 pub use stats::{Latency, OperationStats, Stats, Tally};
 pub use write::{append_line, to_lines};
 
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::Place;
-
 /// The version of the format that is written. Older versions stay readable.
 pub const VERSION: u32 = 1;
 
 /// The client under which a soak records what it polls and lists, for all its other clients.
-#[doc(hidden)]
 pub const POLLING_CLIENT: u32 = 9_999;
 
 /// Everything that one recorder saw.

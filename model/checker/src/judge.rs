@@ -76,7 +76,6 @@ pub fn judge_trace(trace: &Trace, contract: &Contract, options: &Options) -> Ver
 
 /// Like [`judge_trace`], but only the witnesses of the first `minimal_count` wrong items are minimised with full effort. That
 /// can take far longer than the check itself. The other witnesses are valid too, but may be longer.
-#[doc(hidden)]
 pub fn judge_with_minimal_witnesses(
     trace: &Trace,
     contract: &Contract,

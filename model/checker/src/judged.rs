@@ -4,10 +4,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Contract, History, Options, Outcome, judge};
 
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::{Expected, Judged, Promise};
-
 /// The expected verdict on a history.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]

@@ -57,19 +57,14 @@ pub mod judged;
 mod lifecycle;
 pub mod picture;
 pub mod register;
-#[doc(hidden)]
 pub mod relations;
 pub mod trace;
 pub mod verdict;
 mod witness;
 
-mod compat;
-
-#[doc(hidden)]
 pub use clauses::clause_statement;
 pub use contract::Contract;
 pub use history::History;
 pub use judge::{Options, judge};
 pub use verdict::{Outcome, Verdict, Violation, Witness};
-#[doc(hidden)]
 pub use witness::format_duration;

@@ -43,7 +43,6 @@ pub(crate) use duplicates::DuplicateSource;
 pub(crate) use error_names::{is_indeterminate, without_namespace};
 pub(crate) use exports::ExportCounts;
 pub(crate) use expressions::{ExpressionPool, Expressions};
-#[doc(hidden)]
 pub use index::IndexFlaw;
 pub use index::TracedIndex;
 pub(crate) use legacy::Legacy;
@@ -60,10 +59,6 @@ use crate::contract::Contract;
 use crate::history::{ClockMove, Fault, Header, History};
 use crate::register::{Op, ValueId};
 use crate::verdict::Rule;
-
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::{CallOf, IndexTaken, ItemOf, Placed, SourceOf, Taken};
 
 /// The only reason in [`Trace::unread`] that does not make the verdict unknown: both the old table and the new one
 /// may explain such a read.

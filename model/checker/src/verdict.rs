@@ -5,12 +5,7 @@ use std::collections::BTreeMap;
 use crate::contract::Grade;
 use crate::differences::Differences;
 
-#[doc(hidden)]
 pub use crate::witness::wrong_read::{Anomaly, LastWrite, WriteEffect, WrongRead};
-
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::Applied;
 
 /// The result of checking a history. A pass means only that the [`Verdict::rules`] found no violation.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -31,12 +26,10 @@ pub struct Verdict {
     /// How much the writes decided about the items of the backups, restores and exports.
     pub decided: Decided,
     /// The backups, restores and exports whose items were read, by id.
-    #[doc(hidden)]
     pub readings: BTreeMap<u64, Reading>,
 }
 
 /// One reading of the items of a backup, restore or export. A backup has one for each of its restores.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Reading {
@@ -73,7 +66,6 @@ pub struct Decided {
 
 impl Decided {
     /// Whether backups, restores or exports were read, and none of their items had to be present or absent.
-    #[doc(hidden)]
     pub fn is_nothing(&self) -> bool {
         self.artefacts > 0 && self.one_value + self.present + self.absent == 0
     }
@@ -184,7 +176,6 @@ impl Rule {
     }
 
     /// The name for readers. [`Self::name`] is the one for programs.
-    #[doc(hidden)]
     pub fn title(self) -> &'static str {
         match self {
             Self::AnchorInCall => "time-in-call",
@@ -256,7 +247,6 @@ impl Violation {
     }
 
     /// The name of the broken rule for readers. The rules of the control plane have no [`Rule`] of their own.
-    #[doc(hidden)]
     pub fn title(&self) -> &'static str {
         match self.is_of_control_plane() {
             true => "control-plane",
@@ -265,7 +255,6 @@ impl Violation {
     }
 
     /// A one-sentence description of the broken rule.
-    #[doc(hidden)]
     pub fn about(&self) -> &'static str {
         match self.is_of_control_plane() {
             true => {
@@ -297,10 +286,8 @@ pub struct Witness {
     /// Injected faults and clock jumps around that time. They are not part of the contradiction.
     pub context: Vec<Fact>,
     /// The same as data, if the contradiction is that one read has a wrong item.
-    #[doc(hidden)]
     pub wrong_read: Option<Box<WrongRead>>,
     /// The transaction whose repetition has had an effect, if that explains the contradiction.
-    #[doc(hidden)]
     pub repeated_call: Option<Source>,
 }
 

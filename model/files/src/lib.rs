@@ -3,13 +3,9 @@
 //! [`text`] decodes a whole file, and [`text_begin`] checks the start of a streamed one. [`read`] parses a versioned JSON file,
 //! and [`describe`] adds the version to its schema. docs/reference/compatibility.md lists the guarantees.
 
-mod compat;
 mod encoding;
 mod hidden;
 mod version;
-
-// Former names, kept for compatibility.
-pub use compat::NotText;
 
 pub use encoding::{EncodingError, text, text_begin};
 pub use hidden::is_hidden;

@@ -81,7 +81,6 @@ impl ExportPlan {
     }
 
     /// Says whether most lines of Ion begin with a space, as DynamoDB's do (record 4.26).
-    #[doc(hidden)]
     #[must_use]
     pub fn indenting_ion(self, indents_ion: bool) -> Self {
         Self {

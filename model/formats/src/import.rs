@@ -132,7 +132,6 @@ impl SourceItems<'_> {
     }
 
     /// Whether the latest error has ended the object.
-    #[doc(hidden)]
     pub fn was_abandoned(&self) -> bool {
         self.ended
     }

@@ -26,8 +26,6 @@ mod same;
 
 use std::collections::BTreeMap;
 
-// Former names, kept for compatibility.
-pub use crate::compat::laws::*;
 pub use compose::{composed, composed_effect, composed_key};
 pub use gather::{KeyNames, KeyedRecords, changes_of, key_text, table_of};
 pub use import::{ImportCounts, ImportMismatch, imported};

@@ -8,7 +8,6 @@
 //! The output follows files recorded from AWS. Where no recording exists, the writer uses the format's most compact form.
 
 mod checksum;
-mod compat;
 mod data_file;
 mod error;
 mod export;

@@ -6,7 +6,6 @@ mod kind;
 mod summary;
 mod time;
 
-#[doc(hidden)]
 pub use fields::{Salvaged, UNKNOWN_COUNT};
 pub use files::FileEntry;
 pub use kind::{ExportKind, View};

@@ -10,8 +10,6 @@ mod files;
 mod record;
 mod summary;
 
-// Former names, kept for compatibility.
-pub use crate::compat::verify::*;
 pub use digest::{Digest, JsonAttribute, JsonItem};
 pub use files::{ETag, entry_faults};
 pub use record::{KeyKinds, RecordDigests, RecordRules, Shape};

@@ -12,7 +12,6 @@
 //!
 //! The reference model, the checker and the simulation all build on this crate.
 
-mod compat;
 pub mod error;
 pub mod export;
 pub mod expression;

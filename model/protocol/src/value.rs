@@ -89,7 +89,6 @@ pub fn item_size_bytes(item: &Attributes) -> usize {
 }
 
 /// The names of the attributes in which two items differ: first those that `expected` has, then those that only `found` has.
-#[doc(hidden)]
 pub fn differing_names<'a>(
     expected: &'a Item,
     found: &'a Item,

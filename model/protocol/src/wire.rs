@@ -22,7 +22,6 @@ pub use answer_value::write_item;
 pub use error_body::error_body;
 pub(crate) use from_wire::check_name;
 pub use from_wire::item_from_wire;
-#[doc(hidden)]
 pub use from_wire::values_from_wire;
 pub use operation::{
     NoMembers, Operation, OperationInput, Request, Response, is_known_operation_name,

@@ -6,7 +6,6 @@
 use serde_json::Value;
 use wildmatch::WildMatch;
 
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct AccessPolicy {
     pub(crate) text: String,
@@ -14,7 +13,6 @@ pub struct AccessPolicy {
 }
 
 /// What a policy is asked about.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug)]
 pub struct Access<'a> {
     pub account: &'a str,

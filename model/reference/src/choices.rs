@@ -50,25 +50,18 @@ pub struct Choices {
     /// How far LatestRestorableDateTime lags, unless the mode is adversarial.
     pub restorable_lag_us: i64,
     /// Whether an ExportTime after the latest restorable time is rejected until that time begins to move.
-    #[doc(hidden)]
     pub rejects_early_export_time: bool,
     /// Whether adversarial restores take up to the hour that users report, instead of the recorded 13 minutes.
-    #[doc(hidden)]
     pub has_long_restores: bool,
     /// Whether every adversarial delay is the longest that is recorded or documented.
-    #[doc(hidden)]
     pub takes_longest: bool,
     /// Whether, in exact mode, every job and every change of a table ends within a millisecond.
-    #[doc(hidden)]
     pub is_instant: bool,
     /// How long a new table is CREATING in typical mode.
-    #[doc(hidden)]
     pub typical_creation_us: i64,
     /// How long a table is UPDATING in typical mode.
-    #[doc(hidden)]
     pub typical_update_us: i64,
     /// How long backup operations do not find a restore's table in typical mode.
-    #[doc(hidden)]
     pub typical_target_found_us: i64,
 }
 

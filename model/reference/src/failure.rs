@@ -19,7 +19,6 @@ impl Failure {
     }
 
     /// The failure for want of a permission on the bucket (record 4.25).
-    #[doc(hidden)]
     pub fn access_denied() -> Self {
         Self::new(
             "S3AccessDenied",

@@ -88,7 +88,6 @@ impl Service {
     }
 
     /// Like [`Service::answer`], but an eventually consistent read of a table misses the writes of the last second.
-    #[doc(hidden)]
     pub fn answer_stale(
         &mut self,
         now_us: i64,

@@ -46,7 +46,6 @@ mod caller;
 mod catch_up;
 mod choices;
 mod client_tokens;
-mod compat;
 mod export;
 mod failure;
 mod http;
@@ -65,14 +64,10 @@ mod storage;
 mod table;
 mod tenant;
 
-#[doc(hidden)]
 pub use access_policy::{Access, AccessPolicy};
-#[doc(hidden)]
 pub use aws_backup::{JobFaults, SCHEDULED_BACKUP, SCHEDULED_COPY};
 pub use caller::Caller;
 pub use choices::{ChoiceKind, ChoiceKinds, Choices, Mode};
-// Former names, kept for compatibility.
-pub use compat::*;
 pub use export::{BegunExport, DueExport, ExportProgress, PartialExport};
 pub use failure::Failure;
 pub use http::{Answer, BODY_BYTES_MAX, CONTENT_TYPE, END_US, answer_headers, request_id};

@@ -27,10 +27,6 @@ pub use incremental::{
     apply_incremental_export, broken_rule, has_duplicate_key, items_implied_by_old_images,
 };
 
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::{Told, changed, look_back};
-
 /// The maximum number of attempts at one restore, each with a new table name.
 const ATTEMPTS_MAX: u32 = 5;
 
@@ -111,7 +107,6 @@ pub trait Admin {
     }
 
     /// Whether the records of incremental exports have their `WriteTimestampMicros`.
-    #[doc(hidden)]
     fn has_write_timestamps(&self) -> bool {
         true
     }
@@ -134,7 +129,6 @@ pub async fn back_up<A: Admin>(admin: &A, table: &str, times: u32) -> Result<(),
 }
 
 /// Creates a backup, and waits until it can be restored.
-#[doc(hidden)]
 pub async fn create_backup<A: Admin>(admin: &A, table: &str) -> Result<AdminResponse, A::Stop> {
     let request = CreateBackupInput {
         table_name: table.to_owned(),

@@ -128,20 +128,16 @@ pub enum Activity {
     /// one table name apart.
     Replay(u32),
     /// Like [`Self::Plain`], in requests that name the table by its ARN (VALIDATION-004).
-    #[doc(hidden)]
     ByArn,
     /// Like [`Self::Plain`], with a trailing zero in each key that is a number. It is still the same key (ITEM-007).
-    #[doc(hidden)]
     Respelled,
 }
 
 impl Activity {
     /// The rounds that differ from [`Self::Plain`] only in how their requests are written.
-    #[doc(hidden)]
     pub const NOTATIONS: [Self; 2] = [Self::ByArn, Self::Respelled];
 
     /// Whether it is [`Self::Plain`], in any notation.
-    #[doc(hidden)]
     pub fn is_plain(self) -> bool {
         self == Self::Plain || Self::NOTATIONS.contains(&self)
     }

@@ -17,11 +17,8 @@
 mod admin;
 pub mod artefact;
 mod client;
-mod compat;
 pub mod dataset;
-#[doc(hidden)]
 pub mod expressions;
-mod frozen;
 mod item;
 mod key_values;
 mod keys;
@@ -30,10 +27,8 @@ mod op;
 mod page;
 mod profile;
 pub mod program;
-#[doc(hidden)]
 pub mod rng;
 pub mod shrink;
-#[doc(hidden)]
 pub mod statements;
 mod step;
 mod swarm;
@@ -41,9 +36,8 @@ mod table;
 
 pub use admin::{AdminOperation, AdminOperationKind, AdminOperations};
 pub use client::Client;
-pub use frozen::recovery;
-#[doc(hidden)]
-pub use frozen::story;
+pub mod recovery;
+pub mod story;
 pub use item::{COUNTER, GROUP, ORDER, VALUE};
 pub use keys::Popularity;
 pub use mix::{Family, Mix};
@@ -56,10 +50,6 @@ use std::sync::Arc;
 
 use key_values::KeyValues;
 use lookback_protocol::wire::Request;
-
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::{Deed, DeedKind, Deeds};
 
 /// The load of one run: tables, client requests and admin operations.
 #[derive(Clone, Debug)]

@@ -24,10 +24,6 @@ mod value;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::Sapling;
-#[doc(hidden)]
 pub use condition::read_expressions;
 pub use shrink::ProgramValueTree;
 pub use strategy::{Programs, program};

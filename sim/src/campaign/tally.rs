@@ -11,7 +11,6 @@ use crate::recovery::coverage::CoveragePoint;
 use crate::run::Report;
 
 /// What a campaign has to do to judge a promise.
-#[doc(hidden)]
 #[derive(Debug)]
 pub struct Promise {
     /// Its id in the corpus, and its key in a result file.
@@ -25,7 +24,6 @@ pub struct Promise {
     points: &'static [CoveragePoint],
 }
 
-#[doc(hidden)]
 pub const PROMISES: [Promise; 6] = [
     Promise {
         name: "one-minute-window",
@@ -136,7 +134,6 @@ impl SeedResult {
 
 impl Campaign {
     /// The sums of a tally over all seeds.
-    #[doc(hidden)]
     pub fn totals(&self, tally: fn(&SeedResult) -> &BTreeMap<String, u64>) -> BTreeMap<&str, u64> {
         let mut totals = BTreeMap::new();
         for (name, count) in self.seeds.values().flat_map(tally) {

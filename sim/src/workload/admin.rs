@@ -50,7 +50,6 @@ pub struct AdminStats {
     /// Descriptions of the running operations, by number.
     pub open: BTreeMap<u32, String>,
     /// The guarantees whose tests the workload itself saw fail.
-    #[doc(hidden)]
     pub failed_guarantees: BTreeSet<Guarantee>,
 }
 

@@ -13,10 +13,6 @@ use crate::call::{Caller, Failure};
 use crate::field::{POLL, Participant, timed_wait};
 use crate::report::Duration;
 
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::taken;
-
 /// For how long an eager caller polls without pauses. After that, a pause is too small a part of the time to change a verdict.
 const EAGER_TIME: std::time::Duration = POLL.saturating_mul(100);
 

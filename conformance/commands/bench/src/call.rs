@@ -8,10 +8,6 @@ use serde_json::Value;
 use crate::service::Service;
 use crate::wire::{self, Connection};
 
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::fault;
-
 /// The response timeout. It is generous, because some services copy a large table before they respond.
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// The maximum length of a quoted error.

@@ -21,7 +21,7 @@ use lookback_gate::baseline::{Comparison, Files};
 use lookback_gate::causes;
 use lookback_gate::evidence::Evidence;
 use lookback_gate::files::check_report_paths;
-use lookback_gate::incidents::Incidents;
+use lookback_reporting::incidents::Incidents;
 use lookback_service::connection::{At, REGION};
 use lookback_service::owned::{OwnedRun, supervise};
 

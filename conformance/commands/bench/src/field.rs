@@ -17,16 +17,11 @@ use crate::service::Service;
 use crate::wire;
 use crate::work::{BATCH, fill};
 
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::Player;
-
 /// How long a table, backup, restore or export may take.
 const TIMEOUT: Duration = Duration::from_secs(20);
 /// How long the clean-up waits for a table or backup that is still in use.
 const CLEAN_UP_TIMEOUT: Duration = Duration::from_secs(600);
 /// The access key that every request names. Emulators derive the account from it.
-#[doc(hidden)]
 pub const ACCESS_KEY: &str = "lookback";
 /// The interval between status polls.
 pub const POLL: Duration = Duration::from_millis(2);
@@ -56,7 +51,6 @@ pub struct Participant {
     /// The prefix of its table names.
     prefix: String,
     /// What to delete at the end.
-    #[doc(hidden)]
     pub ledger: Ledger,
     /// The number of restores so far. Each has a name of its own, because an earlier one may still be running.
     pub(crate) restores: usize,

@@ -15,12 +15,9 @@
 
 pub mod artefacts;
 pub mod call;
-#[doc(hidden)]
 pub mod cli;
-mod compat;
 mod conclusion;
 pub mod field;
-#[doc(hidden)]
 pub mod gate;
 pub mod item;
 pub mod load;

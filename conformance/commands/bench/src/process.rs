@@ -1,7 +1,3 @@
 //! Starts services as child processes that never outlive this program.
 
 pub use lookback_launch::{LaunchSpec, Process};
-
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::Recipe;

@@ -4,10 +4,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::ratio::{Finding, Ratio};
 
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::Subject;
-
 /// The newest version of this file's format.
 pub const VERSION: u32 = 1;
 

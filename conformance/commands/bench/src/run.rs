@@ -14,10 +14,6 @@ use crate::usage;
 use crate::work::{self, Workload};
 use crate::{pairs, rounds};
 
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::Found;
-
 /// The item counts of the tables that are backed up, restored and exported.
 const SIZES: [usize; 3] = [1_000, 10_000, 100_000];
 /// The numbers of versions per item at which point-in-time restores are timed.
@@ -67,7 +63,6 @@ impl Plan {
     }
 
     /// Whether any operation is selected.
-    #[doc(hidden)]
     pub fn selects_any(&self) -> bool {
         !self.workloads().is_empty() || !self.backup_operations().is_empty()
     }
@@ -104,7 +99,6 @@ pub async fn compare(
 }
 
 /// Like [`compare`], but leaves the clean-up to the caller. Every name begins with `run_prefix`.
-#[doc(hidden)]
 pub async fn measure(
     services: Vec<Service>,
     run_prefix: &str,

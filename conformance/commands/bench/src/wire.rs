@@ -8,10 +8,6 @@ use std::net::SocketAddr;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::of_s3;
-
 /// The maximum number of response headers.
 const HEADERS_MAX: usize = 64;
 /// How much is read at once, in bytes.

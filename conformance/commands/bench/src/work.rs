@@ -5,10 +5,6 @@ use serde_json::{Value, json};
 
 use crate::item::{GROUP, INDEX, INDEXED_TABLE, album, item, key, track};
 
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::Work;
-
 /// The number of items in the table that is read and written.
 pub const ITEMS: usize = 10_000;
 /// The random seed. It is fixed, so that all services and all runs get the same requests.

@@ -2,7 +2,6 @@
 //! comparing them with those of a baseline, and reading and updating the file of known failures.
 
 mod expectation_file;
-#[cfg(feature = "embedded")]
 mod parallel;
 mod promises;
 mod recount;
@@ -11,22 +10,14 @@ mod smoke;
 mod suspects;
 
 pub use expectation_file::{ExpectationFile, ExpectationFileError, ensure_writable};
-#[doc(hidden)]
 pub use lookback_cases::baseline::{Examined, table_probe};
-#[cfg(feature = "embedded")]
-#[doc(hidden)]
 pub use parallel::judge_on_two_servers;
-#[cfg(feature = "embedded")]
 pub use parallel::run_on_two_servers;
-#[doc(hidden)]
 pub use promises::{Promise, Sampled};
-#[doc(hidden)]
 pub use recount::{RECOUNTS, needs_recount, varies_by_chance};
 pub use selection::{
     Selection, SelectionError, add_case_file, add_case_file_as, case_file_id, filter_matches,
     find_case,
 };
-#[doc(hidden)]
 pub use smoke::SmokeProfile;
-#[doc(hidden)]
 pub use suspects::{BuildRun, Pair, Sighting, Suspect, Suspects};

@@ -1,27 +1,18 @@
 //! The options and drivers of `check`, and of the commands that read its cases and reports.
 
-#[doc(hidden)]
 pub mod args;
-#[doc(hidden)]
 pub mod cases;
-#[doc(hidden)]
 pub mod check;
-#[doc(hidden)]
 pub mod clauses;
-#[doc(hidden)]
 pub mod compare;
-#[doc(hidden)]
 pub mod profile;
 mod progress;
-#[doc(hidden)]
 pub mod table;
-#[doc(hidden)]
 pub mod triage;
 
-use lookback_command::CommandError;
-
-use crate::corpus::{Corpus, Source};
 pub use args::{CasesArgs, CheckArgs, ClausesArgs, TableArgs};
+use lookback_cases::corpus::{Corpus, Source};
+use lookback_command::CommandError;
 pub use profile::Profile;
 
 /// Finds and loads the corpus.

@@ -18,14 +18,13 @@ mod steps;
 use std::path::{Path, PathBuf};
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
+use lookback_cases::case::step::{OtherCaller, flattened};
+use lookback_cases::case::{Case, Step, TableSpec};
+use lookback_cases::corpus::Corpus;
+use lookback_cases::run::{generated_objects, relies_on_transient_status};
 use serde_json::{Map, Value};
 
-use crate::case::step::OtherCaller;
-use crate::case::step::flattened;
-use crate::case::{Case, Step, TableSpec};
 use crate::check::{SelectionError, add_case_file, case_file_id, find_case};
-use crate::corpus::Corpus;
-use crate::run::{generated_objects, relies_on_transient_status};
 pub use shell::quote;
 use shell::variable;
 use steps::Script;
@@ -58,7 +57,6 @@ pub fn script(case: &Case, endpoint: Option<&str>) -> String {
 ///
 /// # Errors
 /// There is no such case, or the file is unreadable or invalid.
-#[doc(hidden)]
 pub fn script_by_name(
     corpus: &mut Corpus,
     id_or_file: &str,
@@ -93,9 +91,7 @@ fn script_of_case_in(
     endpoint: Option<&str>,
     is_verbose: bool,
 ) -> String {
-    #[cfg(feature = "embedded")]
     let plain = without_generated_data(case, file.is_some());
-    #[cfg(feature = "embedded")]
     let case = plain.as_ref().unwrap_or(case);
     let mut script = Script::default();
     script.line("#!/usr/bin/env bash");
@@ -149,7 +145,6 @@ fn script_of_case_in(
 }
 
 /// The case with its generated data spelled out, if a shell can hold that.
-#[cfg(feature = "embedded")]
 fn without_generated_data(case: &Case, is_own: bool) -> Option<Case> {
     /// Linux limits one argument to 128 KiB.
     const REQUEST_BYTES_MAX: usize = 100 << 10;

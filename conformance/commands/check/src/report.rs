@@ -11,7 +11,6 @@
 //! - [`changes`]: changes between two runs of one target; [`table`]: tables of several targets.
 
 pub mod actions;
-#[doc(hidden)]
 pub mod against;
 pub mod causes;
 pub mod changes;
@@ -27,33 +26,25 @@ pub mod levels;
 pub mod outcome;
 pub mod page;
 pub mod paths;
-#[doc(hidden)]
 pub mod promises;
 mod released;
 pub mod table;
 pub mod terminal;
 
-use crate::corpus::links;
-pub use crate::run::TargetReport;
 pub(crate) use evidence::citation_lines;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-
-use crate::corpus::{Corpus, Strength};
-use crate::expectations::standing::Rules;
-use crate::expectations::{Policy, Standing};
-use crate::run::{CaseResult, CaseRun, Verdict};
-use crate::tier::Tier;
 pub use figures::Figures;
-#[doc(hidden)]
 pub use judged::{Found, Judged, JudgedCase};
 pub use levels::LevelReport;
+use lookback_cases::corpus::links;
+use lookback_cases::corpus::{Corpus, Strength};
+use lookback_cases::expectations::standing::Rules;
+use lookback_cases::expectations::{Policy, Standing};
+use lookback_cases::finding::Tier;
+pub use lookback_cases::run::TargetReport;
+use lookback_cases::run::{CaseResult, CaseRun, Verdict};
 pub use outcome::Outcome;
-
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::About;
-pub use {changes as moved, table as compare};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 
 /// Separates the profile from the tier in [`Report::profile`].
 const TIER_SEPARATOR: &str = ", tier ";
@@ -124,10 +115,10 @@ pub struct CaseReport {
     pub reason: Option<String>,
     /// Where and why it failed.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub failure: Option<crate::run::Failure>,
+    pub failure: Option<lookback_cases::run::Failure>,
     /// Responses that were recorded without being checked.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub observed: Vec<crate::run::Observed>,
+    pub observed: Vec<lookback_cases::run::Observed>,
     /// Resources that clean-up could not delete.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub leftovers: Vec<String>,
@@ -164,7 +155,13 @@ impl Report {
     /// Like [`Self::new`], but ignores differences that are less severe than the policy requires. Conformance levels are computed
     /// without that filter.
     pub fn judged(corpus: &Corpus, runs: &[CaseRun], policy: &Policy, info: RunInfo) -> Self {
-        Judged::of_results(corpus, &crate::released::converted(runs), policy, info).into_view()
+        Judged::of_results(
+            corpus,
+            &lookback_cases::released::converted(runs),
+            policy,
+            info,
+        )
+        .into_view()
     }
 
     /// Records that the soak test which this level requires has passed.
@@ -255,7 +252,7 @@ impl CaseReport {
 
     /// Whether a failure rests on weak evidence. A user's own case needs none.
     fn is_weak(&self) -> bool {
-        self.strength.is_weak() && !self.id.starts_with(crate::expectations::OWN)
+        self.strength.is_weak() && !self.id.starts_with(lookback_cases::expectations::OWN)
     }
 
     /// Whether the verdict differs from the expectations, but the case is newer than they are.

@@ -2,11 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use lookback_cases::case::Case;
+use lookback_cases::corpus::{Clause, Corpus, CorpusError, Source};
+use lookback_cases::finding::{RecoveryPath, Tier};
 use serde::Deserialize;
-
-use crate::case::Case;
-use crate::corpus::{Clause, Corpus, CorpusError, Source};
-use crate::finding::{RecoveryPath, Tier};
 
 /// A file of `corpus/paths`.
 #[derive(Deserialize)]
@@ -132,7 +131,7 @@ mod tests {
     #[test]
     fn each_path_begins_with_its_items_and_has_readable_samples() {
         let (source, mut sample_count) = (Source::BuiltIn, 0);
-        let corpus = crate::corpus::shared().unwrap();
+        let corpus = lookback_cases::corpus::shared().unwrap();
         for path in RecoveryPath::ALL {
             let text = of_path(&source, corpus, path).unwrap();
             let first_part = text.split(", part 2: ").next().unwrap();
@@ -159,7 +158,7 @@ mod tests {
 
     #[test]
     fn a_clause_is_shown_with_its_cases_and_sources() {
-        let corpus = crate::corpus::shared().unwrap();
+        let corpus = lookback_cases::corpus::shared().unwrap();
         insta::assert_snapshot!(of_clause(corpus, "export-format-004").unwrap());
         assert_eq!(of_clause(corpus, "export-format/ion-lines"), None);
     }

@@ -6,11 +6,8 @@
 use lookback_checker::history;
 use lookback_checker::judged::ExpectedVerdict;
 
-// Former names, kept for compatibility.
 #[allow(deprecated)]
-pub use lookback_checker::judged::{Expected, Judged, Promise};
-
-use crate::corpus::{CorpusError, Source};
+use lookback_cases::corpus::{CorpusError, Source};
 
 /// The result of rechecking one history.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -23,8 +23,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use lookback_cases::baseline::table_probe;
+use lookback_cases::finding::Tier;
 use lookback_cases::run::CaseResult;
-use lookback_cases::tier::Tier;
 use lookback_client::time_limit::GIVEN_UP;
 use lookback_command::CommandError;
 use lookback_gate::baseline::{Entry, Standing};

@@ -23,13 +23,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
 use futures::FutureExt as _;
-use lookback_cases::aws::names::now_ms;
+use lookback_account::names::now_ms;
 use lookback_cases::case::Case;
 use lookback_cases::corpus::Source;
 use lookback_command::{CommandError, print};
-use lookback_gate::causes;
-use lookback_gate::causes::Gate;
-use lookback_gate::incidents::IncidentLog;
+use lookback_gate::causes::{self, Gate};
+use lookback_reporting::incidents::IncidentLog;
 
 use crate::judge::expectations::Expectations;
 use crate::judge::exploration::Exploration;

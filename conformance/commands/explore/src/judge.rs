@@ -8,6 +8,6 @@
 
 pub mod expectations;
 pub mod exploration;
-pub(crate) mod items;
-pub(crate) mod recovery;
+pub mod items;
+pub mod recovery;
 pub mod sdk;

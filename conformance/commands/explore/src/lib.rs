@@ -23,16 +23,16 @@
 )]
 
 // The settings of a run.
-mod settings;
+pub mod settings;
 
 // Generates programs from a seed.
 mod draw;
 
 // Runs a program on a service.
-mod run;
+pub mod run;
 
 // Finds what is wrong in the results.
-mod judge;
+pub mod judge;
 
 // Reduces a failing program to the steps that the failure needs.
 pub mod shrink;
@@ -44,25 +44,13 @@ pub mod save;
 pub mod report;
 
 // Compares two builds of the service, and decides what has got worse.
-#[doc(hidden)]
 pub mod baseline;
 
 // The loops over many programs.
-mod search;
+pub mod search;
 
 // The command line: parses the options, and calls the modules above.
-#[doc(hidden)]
 pub mod cli;
-
-// Re-exports that keep the module paths of earlier releases working.
-mod compat;
-
-pub use compat::{campaign, recovery};
-pub use judge::items::{coverage, difference, execute, known, message, normalise};
-pub use judge::{expectations, exploration, sdk};
-pub use report::{agreement, corpus, table};
-pub use run::side;
-pub use shrink::{assertion, case_file};
 
 #[cfg(test)]
 mod tests {
@@ -84,8 +72,7 @@ mod tests {
         let import = Regex::new(r"\bcrate::(?<module>\w*)").unwrap();
         let mut wrong_imports = Vec::new();
         for line in std::fs::read_to_string(file).unwrap().lines() {
-            // Skip comments, and the re-exports that keep a deprecated name at its released path.
-            if line.contains("//") || line.contains("pub use crate::compat") {
+            if line.contains("//") {
                 continue;
             }
             let mut imports = import.captures_iter(line);
@@ -108,9 +95,7 @@ mod tests {
     #[test]
     fn a_module_imports_only_from_those_above_it() {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
-        let modules = declared_modules();
-        // `compat` is the last module, and may import from anywhere.
-        let stages = modules.strip_suffix(&["compat"]).unwrap();
+        let stages = declared_modules();
         assert!(stages.len() > 5, "the pattern has missed declarations");
 
         let mut wrong_imports = Vec::new();

@@ -21,10 +21,6 @@ use crate::judge::items::coverage::CallCounts;
 use crate::judge::items::known::KnownCauses;
 pub use crate::judge::items::results::{CauseReport, Report, RunInfo, VERSION};
 
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::{About, Line};
-
 /// The lower bound on the duration when the rate of steps is computed, to avoid dividing by zero.
 const DURATION_S_MIN: f64 = 1e-9;
 

@@ -15,7 +15,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
 use lookback_cases::finding::RecoveryPath;
-use lookback_cases::target::Target;
+use lookback_client::Target;
 use lookback_client::time_limit::TimeLimit;
 use lookback_command::CommandError;
 use lookback_gate::baseline::Scope;
@@ -102,7 +102,6 @@ impl Explorer {
 
     /// An explorer of a service that Lookback has started. If the service has a movable clock or can be restarted, the explorer
     /// starts further processes of it with `launcher`, up to `jobs` in all. `first` is the process that is already running.
-    #[doc(hidden)]
     pub fn started(
         launcher: Launcher,
         first: Arc<Instance>,
@@ -132,7 +131,6 @@ impl Explorer {
     }
 
     /// The number of paths on which a recovery has been judged, and the total number of paths.
-    #[doc(hidden)]
     pub fn judged_paths(&self) -> (usize, usize) {
         let count = self.judged_paths.lock().map_or(0, |paths| paths.len());
         (count, RecoveryPath::ALL.len())
@@ -156,7 +154,6 @@ impl Explorer {
 
     /// An error message if a process that Lookback started no longer follows the clock that Lookback moves. No result is then
     /// reliable.
-    #[doc(hidden)]
     pub async fn clock_error(&self) -> Option<String> {
         self.instances.clock_error().await
     }

@@ -13,7 +13,7 @@ mod drafts;
 mod entry;
 mod event;
 mod failure_id;
-pub(crate) mod findings;
+pub mod findings;
 mod saver;
 
 use std::path::PathBuf;
@@ -26,7 +26,6 @@ use lookback_command::{CommandError, counted, print_diagnostic};
 use lookback_reproduce::files::Folder;
 
 pub(crate) use case_file::is_as_saved;
-#[doc(hidden)]
 pub use drafts::Drafts;
 pub(crate) use entry::{Claim, Entry};
 pub use event::Event;
@@ -54,10 +53,8 @@ pub struct Options {
     /// The maximum number of attempts to shrink one program.
     pub tries_max: u32,
     /// The limit on the time for shrinking all findings.
-    #[doc(hidden)]
     pub duration_max: Option<Duration>,
     /// The cases that the search has saved as it found them (`--regressions`).
-    #[doc(hidden)]
     pub drafts: Option<Arc<Drafts>>,
     /// Whether to keep saved cases out of the corpus folder. Set if the corpus was found without `--corpus`, as in a checkout of
     /// Lookback, where the user does not expect new files in it.
@@ -79,7 +76,6 @@ impl Options {
     /// The folder for the cases: the one that the user has named, or else `traces`. `source` says where the corpus is.
     ///
     /// In `traces`, the pytest files get names that pytest does not collect, so that they do not join the user's test suite unasked.
-    #[doc(hidden)]
     pub fn folder_in(&self, source: &Source) -> Folder {
         match (&self.folder, source) {
             (Some(folder), _) => Folder::of_tests(folder.clone()),
@@ -98,7 +94,6 @@ pub(crate) fn origin(seed: u64) -> String {
 
 /// The progress of the finding that is being shrunk, for the progress display.
 #[derive(Default)]
-#[doc(hidden)]
 pub struct Progress {
     tries: AtomicU64,
     steps_left: AtomicU64,

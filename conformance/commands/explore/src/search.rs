@@ -5,11 +5,11 @@ mod alone;
 mod batch;
 mod confirm;
 mod frozen_probes;
-pub(crate) mod items;
+pub mod items;
 mod quick_probes;
 mod record;
 mod recovery;
-pub(crate) mod regressions;
+pub mod regressions;
 
 #[cfg(test)]
 mod tests;

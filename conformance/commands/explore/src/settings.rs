@@ -9,12 +9,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
+use lookback_cases::finding::Tier;
 use lookback_cases::run::Shared;
-use lookback_cases::tier::Tier;
 use lookback_client::time_limit::TimeLimit;
 use lookback_command::Shard;
 use lookback_gate::causes::not_offered;
-use lookback_gate::incidents::IncidentLog;
+use lookback_reporting::incidents::IncidentLog;
 use lookback_traffic::program;
 use lookback_traffic::program::tree::ValueTree as _;
 use lookback_traffic::recovery::Programs;
@@ -43,26 +43,20 @@ pub struct Settings {
     pub shared: Arc<Shared>,
     /// Whether programs come from the state machine, which aims them at what has not been tested yet. If not, they come from the frozen
     /// generator, whose programs are the same in every release, as `--expectations` needs.
-    #[doc(hidden)]
     pub is_guided: bool,
     /// Whether the service is AWS, where programs provision no capacity: that would be most of their cost.
-    #[doc(hidden)]
     pub is_billed: bool,
     /// Set if this is the dry run that estimates the cost of a run on AWS. The search tells the estimate whenever a batch of programs has
     /// ended, so that it knows which programs run at the same time.
-    pub(crate) estimate: Option<lookback_cases::aws::cost::Estimate>,
+    pub(crate) estimate: Option<lookback_account::cost::Estimate>,
     /// Whether a new finding counts only after its case has run a second time.
-    #[doc(hidden)]
     pub confirms: bool,
     /// The kinds of failure to inject, such as a restart. Each random program gets one of them, in turn.
-    #[doc(hidden)]
     pub faults: Vec<lookback_cases::case::fault::Fault>,
     /// The time at which the search ends (`--minutes`). Two kinds of program run even after it, because the verdict needs them: the short
     /// test (*probe*) of each way to recover items, and the first program with each kind of fault.
-    #[doc(hidden)]
     pub searches_until: Option<Instant>,
     /// No attempt to shrink starts after this time.
-    #[doc(hidden)]
     pub ends_at: Option<Instant>,
 }
 
@@ -120,27 +114,20 @@ pub struct CampaignControl {
     /// Set this to start no further program. Running ones finish.
     pub ended: AtomicBool,
     /// The limit of each wait in real time (`--max-wait`).
-    #[doc(hidden)]
     pub wait_max: Option<Duration>,
     /// No program starts after this time (`--minutes`).
-    #[doc(hidden)]
     pub searches_until: Option<Instant>,
     /// The time limit of the whole run. A program that starts close to it gets less than `wait_max` for each wait, so that a hanging
     /// service cannot delay the end for long.
-    #[doc(hidden)]
     pub time_limit: TimeLimit,
     /// Whether a new difference counts only after its program has run a second time.
-    #[doc(hidden)]
     pub confirms: bool,
     /// Whether Lookback advances the service's wall clock, but not its monotonic clock. The service's timers, such as the life of a client
     /// token, may then not expire. So a difference counts only if it also shows without the steps that depend on such a timer.
-    #[doc(hidden)]
     pub has_unmoved_timers: bool,
     /// Whether the run may take up to twice its steps if some request parameter has not been covered yet.
-    #[doc(hidden)]
     pub closes_gaps: bool,
     /// The run's log of incidents. Item programs add the tables that never become ACTIVE, and the differences that cannot be judged.
-    #[doc(hidden)]
     pub incidents: IncidentLog,
 }
 
@@ -164,7 +151,6 @@ pub struct Gate {
     pub(crate) has_recorded_features: bool,
     /// Whether the later steps of a recovery program are still judged after one step has lost data. If they are not, a loss that the
     /// expectations list hides every later loss in the same program.
-    #[doc(hidden)]
     pub judges_whole_programs: bool,
     /// Whether the rest of a program is ignored once a step has read wrong items from the *live table*, the one that clients write to.
     /// Earlier releases did that, so it is set for the expectations that they have written.
@@ -174,7 +160,6 @@ pub struct Gate {
     pub(crate) omits_probes: bool,
     /// Whether a difference from the model fails the run only if there is evidence that DynamoDB agrees with the model. For each field
     /// and error, `corpus/api/fields.txt` has either that evidence or a *doubt*, which is a reason why a correct service may differ.
-    #[doc(hidden)]
     pub needs_evidence: bool,
 }
 

@@ -10,13 +10,14 @@ use lookback_protocol::time::{HOUR_US, SECOND_US};
 use lookback_reference::{Service, Settings, Throttling};
 pub use lookback_reference_server::ChoiceMode;
 
-use crate::resources;
-use crate::scenario::{Scenario, Session};
-use crate::server::clock::ClockKind;
-use crate::server::threads::Threads;
-use crate::server::{Accounts, Config, Running, Server, new_service};
-use crate::storage::Location;
 use lookback_command::{CommandError, Signals, report_error};
+use lookback_reference_server::scenario::{Scenario, Session};
+use lookback_reference_server::server::clock::ClockKind;
+use lookback_reference_server::server::threads::Threads;
+use lookback_reference_server::server::{Accounts, Config, Running, Server, new_service};
+use lookback_reference_server::storage::Location;
+
+use crate::resources;
 
 /// Which request rate limits the model enforces.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
@@ -105,12 +106,6 @@ pub struct Args {
     /// Stop also when standard input ends, so that a program that starts the server leaves none behind
     #[arg(long, help_heading = PROCESS_HEADING)]
     pub until_eof: bool,
-}
-
-/// Further options of `lookback serve`. [`Args`] is released with public fields only, so it cannot get new ones.
-#[derive(Clone, Debug, Default, clap::Args)]
-#[non_exhaustive]
-pub struct MoreArgs {
     /// Inject the faults and choices of a failure that `lookback rehearse` has saved; the default clock is then auto
     #[arg(long, value_name = "FILE", conflicts_with_all = ["choices", "seed", "backup_ms", "restore_ms"])]
     pub replay: Option<PathBuf>,
@@ -123,14 +118,6 @@ pub struct MoreArgs {
     /// Which access keys share an account.
     #[command(flatten)]
     pub accounts: Accounts,
-}
-
-impl MoreArgs {
-    /// The definitions of these options, for a command that also parses [`Args`].
-    pub fn arguments() -> Vec<clap::Arg> {
-        let command = <Self as clap::Args>::augment_args(clap::Command::new("serve"));
-        command.get_arguments().cloned().collect()
-    }
 }
 
 fn listen_address(text: &str) -> Result<SocketAddr, String> {
@@ -182,11 +169,6 @@ impl Args {
 
 /// Serves until Ctrl-C or SIGTERM. Exits with 0 after a graceful stop, or with 2 if the server could not start.
 pub async fn run(args: &Args) -> ExitCode {
-    run_with(args, &MoreArgs::default()).await
-}
-
-/// Like [`run`], with all options.
-pub async fn run_with(args: &Args, more: &MoreArgs) -> ExitCode {
     // Install the handlers first: a program that reads the URL may stop the server immediately.
     let mut signals = match Signals::new() {
         Ok(signals) => signals,
@@ -198,20 +180,20 @@ pub async fn run_with(args: &Args, more: &MoreArgs) -> ExitCode {
         Err(error) => return fail(&format!("cannot start threads: {error}")),
     };
     let mut config = Config {
-        accounts: more.accounts.clone(),
-        has_long_waits: more.long_waits,
+        accounts: args.accounts.clone(),
+        has_long_waits: args.long_waits,
         ..args.config()
     };
-    config.settings.choices.has_long_restores = more.long_waits;
+    config.settings.choices.has_long_restores = args.long_waits;
     // A session injects the faults and worst-case behaviours of a saved scenario.
-    let session = match more.replay.as_deref().map(Scenario::load).transpose() {
+    let session = match args.replay.as_deref().map(Scenario::load).transpose() {
         Ok(scenario) => scenario.as_ref().map(Session::replay),
         Err(error) => return report_error(&error),
     };
     if let Some(session) = &session {
         session.configure(&mut config);
     }
-    config.settings.choices.rejects_early_export_time = more.reject_early_export_time;
+    config.settings.choices.rejects_early_export_time = args.reject_early_export_time;
     let service = Box::new(args.service(config.settings.clone()));
     let started = Server::start_on(Some(threads), config, service, session);
     let server = match started.await {
@@ -274,7 +256,6 @@ fn exposure_warning(ip: IpAddr) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use clap::Parser;
-
     use lookback_reference::Choices;
 
     use super::*;

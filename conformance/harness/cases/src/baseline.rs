@@ -2,7 +2,6 @@
 //!
 //! [`Examined`] turns the [trail](crate::verdict::Trail) and the findings of a run into [`Results`], which say what is worse.
 
-#[doc(hidden)]
 pub mod cause;
 mod jobs;
 mod places;

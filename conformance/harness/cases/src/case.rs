@@ -7,16 +7,13 @@
 
 pub mod check;
 mod datasets;
-#[doc(hidden)]
 pub mod dimension;
 pub mod error;
 pub mod expectation;
 mod expressions;
-#[doc(hidden)]
 pub mod fault;
 pub mod files;
 mod fixed;
-#[doc(hidden)]
 pub mod found;
 pub(crate) mod generated;
 pub mod lint;
@@ -24,7 +21,6 @@ pub mod load;
 pub mod locate;
 pub mod names;
 pub mod operations;
-#[doc(hidden)]
 pub mod paths;
 mod programs;
 pub mod schema;
@@ -43,7 +39,6 @@ pub use expectation::{Crc, Expectation, OneOrMany, Quantity};
 pub use files::{ExportStep, ObjectStep, ObjectsStep, PutStep};
 
 pub(crate) use fixed::DETOURS;
-#[doc(hidden)]
 pub use fixed::{ITSELF, ion_line};
 pub use step::{CallStep, EachStep, ItemsStep, LetStep, PagesStep, Raw, Step, TableStep, WaitStep};
 pub use table::TableSpec;
@@ -95,7 +90,6 @@ pub struct Case {
 }
 
 impl Case {
-    #[doc(hidden)]
     pub fn ids(cases: &[Self]) -> BTreeSet<&str> {
         cases.iter().map(|it| it.id.as_str()).collect()
     }
@@ -116,7 +110,6 @@ impl Case {
     }
 
     /// Its steps as they are written in its file.
-    #[doc(hidden)]
     pub fn written_steps(&self) -> &[serde_json::Value] {
         crate::json::Json::list(&self.source, "steps")
     }
@@ -128,7 +121,6 @@ impl Case {
 }
 
 /// How the ids of a user's own cases begin.
-#[doc(hidden)]
 pub const OWN: &str = "file/";
 
 impl WaitStep {
@@ -137,7 +129,6 @@ impl WaitStep {
     }
 
     /// A length that is only known at run time counts as 0.
-    #[doc(hidden)]
     pub fn length_s(&self, lag_s: f64) -> f64 {
         let unknown_s = if self.is_for_lag() { lag_s } else { 0.0 };
         self.wait_s.number().unwrap_or(unknown_s)
@@ -153,4 +144,4 @@ fn waits_s(steps: &[Step]) -> f64 {
     lengths.sum()
 }
 
-pub use lookback_client::Need;
+use lookback_client::Need;

@@ -6,9 +6,7 @@
 mod built_in;
 pub mod clause;
 pub mod coverage;
-#[doc(hidden)]
 pub mod index;
-#[doc(hidden)]
 pub mod links;
 pub mod record;
 pub mod source;
@@ -37,14 +35,12 @@ pub struct Corpus {
     /// Observations of the real service, by id.
     pub records: BTreeMap<String, Record>,
     /// Why the model with typical choices does not answer as a record says, by the record's id.
-    #[doc(hidden)]
     pub not_followed: BTreeMap<String, String>,
     /// Contradictions between records, by id.
     pub conflicts: BTreeMap<String, Conflict>,
     /// The clause groups that are marked as fully covered: each observable clause has a case or a stated exemption.
     pub complete: BTreeSet<String>,
     /// The cases that [`Self::load_selected`] has left out.
-    #[doc(hidden)]
     pub unloaded: Vec<Summary>,
 }
 
@@ -110,7 +106,6 @@ impl Corpus {
     }
 
     /// Like [`Self::load`], but generates only the cases whose id is selected, and those of files that the [`index`] lacks.
-    #[doc(hidden)]
     pub fn load_selected(
         source: &Source,
         is_selected: &dyn Fn(&str) -> bool,
@@ -149,7 +144,6 @@ impl Corpus {
     }
 
     /// A corpus with the same evidence, and only some of the cases.
-    #[doc(hidden)]
     pub fn part(&self, is_kept: impl Fn(&Case) -> bool) -> Self {
         Self {
             cases: self
@@ -168,7 +162,6 @@ impl Corpus {
     }
 
     /// The ids of all cases, loaded or not.
-    #[doc(hidden)]
     pub fn ids(&self) -> BTreeSet<&str> {
         let mut ids = Case::ids(&self.cases);
         ids.extend(self.unloaded.iter().map(|it| it.id.as_str()));
@@ -236,7 +229,6 @@ fn parse_json<T: DeserializeOwned>(path: &str, text: &str) -> Result<T, CorpusEr
 }
 
 /// The built-in corpus, loaded once for all tests of a program.
-#[doc(hidden)]
 pub fn shared() -> Result<&'static Corpus, &'static CorpusError> {
     static CORPUS: LazyLock<Result<Corpus, CorpusError>> =
         LazyLock::new(|| Corpus::load(&Source::BuiltIn));

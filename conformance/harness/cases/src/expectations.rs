@@ -14,9 +14,7 @@
 //!   runner.
 //! - `not_run`: the other cases of the catalogue.
 
-#[doc(hidden)]
 pub mod changes;
-#[doc(hidden)]
 pub mod known;
 mod policy;
 mod ran;
@@ -28,9 +26,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::ErrorKind;
 use std::path::Path;
 
+use lookback_client::Need;
 use serde::{Deserialize, Serialize};
 
-use crate::case::{Case, Need};
+use crate::case::Case;
 use crate::corpus::{CorpusError, Source};
 use crate::finding::{Findings, Tier};
 use crate::released::{CaseRun, Failure, converted};
@@ -42,9 +41,6 @@ pub use known::KnownDifferences;
 pub use policy::Policy;
 pub use ran::RecordedVerdict;
 pub use standing::Standing;
-
-// Former names, kept for compatibility.
-pub use crate::compat::Known;
 
 /// The id prefix of cases that users supply with `--case-file`, as opposed to built-in ones.
 pub const OWN: &str = crate::case::OWN;
@@ -65,7 +61,6 @@ pub struct Expectations {
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub measured_with: String,
     /// Whether the service is no longer measured.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub retired: bool,
     /// Free-text notes.
@@ -106,7 +101,6 @@ pub struct Expected {
 
 impl Expectations {
     /// An empty file for `path`. It is named after the `target`, or else after the file.
-    #[doc(hidden)]
     pub fn empty(path: &Path, target: Option<&str>) -> Self {
         let stem = path.file_stem().unwrap_or_default().to_string_lossy();
         Self {
@@ -167,7 +161,6 @@ impl Expectations {
     }
 
     /// [`Self::unknown`] with the ids of the cases.
-    #[doc(hidden)]
     pub fn unknown_among(&self, known: &BTreeSet<&str>) -> Vec<&str> {
         let ids = self.expectations.keys().map(String::as_str);
         ids.filter(|id| !known.contains(id) && !id.starts_with(OWN))
@@ -202,7 +195,6 @@ impl Expectations {
     }
 
     /// [`Self::update`] with the findings themselves. `ids` are those of the whole catalogue, of which `cases` may be a part.
-    #[doc(hidden)]
     pub fn record(
         &mut self,
         runs: &[CaseResult],
@@ -247,7 +239,6 @@ impl Expectations {
     }
 
     /// [`Self::list`] with the findings themselves.
-    #[doc(hidden)]
     pub fn expect(&mut self, id: &str, expected: Expected, failure: Option<&Findings>) {
         match failure {
             Some(failure) => self
@@ -271,7 +262,6 @@ impl Expectations {
     }
 
     /// [`Self::lists`] with the findings themselves.
-    #[doc(hidden)]
     pub fn expects(&self, id: &str, verdict: Verdict, failure: Option<&Findings>) -> bool {
         let listed = self
             .expectations
@@ -284,7 +274,6 @@ impl Expectations {
 
     /// Compares a failure with the known one, as [`KnownDifferences::compare`] does; `None` if the file does not say how the case
     /// fails.
-    #[doc(hidden)]
     pub fn compare(
         &self,
         id: &str,

@@ -1,7 +1,7 @@
 //! Runs conformance cases against a DynamoDB-compatible service.
 //!
 //! The entry points are [`corpus::Corpus::load`] or [`case::load::parse`] to get cases, and [`run::run_case`] or [`run::run_many`]
-//! to run them on a [`target::Target`]. The last stage, the report, is the crate `lookback_runner`.
+//! to run them on a [`target::Target`]. The last stage, the report, is the crate `lookback_check`.
 //!
 //! Each module uses only those of its own row and of the rows above it (`tests/stages.rs`). The first seven rows do no I/O, except
 //! to read the corpus and a file of expectations.
@@ -24,53 +24,31 @@
 //! items, controls and wrong items stay JSON: they may be malformed, and expectations and recordings depend on their spelling.
 
 pub mod aws;
-#[doc(hidden)]
 pub mod baseline;
 pub mod bind;
-#[doc(hidden)]
 pub mod blame;
 pub mod case;
 mod command_error;
-mod compat;
 pub mod corpus;
 mod equality;
 pub mod expectations;
 mod fields;
-#[doc(hidden)]
 pub mod finding;
 mod gzip;
 mod journal;
-#[doc(hidden)]
 pub mod json;
 mod judge;
-#[doc(hidden)]
 pub mod knowledge;
-#[doc(hidden)]
 pub mod margins;
 pub mod pattern;
-#[doc(hidden)]
 pub mod program;
-#[cfg_attr(
-    not(feature = "embedded"),
-    allow(dead_code, reason = "a replay needs the model")
-)]
 pub mod recording;
-#[doc(hidden)]
 pub mod released;
 pub mod resume;
 pub mod run;
-#[doc(hidden)]
 pub mod story;
 mod sync;
 pub mod target;
 mod transcript;
-#[doc(hidden)]
 pub mod verdict;
-#[doc(hidden)]
 pub mod words;
-
-/// How severe a difference is.
-pub mod tier {
-    pub use crate::compat::StepDifference;
-    pub use crate::finding::Tier;
-}

@@ -13,7 +13,6 @@ mod pairing;
 
 use serde_json::Value;
 
-pub use crate::compat::pattern_differences as differences;
 use crate::finding::Finding;
 pub use check::{check, check_regex};
 pub use difference::Difference;

@@ -14,11 +14,12 @@ mod templates;
 
 use std::collections::BTreeMap;
 
+use lookback_client::Need;
 use lookback_traffic::dataset::{self, Dataset};
 use serde_json::{Value, json};
 
 use crate::case::fault::Fault;
-use crate::case::{Need, TableSpec, generated};
+use crate::case::{TableSpec, generated};
 use crate::margins::{EXPIRY_WAIT_S_MIN, LAG_WAIT_S, NO_LAG_WAIT_S};
 pub use action::{Action, Call, Each, Group, Overlap, Restart, Round};
 pub use kind::Kind;

@@ -4,7 +4,6 @@
 //! runner used. A [`Recorder`] passes them through `redact` and appends them to a `file`. A [`Recording`] runs the current cases with
 //! their `playback` in place of the service, and `analysis` compares the recorded responses with those of the reference model.
 
-#[cfg(feature = "embedded")]
 mod analysis;
 pub(crate) mod earlier_releases;
 mod events;
@@ -14,13 +13,11 @@ mod header;
 mod journalled_target;
 mod playback;
 mod redact;
-#[cfg(feature = "embedded")]
 mod replay;
 #[cfg(test)]
 mod tests;
 mod writer;
 
 pub use file::{Recorder, Recording};
-#[cfg(feature = "embedded")]
 pub use replay::Replay;
 pub(crate) use writer::JournalWriter;

@@ -27,7 +27,3 @@ pub(crate) use created::CreatedResources;
 pub use error::ResumeError;
 pub use keeper::ResumeStore;
 pub use state::{TargetIdentity, Waiting};
-
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::{Keeper, resume::About};

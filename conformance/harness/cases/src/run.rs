@@ -19,47 +19,33 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 pub use crate::released::{CaseRun, Failure, RerunPolicy};
-#[doc(hidden)]
 pub use crate::verdict::CaseResult;
 pub use crate::verdict::{Observed, TargetReport, Verdict};
 pub use answer::Answer;
 pub use observe::lacks::UnsupportedCapabilities;
-#[doc(hidden)]
 pub use observe::refusals::PartialRefusal;
-#[doc(hidden)]
 pub use observe::transient::relies_on_transient_status;
-#[cfg(feature = "embedded")]
 pub(crate) use schedule::attempt::run_alone;
 pub use schedule::case::run_case;
-#[doc(hidden)]
 pub use schedule::case::{judge_case, judge_program};
-#[doc(hidden)]
 pub use schedule::instances::{PathQuestion, run_on_instances};
 pub use schedule::many::{TargetLost, run_many};
-#[doc(hidden)]
 pub use schedule::many::{judge_many, judge_programs, judge_programs_on};
-#[doc(hidden)]
 pub use steps::call::CALL_WITHIN_S;
-#[doc(hidden)]
 pub use steps::export::EXPORT_WITHIN_S;
-#[doc(hidden)]
 pub use steps::generated::source::generated_objects;
-#[doc(hidden)]
 pub use steps::table::TABLE_WITHIN_S;
 
 pub use crate::resume::created::CreatedResources;
 pub use steps::suspend::{format_timestamp, is_gone};
 
+use lookback_account::names;
+use lookback_client::retry::Backoff;
+
 use crate::recording::Recorder;
 use crate::resume::ResumeStore;
 use crate::sync::lock;
-use crate::target::retry::Backoff;
-use lookback_account::names;
 use observe::identity::Identity;
-
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::{Expecting, Lost, Made, instant};
 
 /// The result of a case.
 pub mod verdict {
@@ -93,28 +79,20 @@ pub struct Options {
     /// The rerun policy. If set, cases with unexpected verdicts run a second time.
     pub expecting: Option<RerunPolicy>,
     /// If set, this decides in place of [`RerunPolicy::expects`], and sees the findings themselves.
-    #[doc(hidden)]
     pub policy: Option<Arc<crate::expectations::Policy>>,
     /// Whether a case does without a further attempt that could only say whose fault its wrong items are.
-    #[doc(hidden)]
     pub spares_blame: bool,
     /// From this time on, cases stop at their next step with what they have found, as after an interruption.
-    #[doc(hidden)]
     pub stops_at: Option<tokio::time::Instant>,
     /// Whether every field of a recovery is [compared](crate::fields) with the reference model's, in the programs that allow it.
-    #[doc(hidden)]
     pub compares_fields: bool,
     /// Whether the trail of a program that comes to its end has its variables.
-    #[doc(hidden)]
     pub keeps_variables: bool,
     /// Whether a case is spared the second run that a jump of the clock asks for, because its failure is confirmed later.
-    #[doc(hidden)]
     pub trusts_clock: bool,
     /// Whether a crash fails the cases that it ends, without a second run.
-    #[doc(hidden)]
     pub blames_crash: bool,
     /// The positions of the steps that are left out.
-    #[doc(hidden)]
     pub omitted: Vec<String>,
 }
 
@@ -124,7 +102,6 @@ pub struct Shared {
     /// Set to end the run early: cases stop at their next step and clean up.
     pub interrupted: AtomicBool,
     /// Ends the cases in the same way, when the run has exceeded its time too far.
-    #[doc(hidden)]
     pub time_limit: lookback_client::time_limit::TimeLimit,
     /// Set if the target never reports that backups are available, so that later cases do not wait for that.
     skips_backup_wait: AtomicBool,
@@ -149,18 +126,14 @@ pub struct Shared {
     /// See [`Self::beside_baseline`].
     is_beside_baseline: bool,
     /// Whether the run is of the smoke profile, which waits for no real timer to delete expired items.
-    #[doc(hidden)]
     pub is_smoke: bool,
     /// See [`Self::for_first_look`].
     is_first_look: bool,
     /// The log of the service, for work that never ends.
-    #[doc(hidden)]
-    pub incidents: lookback_gate::incidents::IncidentLog,
+    pub incidents: lookback_reporting::incidents::IncidentLog,
     /// The cases that a run on instances with movable clocks may leave out, each with those that replace it together.
-    #[doc(hidden)]
     pub replacements: BTreeMap<String, Vec<String>>,
     /// Whether Lookback has started the service. Nothing is then left over, and clean-up does not wait in real time.
-    #[doc(hidden)]
     pub service_ends_with_run: bool,
     /// If set, a prefix that overrides [`Options::prefix`], and the counter that numbers the cases.
     prefix_override: Option<(String, AtomicUsize)>,
@@ -176,7 +149,6 @@ impl Shared {
     }
 
     /// Gives later polls their extra time again. Those that have timed out so far had too little to show that nothing ends.
-    #[doc(hidden)]
     pub fn forget_stuck_polls(&self) {
         self.stuck_polls.store(0, Ordering::Relaxed);
     }
@@ -189,7 +161,6 @@ impl Shared {
 
     /// Says whether the run is compared with that of another build. No request then depends on an earlier verdict, so that both
     /// get the same work. Any other run leaves out what could only repeat a finding, and files of expectations rely on that.
-    #[doc(hidden)]
     #[must_use]
     pub fn beside_baseline(self, is_beside_baseline: bool) -> Self {
         Self {
@@ -199,7 +170,6 @@ impl Shared {
     }
 
     /// Says whether no file and no other build is compared with the results. Wrong items without a reason then get a second attempt.
-    #[doc(hidden)]
     #[must_use]
     pub fn for_first_look(self, is_first_look: bool) -> Self {
         Self {
@@ -224,14 +194,12 @@ impl Shared {
     }
 
     /// The running step that has lasted longest: for how long, and its case and description.
-    #[doc(hidden)]
     pub fn longest_step(&self) -> Option<(Duration, String)> {
         let steps = lock(&self.current_steps);
         let (id, (since, step)) = steps.iter().min_by_key(|(_, (since, _))| *since)?;
         Some((since.elapsed(), format!("{id}, {step}")))
     }
 
-    #[doc(hidden)]
     pub fn second_run(&self) -> Option<String> {
         lock(&self.second_run).clone()
     }

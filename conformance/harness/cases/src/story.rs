@@ -29,7 +29,7 @@ mod keys;
 mod title;
 mod told;
 
-use lookback_gate::story::{Event, Severity, Story, plain};
+use lookback_reporting::story::{Event, Severity, Story, plain};
 
 use crate::finding::{Finding, Got, Harm, Tier};
 use crate::words;

@@ -140,7 +140,6 @@ impl CaseResult {
     }
 
     /// Whether the case has compared all its items, and found them right. A response may still have been wrong.
-    #[doc(hidden)]
     pub fn has_only_right_items(&self) -> bool {
         match &self.failure {
             Some(failure) => failure.0.iter().all(|it| it.tier() > Some(Tier::Data)),

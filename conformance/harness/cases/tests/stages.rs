@@ -30,7 +30,7 @@ const STAGES: [&[&str]; 11] = [
         "recording/replay",
         "resume/invocation",
     ],
-    &["command_error", "compat", "lib"],
+    &["command_error", "lib"],
 ];
 
 fn stage(module: &str) -> usize {
@@ -74,8 +74,7 @@ fn no_module_uses_a_later_stage() {
         let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
         for line in code.lines().filter(|it| !it.trim_start().starts_with("//")) {
             let mut used = used_module.captures_iter(line).map(|it| it.extract().1);
-            // Former names are defined in one place, and exported at their old paths.
-            if used.any(|[module]| module != "compat" && stage(module) > own) {
+            if used.any(|[module]| stage(module) > own) {
                 upward.push(format!("{}: {line}", path.display()));
             }
         }

@@ -3,6 +3,7 @@
 //! A command finds *suspects*, which were worse on the change. It repeats them on both builds as the [`Trial`] asks, and lists
 //! the results in a [`Comparison`], from which the exit status and every report follow.
 
+mod incidents;
 mod page;
 pub mod table;
 mod text;
@@ -12,11 +13,11 @@ mod turns;
 use std::path::PathBuf;
 
 use lookback_command::{CommandError, print_verbatim};
+use lookback_reporting::junit::{self, Status, Test};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::evidence::Evidence;
-use crate::junit::{self, Status, Test};
 use crate::outcome::{FAILED, NOT_JUDGED};
 use crate::{actions, files};
 pub use trial::{Charge, Scope, Trial, Turn};
@@ -98,7 +99,7 @@ pub struct Entry {
     pub headline: Option<String>,
     /// The calls that lead to the example.
     #[serde(skip)]
-    pub events: Vec<crate::story::Event>,
+    pub events: Vec<lookback_reporting::story::Event>,
 }
 
 impl Entry {
@@ -175,7 +176,8 @@ impl Comparison {
     /// regression may be its reason. The incidents of the change become entries too.
     #[must_use]
     pub fn resting_on(mut self, evidence: Evidence) -> Self {
-        self.entries.extend(evidence.incidents().entries());
+        self.entries
+            .extend(evidence.incidents().groups().iter().map(incidents::entry));
         let is_red = !self.with(Standing::Worse).is_empty();
         let missing = evidence.missing().filter(|_| !is_red);
         self.entries.extend(missing.map(|[subject, why, remedy]| {

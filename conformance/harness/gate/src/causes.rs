@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use lookback_command::{CommandError, EXIT_ERROR, INTERRUPTED, counted, print};
+use lookback_reporting::incidents::Incidents;
+use lookback_reporting::junit::{self, Status, Test};
 
 use crate::files;
-use crate::incidents::Incidents;
-use crate::junit::{self, Status, Test};
 use crate::outcome::{self, FAILED, NOT_JUDGED};
 
 /// How many lines with the same label are printed.

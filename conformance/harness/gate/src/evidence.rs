@@ -5,7 +5,7 @@
 //!
 //! | evidence | status |
 //! | --- | --- |
-//! | something unexpected was found, or an [incident](crate::incidents) has no excuse | 1 |
+//! | something unexpected was found, or an [incident](lookback_reporting::incidents) has no excuse | 1 |
 //! | a subject is missing, a check was inconclusive, or nothing at all was judged | 3 |
 //! | every subject was judged, is not offered, or was left out by an option | 0 |
 //!
@@ -13,10 +13,10 @@
 
 pub mod paths;
 
+use lookback_reporting::incidents::Incidents;
+use lookback_reporting::lines::wrapped;
 use serde::{Deserialize, Serialize};
 
-use crate::incidents::Incidents;
-use crate::lines::wrapped;
 use crate::outcome::{FAILED, NOT_JUDGED};
 
 /// What leaves out whatever the user has declared missing.

@@ -7,8 +7,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use lookback_command::{CommandError, counted, print, write};
-
-use crate::junit::SerializeError;
+use lookback_reporting::junit::SerializeError;
 
 /// Checks that a file can be written, without changing it.
 ///
@@ -61,7 +60,7 @@ pub fn write_report(path: &Path, text: &str) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// Writes the result of [`crate::junit::render`].
+/// Writes the result of [`lookback_reporting::junit::render`].
 ///
 /// # Errors
 /// It is an error, or the file cannot be written.

@@ -34,7 +34,6 @@
 //! - An *instant* is a time that the program saves, in order to restore or export it later.
 //! - A recovery *path* is a way to get items back, such as a backup, a point-in-time restore or an export.
 
-#![doc(hidden)]
 #![warn(
     clippy::too_many_lines,
     clippy::many_single_char_names,

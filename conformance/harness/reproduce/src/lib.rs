@@ -43,7 +43,6 @@ mod defect;
 mod echo;
 mod edit;
 mod field;
-#[doc(hidden)]
 pub mod files;
 mod json;
 mod literal;
@@ -51,7 +50,6 @@ mod margins;
 mod oracle;
 mod promise;
 mod pytest;
-#[doc(hidden)]
 pub mod replay;
 mod reproduction;
 mod sequel;
@@ -66,7 +64,6 @@ mod tidy;
 mod timing;
 mod title;
 
-#[doc(hidden)]
 pub use {
     defect::Defect,
     field::with_check,

@@ -9,8 +9,8 @@ use lookback_cases::finding::{Finding, Insight, mask_volatile};
 use lookback_cases::program::Program;
 use lookback_cases::words;
 use lookback_client::shortened;
-use lookback_gate::story::{Story, plain};
 use lookback_protocol::wire::Operation::{self, DescribeExport, DescribeTable, Scan};
+use lookback_reporting::story::{Story, plain};
 use serde_json::Value;
 
 use crate::json::Json;

@@ -60,7 +60,6 @@ const PAGED: [&str; 18] = [
 ];
 
 /// Whether this name stands for the jobs that backup plans start. They are counted apart from calls, and can only fail.
-#[doc(hidden)]
 pub fn is_scheduled_job(operation: &str) -> bool {
     [SCHEDULED_BACKUP, SCHEDULED_COPY].contains(&operation)
 }
@@ -101,7 +100,6 @@ impl Fault {
     }
 
     /// Whether the fault has an effect on calls of this operation.
-    #[doc(hidden)]
     pub fn affects(&self, operation: &str) -> bool {
         match self {
             _ if is_scheduled_job(operation) => *self == Self::FailJob,

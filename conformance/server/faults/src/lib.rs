@@ -4,12 +4,10 @@
 //! A [`Plan`] selects a [`Fault`] for each call, and [`Fault::apply`] computes the response. Neither does I/O: the caller
 //! closes the connection or delays the response.
 
-mod compat;
 mod fault;
 mod placed;
 mod plan;
 
-#[doc(hidden)]
 pub use fault::is_scheduled_job;
 pub use fault::{Extent, Fault};
 pub use placed::PlacedFault;

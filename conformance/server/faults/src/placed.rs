@@ -22,7 +22,6 @@ pub struct PlacedFault {
     /// The fault to inject.
     pub fault: Fault,
     /// The test whose calls are counted, if it has a server of its own.
-    #[doc(hidden)]
     pub test: Option<String>,
 }
 

@@ -136,7 +136,6 @@ impl Plan {
     }
 
     /// Counts a job of a backup plan, which only the rules of [`Fault::FailJob`] see.
-    #[doc(hidden)]
     pub fn fails_next_job(&mut self, operation: &str) -> bool {
         let matches = |rule: &Rule| {
             rule.fault == Fault::FailJob && rule.operation.as_ref().is_none_or(|it| it == operation)

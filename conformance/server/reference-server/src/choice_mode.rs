@@ -27,7 +27,6 @@ impl ChoiceMode {
     }
 
     /// Its name on the command line.
-    #[doc(hidden)]
     pub fn name(self) -> &'static str {
         match self {
             Self::Exact => "exact",

@@ -5,12 +5,8 @@
 //! - [`storage`] holds the buckets and runs exports and imports.
 
 mod choice_mode;
-mod compat;
 pub mod scenario;
 pub mod server;
 pub mod storage;
-pub mod trust;
 
 pub use choice_mode::ChoiceMode;
-// Former names, kept for compatibility.
-pub use compat::s3;

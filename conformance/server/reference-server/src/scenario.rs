@@ -70,7 +70,6 @@ impl std::str::FromStr for Exclusion {
 
 impl Exclusion {
     /// Leaves out the choice under which the client has to sleep through what takes minutes.
-    #[doc(hidden)]
     pub fn long_waits() -> Self {
         Self(LONG_WAITS.to_owned())
     }
@@ -218,13 +217,11 @@ impl Scenario {
     }
 
     /// Whether the client has to sleep through what takes minutes.
-    #[doc(hidden)]
     pub fn has_long_waits(&self) -> bool {
         self.choices.iter().any(|it| it.name == LONG_WAITS)
     }
 
     /// The value of `TZ` for the client, unless it keeps the user's.
-    #[doc(hidden)]
     pub fn time_zone(&self) -> Option<&'static str> {
         self.choices
             .contains(&TIME_ZONE)

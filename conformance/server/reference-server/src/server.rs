@@ -38,7 +38,6 @@ mod sts;
 mod tagging;
 #[cfg(test)]
 mod tests;
-#[doc(hidden)]
 pub mod threads;
 mod xml;
 
@@ -51,8 +50,6 @@ use tokio::net::TcpListener;
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 
-// Former names, kept for compatibility.
-pub use crate::compat::server_s3 as s3;
 use crate::scenario::Session;
 use crate::storage::folder::FolderStore;
 use crate::storage::{Location, OpenError, Store};
@@ -81,7 +78,6 @@ pub struct Config {
     /// Which access keys share an account. Default: none.
     pub accounts: Accounts,
     /// Whether the client has to sleep through what takes minutes, although the clock is automatic. Default: no.
-    #[doc(hidden)]
     pub has_long_waits: bool,
 }
 
@@ -136,7 +132,6 @@ impl Error {
 }
 
 /// A reference model whose exports, imports and restores are driven by the server's scheduler.
-#[doc(hidden)]
 pub fn new_service(settings: Settings) -> Service {
     Service::new(settings)
         .with_buckets(Buckets::Served)
@@ -160,7 +155,6 @@ impl Server {
     }
 
     /// Like [`Server::start_with`], optionally on dedicated `threads`, and with the faults of a scenario's `session`.
-    #[doc(hidden)]
     pub async fn start_on(
         threads: Option<Threads>,
         config: Config,

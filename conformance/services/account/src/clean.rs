@@ -20,10 +20,6 @@ use super::listing_error::RETRY_ADVICE;
 use super::names::ResourceFilter;
 use lookback_client::Target;
 
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::{Cleaned, look};
-
 /// The shortest and the longest pause between two rounds of deletions.
 const PAUSES: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(10));
 /// How many consecutive listings must be empty. A single one may be stale.
@@ -34,7 +30,6 @@ const AWS_PATIENCE: Duration = Duration::from_secs(300);
 const EMULATOR_PATIENCE: Duration = Duration::from_secs(10);
 
 /// The retry policy of the clean-up at the end of a run, which may take `limit` in all.
-#[doc(hidden)]
 pub fn backoff(target: &dyn Target, limit: Duration) -> Backoff {
     let is_aws = target.describe().name == "aws";
     let patience = if is_aws {

@@ -66,13 +66,11 @@ type Charges = BTreeMap<Charge, (f64, f64)>;
 
 impl Estimate {
     /// Says that the cases which were metered since the last call run together, `jobs` at a time, and before any later ones.
-    #[doc(hidden)]
     pub fn end_batch(&self, jobs: usize) {
         self.timetable().end_batch(jobs);
     }
 
     /// Adds work that takes this time by itself, with so many calls.
-    #[doc(hidden)]
     pub fn add_time(&self, time: Duration, calls: f64) {
         self.timetable().add(time, calls);
     }

@@ -8,7 +8,6 @@
 //! This code has not yet been run on AWS. Its tests use the reference server instead.
 
 pub mod clean;
-mod compat;
 pub mod cost;
 mod listing;
 mod listing_error;

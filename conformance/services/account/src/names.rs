@@ -10,10 +10,6 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use lookback_client::ledger::has_prefix;
 
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::{Standing, Wanted};
-
 /// The prefix of all resource names.
 pub const PREFIX: &str = "lb-";
 
@@ -38,13 +34,11 @@ pub fn now_ms() -> u64 {
 }
 
 /// The prefix of the names of a run that starts now.
-#[doc(hidden)]
 pub fn new_prefix() -> String {
     format!("{PREFIX}{}", run_id())
 }
 
 /// Like [`new_prefix`], for a run with `--resume`.
-#[doc(hidden)]
 pub fn new_resumable_prefix() -> String {
     format!("{PREFIX}{RESUMABLE_MARKER}{}", run_id())
 }

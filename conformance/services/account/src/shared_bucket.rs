@@ -53,7 +53,6 @@ impl FromStr for BucketLocation {
 
 /// The name and the prefix in `NAME`, `NAME/PREFIX` or `s3://NAME/PREFIX`, if all their segments are plain. The prefix is
 /// empty, or ends with a slash.
-#[doc(hidden)]
 pub fn split_bucket_location(text: &str) -> Option<(&str, String)> {
     let text = text.strip_prefix("s3://").unwrap_or(text);
     let text = text.trim_end_matches('/');
@@ -83,7 +82,6 @@ fn location_pointers(operation: &str) -> Option<(&'static str, &'static str)> {
 
 /// Whether an export or import cannot be redirected to a folder: its key prefix is missing, is too short, or would mean
 /// something else inside a folder.
-#[doc(hidden)]
 pub fn needs_own_bucket(request: &Request) -> bool {
     let Some((bucket, prefix)) = location_pointers(&request.operation) else {
         return false;

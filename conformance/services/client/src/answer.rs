@@ -139,7 +139,6 @@ pub fn shortened(text: &str, limit: usize) -> String {
 }
 
 /// Adapts the length and checksum headers of a response to a rewritten body. A header that was wrong stays wrong.
-#[doc(hidden)]
 pub fn adapt_headers(headers: &mut [(String, String)], old: &[u8], new: &[u8]) {
     for (name, value) in headers {
         match (name.as_str(), value.parse::<u32>()) {

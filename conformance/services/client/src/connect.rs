@@ -92,7 +92,6 @@ impl ConnectOptions {
     }
 
     /// Like [`Self::connect`], also for a service that Lookback has started.
-    #[doc(hidden)]
     pub async fn connect_over(
         &self,
         child: Option<&Arc<ChildLink>>,

@@ -58,7 +58,6 @@ impl Environment {
 
     /// From now on this process uses the environment's proxies and its choice of FIPS or dual-stack endpoints; later calls
     /// change nothing.
-    #[doc(hidden)]
     pub fn adopt_route(&self) {
         ROUTE.get_or_init(|| Route {
             variant: self.endpoint_variant(),
@@ -74,7 +73,6 @@ impl Environment {
     }
 
     /// The name of the selected profile, if it is not the default one and no file defines it.
-    #[doc(hidden)]
     pub fn missing_profile(&self) -> Option<&str> {
         let profiles = self.profile.as_ref()?;
         Some(profiles.selected_profile())

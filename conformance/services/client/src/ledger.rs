@@ -5,7 +5,6 @@
 //! [`GuardedTarget`] keeps one below a command, and [`Ledger::clean_up`] deletes what it holds.
 
 mod guard;
-#[doc(hidden)]
 pub mod reach;
 mod removal;
 mod statement;
@@ -134,7 +133,6 @@ impl Ledger {
     }
 
     /// Whether anything is known to have existed. Otherwise the ledger has only what failed requests may have left.
-    #[doc(hidden)]
     pub fn has_created(&self) -> bool {
         self.has_created
     }

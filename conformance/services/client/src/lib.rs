@@ -9,32 +9,24 @@
 //! All requests go through [`transport`], which enforces the [`limits`]. Only the AWS SDK's credential providers use the
 //! SDK's own HTTP client.
 
-#[doc(hidden)]
 pub mod access;
 pub mod account;
 mod answer;
-#[doc(hidden)]
 pub mod aws_backup;
-#[doc(hidden)]
 pub mod body;
-#[doc(hidden)]
 pub mod capability;
 pub mod clock;
-mod compat;
 pub mod connect;
 pub mod credentials;
 pub mod definition;
 pub mod endpoint;
 pub mod environment;
-#[doc(hidden)]
 pub mod fault;
 pub mod http;
 pub mod in_flight;
-#[doc(hidden)]
 pub mod ledger;
 pub mod limits;
 mod link;
-#[doc(hidden)]
 pub mod listing;
 pub mod pace;
 pub mod pagination;
@@ -48,21 +40,16 @@ pub mod s3;
 mod scripted;
 pub mod sign;
 mod target;
-#[doc(hidden)]
 pub mod time_limit;
 pub mod transport;
 pub mod trust;
-#[doc(hidden)]
 pub mod wait;
 mod wire;
-#[doc(hidden)]
 pub mod wrapper;
 
-#[doc(hidden)]
 pub use answer::adapt_headers;
 pub use answer::{Answer, shortened};
 pub use connect::{ConnectError, ConnectOptions};
-#[doc(hidden)]
 pub use link::ChildLink;
 pub use rate_limited::RateLimitedTarget;
 pub use target::{Caller, Description, Identities, Need, RawAnswer, Request, Target, Unreachable};

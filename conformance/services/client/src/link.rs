@@ -71,7 +71,6 @@ impl ChildLink {
     }
 
     /// Closes the connections of all clients. A server may wait for them before it stops.
-    #[doc(hidden)]
     pub fn close_connections(&self) {
         let pools = self.pools.lock().unwrap_or_else(PoisonError::into_inner);
         for pool in pools.iter().filter_map(Weak::upgrade) {

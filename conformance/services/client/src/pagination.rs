@@ -34,7 +34,6 @@ pub struct Cursors {
 
 /// The cursor in a member such as LastEvaluatedKey or NextToken. `None` if the page is the last one: services end with no
 /// member, with `null`, or with an empty one (the API Reference: "If LastEvaluatedKey is empty").
-#[doc(hidden)]
 pub fn cursor(member: Option<&Value>) -> Option<&Value> {
     member.filter(|cursor| match cursor {
         Value::Null => false,
@@ -46,7 +45,6 @@ pub fn cursor(member: Option<&Value>) -> Option<&Value> {
 
 impl Cursors {
     /// The pager for a read of about this many entries; `usize::MAX` for one that is streamed and may have any length.
-    #[doc(hidden)]
     pub fn expecting(expected_entries: usize) -> Self {
         Self {
             expected_entries,
@@ -59,7 +57,6 @@ impl Cursors {
     ///
     /// # Errors
     /// An earlier page had the same cursor, or the listing is too long.
-    #[doc(hidden)]
     pub fn follow(
         &mut self,
         member: Option<&Value>,

@@ -86,7 +86,6 @@ impl EndpointVariant {
 }
 
 /// The URL of an AWS service in a region, in the variant that the process has adopted.
-#[doc(hidden)]
 pub fn regional_url(service: &str, region: &str) -> String {
     let variant = crate::environment::route().map(|route| route.variant);
     variant.unwrap_or_default().url(service, region)

@@ -27,7 +27,6 @@ pub const PITR_GB_MONTH: f64 = 0.20;
 /// A restore, by the size of the table and its indexes.
 pub const RESTORE_GB: f64 = 0.15;
 /// A restore from the cold storage of AWS Backup.
-#[doc(hidden)]
 pub const COLD_RESTORE_GB: f64 = 0.20;
 /// A full export, by the size of the table.
 pub const FULL_EXPORT_GB: f64 = 0.10;
@@ -44,7 +43,6 @@ pub const S3_READ_REQUEST: f64 = 0.0004 / 1e3;
 /// Data that DynamoDB or S3 sends to a machine outside AWS.
 pub const TRANSFER_OUT_GB: f64 = 0.09;
 /// Data that a restore takes to another region.
-#[doc(hidden)]
 pub const TRANSFER_BETWEEN_REGIONS_GB: f64 = 0.02;
 
 /// The size of a write unit.
@@ -91,7 +89,6 @@ fn cents_text(cents: f64) -> String {
 }
 
 /// Formats the parts of a sum so that they add up to the sum as [`Dollars`] shows it. Each is less than a cent off.
-#[doc(hidden)]
 #[must_use]
 pub fn itemised(parts: &[(String, f64)]) -> String {
     let mut sum = Dollars(0.0);

@@ -46,7 +46,6 @@ impl RateLimitedTarget {
     }
 
     /// The number of throttled calls that were repeated.
-    #[doc(hidden)]
     pub fn throttles(&self) -> usize {
         self.throttles.load(Ordering::Relaxed)
     }

@@ -49,7 +49,6 @@ impl Backoff {
     }
 
     /// Keeps trying for at least this long, for a job that is worth it.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_patience(self, patience: Duration) -> Self {
         Self { patience, ..self }
@@ -76,7 +75,6 @@ impl Backoff {
     }
 
     /// Pauses before another attempt to reach the target. Returns `false` instead after the last one.
-    #[doc(hidden)]
     pub async fn reconnects(&mut self) -> bool {
         self.lost_connections += 1;
         let first = self.unit * CONNECTION_PAUSE_UNITS;
@@ -84,7 +82,6 @@ impl Backoff {
     }
 
     /// Like [`Self::retries`], for a request that got no response.
-    #[doc(hidden)]
     pub async fn retries_unanswered(&mut self, error: &Unreachable) -> bool {
         if let Unreachable::Timeout(waited_s) = error {
             // The attempt itself took so long that only a patient job repeats it.
@@ -95,7 +92,6 @@ impl Backoff {
     }
 
     /// Like [`Self::retries`], for a request to S3.
-    #[doc(hidden)]
     pub async fn retries_s3(&mut self, error: &S3Error) -> bool {
         match error {
             S3Error::Unreachable(error) => self.retries_unanswered(error).await,
@@ -108,7 +104,6 @@ impl Backoff {
     ///
     /// # Errors
     /// No response came to the last attempt.
-    #[doc(hidden)]
     pub async fn send(
         mut self,
         target: &dyn Target,
@@ -165,7 +160,6 @@ async fn sleep(pause: Option<Duration>) -> bool {
 
 impl Unreachable {
     /// If the guard has stopped the request: what it says.
-    #[doc(hidden)]
     pub fn as_refusal(&self) -> Option<&str> {
         match self {
             Self::Broken(why) if why.starts_with(crate::ledger::NOT_SENT) => Some(why),
@@ -174,14 +168,12 @@ impl Unreachable {
     }
 
     /// Whether the connection broke after the request may have been sent.
-    #[doc(hidden)]
     pub fn is_lost_connection(&self) -> bool {
         matches!(self, Self::Broken(_)) && self.is_transient()
     }
 
     /// Whether another attempt may get a response. Missing credentials, a denial by a policy or by the ledger, and a broken
     /// clock stay as they are.
-    #[doc(hidden)]
     pub fn is_transient(&self) -> bool {
         match self {
             Self::Timeout(_) | Self::Refused(_) => true,
@@ -198,7 +190,6 @@ impl Unreachable {
 }
 
 /// Whether an operation changes nothing.
-#[doc(hidden)]
 pub fn is_read(operation: &str) -> bool {
     Access::of(operation).is_read()
 }
@@ -206,7 +197,6 @@ pub fn is_read(operation: &str) -> bool {
 /// Tries `again` at once if the connection of the `first` try broke, as an idle one does that the service has just closed.
 ///
 /// If the service is gone by then, the first error stays, because that request may have caused a crash.
-#[doc(hidden)]
 pub async fn after_lost_connection<T, F: Future<Output = Result<T, Unreachable>>>(
     first: Result<T, Unreachable>,
     again: impl FnOnce() -> F,

@@ -28,7 +28,6 @@ fn needs_bucket_in_host(endpoint: &url::Url) -> bool {
 }
 
 /// Replaces the XML of an S3 error at the end of a message with its code and its text.
-#[doc(hidden)]
 pub fn without_xml(message: &str) -> String {
     let start = message.find("<?xml").or_else(|| message.find("<Error"));
     let (before, xml) = message.split_at(start.unwrap_or(message.len()));

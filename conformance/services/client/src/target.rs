@@ -26,7 +26,6 @@ pub trait Target: Send + Sync {
 
     /// Like [`Self::wait`] on a movable clock, and the service's monotonic clocks advance too; `None` if they cannot. A service that
     /// offers the clock protocol answers for all its clocks. Nothing happens until the result is awaited.
-    #[doc(hidden)]
     fn wait_on_all_clocks(&self, time: Duration) -> Option<BoxFuture<'_, Result<(), Unreachable>>> {
         let wait = async move { self.wait(time).await };
         self.describe().movable_clock.then(|| Box::pin(wait) as _)
@@ -41,7 +40,6 @@ pub trait Target: Send + Sync {
     }
 
     /// Stops the service and starts it again; `None` if it may not be stopped in this way. Nothing happens until that is awaited.
-    #[doc(hidden)]
     fn stop_and_start(&self, _shutdown: Shutdown) -> Option<BoxFuture<'_, Result<(), String>>> {
         None
     }
@@ -181,13 +179,11 @@ pub struct Request {
     /// The account and region that the request is signed for.
     pub caller: Caller,
     /// Closes the connection early, so that there is no response.
-    #[doc(hidden)]
     pub cut: Option<Cut>,
 }
 
 impl Request {
     /// The same request from this caller.
-    #[doc(hidden)]
     #[must_use]
     pub fn by(self, caller: Caller) -> Self {
         Self { caller, ..self }

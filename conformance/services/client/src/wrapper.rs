@@ -33,7 +33,6 @@ pub trait Wrapper: Send + Sync {
         self.inner().wait(time)
     }
 
-    #[doc(hidden)]
     fn wait_on_all_clocks(&self, time: Duration) -> Option<Pending<'_, ()>> {
         let wait = self.inner().wait_on_all_clocks(time);
         wait.filter(|_| self.describe().movable_clock)
@@ -127,7 +126,6 @@ impl S3Request<'_> {
 }
 
 /// Implements [`Target`] and [`Buckets`] for a [`Wrapper`]. A blanket implementation would hide them from the type's public API.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! target_from_wrapper {
     (@s3 $method:ident($($name:ident: $type:ty),*) -> $reply:ident($result:ty) = $action:expr, $bucket:expr, $key:expr) => {

@@ -123,14 +123,7 @@ impl Process {
         String::from_utf8_lossy(&text).into_owned()
     }
 
-    /// The earlier name of [`Self::output_tail`].
-    #[deprecated(note = "use `output_tail`")]
-    pub fn said(&mut self) -> String {
-        self.output_tail()
-    }
-
     /// Ends the service at once, as a crash does.
-    #[doc(hidden)]
     pub fn kill(&mut self) {
         drop(self.begin_stop(0));
         self.wait_for_end();

@@ -20,7 +20,7 @@ use lookback_client::fault::Shutdown;
 use lookback_client::time_limit::TimeLimit;
 use lookback_client::{ConnectOptions, Need, Target as _};
 use lookback_command::{CommandError, print_diagnostic};
-use lookback_gate::incidents::IncidentLog;
+use lookback_reporting::incidents::IncidentLog;
 
 use crate::{LaunchSpec, PreloadedClock};
 pub use instance::{BrokenRequest, Care, Instance, Monotonic, Outage, OutageKind};
@@ -63,7 +63,6 @@ pub struct Launcher {
 
 impl Launcher {
     /// Whether the clock of a service without a clock endpoint is moved from outside.
-    #[doc(hidden)]
     pub fn moves_clock(&self) -> bool {
         self.mover.is_some()
     }
@@ -231,7 +230,6 @@ impl Launcher {
     }
 
     /// Lets a run restart `first` and every further instance: with `has_clean_stops` only by SIGTERM, and else by SIGKILL too.
-    #[doc(hidden)]
     pub fn allow_restarts(&mut self, first: &Instance, has_clean_stops: bool) {
         self.durability.shutdown = Some(match has_clean_stops {
             true => Shutdown::Clean,

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use lookback_client::wait::Wait;
 use lookback_client::{Answer, Request, Target};
-use lookback_gate::incidents::{Incident, IncidentKind};
+use lookback_reporting::incidents::{Incident, IncidentKind};
 use serde_json::Value;
 
 /// The real time that work on little data deserves.

@@ -33,7 +33,6 @@ use sys::Pid;
 const GRACE: Duration = Duration::from_secs(5);
 
 /// The entry point of the program.
-#[doc(hidden)]
 pub fn main() {
     let arguments: Vec<OsString> = std::env::args_os().skip(1).collect();
     let outcome = match arguments.as_slice() {

@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::aws::names;
 use clap::Args;
+use lookback_account::names;
 use lookback_service::aws::args::AwsArgs;
 use lookback_service::connection::At;
 use lookback_service::values::{Seconds, age, seconds};

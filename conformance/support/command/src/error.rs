@@ -19,7 +19,6 @@ pub struct CommandError(pub String);
 
 impl CommandError {
     /// The error for a file that the user has named, and that cannot be written.
-    #[doc(hidden)]
     pub fn unwritable(path: &std::path::Path, error: std::io::Error) -> Self {
         let path = path.display();
         Self(format!("cannot write {path}: {error}; give another file"))
@@ -28,7 +27,6 @@ impl CommandError {
 
 impl CommandError {
     /// The error of a run that has panicked: one of Lookback's own invariants is broken. The panic has printed which.
-    #[doc(hidden)]
     pub fn internal(seed: Option<u64>) -> Self {
         let seed = seed.map(|it| format!(" with the seed {it}"));
         Self(format!(

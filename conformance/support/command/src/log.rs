@@ -17,7 +17,6 @@ pub fn log(level: Level) {
 }
 
 /// Like [`log`] for warnings, and adds the notes that `--verbose` asks for: those on starting a service.
-#[doc(hidden)]
 pub fn log_verbosely() {
     let warnings = Targets::new().with_target("lookback", Level::WARN);
     install(warnings.with_target("lookback_launch", Level::INFO));

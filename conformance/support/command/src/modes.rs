@@ -14,7 +14,7 @@ use crate::{CommandError, print_diagnostic};
 /// A way to run a command. Its lists have the long names of options, without dashes and separated by spaces.
 #[derive(Clone, Copy, Debug)]
 pub struct Mode {
-    /// The commands that have it, such as `history check`. The program without a command has the empty name.
+    /// The commands that have it, such as `history check`.
     pub commands: &'static [&'static str],
     /// Whether a command line selects it.
     pub applies: fn(&Given) -> bool,
@@ -61,7 +61,6 @@ impl Given {
     }
 
     /// All values of these options and operands.
-    #[doc(hidden)]
     pub fn values(&self, names: &str) -> impl Iterator<Item = &str> {
         let named = self.0.iter().filter(move |(name, _)| is_in(names, name));
         named.flat_map(|(_, values)| values).map(String::as_str)

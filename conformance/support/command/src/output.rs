@@ -10,7 +10,6 @@ use crate::CommandError;
 const LOG_COLUMNS: usize = 120;
 
 /// The width of the terminal or CI log; `None` for a pipe, whose lines are not wrapped.
-#[doc(hidden)]
 pub fn columns() -> Option<usize> {
     let terminal = terminal_size::terminal_size().filter(|_| std::io::stdout().is_terminal());
     let log = std::env::var_os("CI").map(|_| LOG_COLUMNS);

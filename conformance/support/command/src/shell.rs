@@ -13,11 +13,9 @@ pub fn quote(text: &str) -> String {
     format!("'{}'", text.replace('\'', r"'\''"))
 }
 
-#[doc(hidden)]
 pub const IS_OPTIMISED: bool = option_env!("LOOKBACK_UNOPTIMISED").is_none();
 
 /// Says in one line what a command suffers from a build without optimisation, if this is one.
-#[doc(hidden)]
 pub fn note_if_unoptimised(consequence: &str) {
     if !IS_OPTIMISED {
         crate::print_diagnostic(&format!(

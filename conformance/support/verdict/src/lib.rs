@@ -1,24 +1,18 @@
 //! The checker at the edge, for `history`, `soak` and `simulate`: reads histories and contracts, and prints verdicts and their stories.
 
 mod contract;
-#[doc(hidden)]
 pub mod file;
-#[doc(hidden)]
 pub mod run_summary;
-#[doc(hidden)]
 pub mod shown;
-#[doc(hidden)]
 pub mod story;
 
 use lookback_checker::history::{Header, Truncation};
 use lookback_checker::{Contract, Verdict};
 
-#[doc(hidden)]
 pub use contract::contract;
 use run_summary::RunSummary;
 
 /// A checked history: its verdict, with the metadata needed to report it.
-#[doc(hidden)]
 #[derive(Debug)]
 pub struct CheckedHistory {
     /// The header of the history.

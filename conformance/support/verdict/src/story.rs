@@ -11,14 +11,13 @@ mod items;
 mod tests;
 mod wrong_read;
 
-use lookback_checker::verdict::{Anomaly, Fact, Rule, Source, Violation, Witness};
-use lookback_checker::{Contract, History, Verdict};
-use lookback_gate::story::{Event, Severity, Story, plain};
-
 use calls::{Calls, Scene};
 use copy::Copies;
 pub use copy::noun;
 use items::Subject;
+use lookback_checker::verdict::{Anomaly, Fact, Rule, Source, Violation, Witness};
+use lookback_checker::{Contract, History, Verdict};
+use lookback_reporting::story::{Event, Severity, Story, plain};
 
 /// What the title of a failure begins with.
 const FAIL: &str = "FAIL  ";

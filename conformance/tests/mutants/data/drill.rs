@@ -8,12 +8,12 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use libtest_mimic::Trial;
+use lookback_cases::target::model::Model;
 use lookback_client::{Answer, RawAnswer, Request, Target, Unreachable};
-use lookback_conformance::target::model::Model;
 use lookback_drill::report::Status;
 use lookback_drill::{Bucket, Drill, Options, Origin, Plan, Report};
 use lookback_reference::Settings;
-use lookback_server::storage::{Location, Store};
+use lookback_reference_server::storage::{Location, Store};
 use lookback_traffic::dataset::{Activity, Dataset};
 use serde_json::{Value, json};
 

@@ -6,9 +6,11 @@
 use std::sync::Arc;
 
 use libtest_mimic::Trial;
-use lookback_conformance::explore::recovery::{Explorer, Settings, Summary};
-use lookback_conformance::run::{Shared, UnsupportedCapabilities};
-use lookback_conformance::tier::Tier;
+use lookback_cases::finding::Tier;
+use lookback_cases::run::{Shared, UnsupportedCapabilities};
+use lookback_explore::judge::recovery::Summary;
+use lookback_explore::run::Explorer;
+use lookback_explore::settings::Settings;
 
 use super::target::{Defect, damaged_model};
 

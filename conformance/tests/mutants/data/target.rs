@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
 use async_trait::async_trait;
-use lookback_conformance::target::buckets::Buckets;
-use lookback_conformance::target::model::Model;
-use lookback_conformance::target::{RawAnswer, Request, Target, Unreachable};
+use lookback_cases::target::model::Model;
+use lookback_client::s3::Buckets;
+use lookback_client::{RawAnswer, Request, Target, Unreachable};
 use lookback_formats::{Format, Md5};
 use lookback_reference::Settings;
 use serde_json::{Value, json};

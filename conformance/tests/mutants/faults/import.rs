@@ -2,14 +2,13 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use lookback_cases::case::load;
 use lookback_cases::finding::Harm;
-use lookback_cases::run::{Verdict, judge_program};
+use lookback_cases::run::{Options, Verdict, judge_program};
+use lookback_cases::target::model::Model;
 use lookback_client::fault::Shutdown;
 use lookback_client::wrapper::{Pending, Wrapper};
-use lookback_conformance::case::load;
-use lookback_conformance::run::Options;
-use lookback_conformance::target::model::Model;
-use lookback_conformance::target::{Description, RawAnswer, Request, Target};
+use lookback_client::{Description, RawAnswer, Request, Target};
 use lookback_reference::Choices;
 use serde_json::{Value, json};
 

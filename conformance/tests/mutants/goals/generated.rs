@@ -8,7 +8,7 @@ use lookback_cases::case::fault::Fault;
 use lookback_cases::finding::Findings;
 use lookback_cases::program::Program;
 use lookback_cases::run::{CaseResult, Options, Verdict, judge_program};
-use lookback_conformance::target::Target;
+use lookback_client::Target;
 use lookback_machine::{Feature, Goal, Group, PageChange, Plan};
 use lookback_reference::Choices;
 use lookback_reproduce::{Failure, with_check};

@@ -1,11 +1,9 @@
 //! Files and options of the first release (commit 81a9360) keep working without loss. The fixtures in this folder were
 //! written by that commit. The simulation tests its own files.
-#![allow(deprecated)]
 
 mod demands;
 mod fifth_release;
 mod fourth_release;
-mod options;
 mod second_release;
 mod sixth_release;
 mod third_release;
@@ -13,30 +11,16 @@ mod third_release;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use lookback_cases::case::load;
+use lookback_cases::corpus::Source;
+use lookback_cases::expectations::Expectations;
+use lookback_cases::resume::file::StateFile;
+use lookback_check::{report, traces};
 use lookback_checker::judge::{Options, judge};
 use lookback_checker::{Contract, history};
-use lookback_conformance::case::load;
-use lookback_conformance::corpus::Source;
-use lookback_conformance::expectations::Expectations;
-use lookback_conformance::explore::known::Known;
-use lookback_conformance::explore::report as explored;
-use lookback_conformance::resume::file::StateFile;
-use lookback_conformance::{report, traces};
+use lookback_explore::judge::items::known::KnownCauses;
+use lookback_explore::report as explored;
 use serde_json::Value;
-
-// A module that is re-exported from another crate must still lead to its items: `.ci/api/check` knows only its name.
-#[allow(unused_imports)]
-mod re_exports {
-    use lookback_conformance::{
-        aws::pace::Pacer as _, aws::pace::per_second as _, bind::BindError as _,
-        case::CallStep as _, corpus::Clause as _, expectations::Expectations as _,
-        explain::quote as _, explore::known::Class as _, pattern::Difference as _,
-        report::About as _, resume::About as _, run::Answer as _, s3::Connector as _,
-        serve::Args as _, server::Config as _, signals::Signals as _, soak::Plan as _,
-        target::Caller as _, target::clock::MovableClock as _, target::clock::PATH as _,
-        target::endpoint::Endpoint as _, traces::Expected as _, verify_export::Options as _,
-    };
-}
 
 fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compatibility")
@@ -57,8 +41,8 @@ fn files_of_the_first_release_are_read_whole() {
     assert_eq!(expectations.text(), text("expectations.json"));
 
     let corpus = Source::Folder(folder());
-    // Known differences between the emulator dynalite and the reference model.
-    let known = Known::load(&corpus, "dynalite").unwrap().unwrap();
+    // KnownCauses differences between the emulator dynalite and the reference model.
+    let known = KnownCauses::load(&corpus, "dynalite").unwrap().unwrap();
     assert_eq!(known.text(), text("exploration/dynalite.json"));
 
     // Saved operation histories must get their recorded verdicts again under the built-in consistency guarantees.
@@ -93,7 +77,7 @@ fn a_run_that_the_first_release_began_is_resumed() {
     let state = StateFile::lock(&path).unwrap().read().unwrap().unwrap();
     assert_eq!(state.cases.len(), 4);
     // One suspended case still owns resources.
-    assert_eq!(state.held().len(), 1);
+    assert_eq!(state.suspended_prefixes().len(), 1);
 }
 
 /// `soak --profile` accepts both an old workload profile and an old run that `--regressions` saved.

@@ -1,6 +1,6 @@
 //! Commands apply the shared connection options alike.
 
-use lookback_conformance::server::{Config, Server};
+use lookback_reference_server::server::{Config, Server};
 
 use crate::program::lookback;
 

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use lookback_conformance::server::clock::ClockKind;
-use lookback_conformance::server::{Config, Running, Server};
 use lookback_reference::{Answer, Buckets, Service};
+use lookback_reference_server::server::clock::ClockKind;
+use lookback_reference_server::server::{Config, Running, Server};
 use serde_json::json;
 
 use crate::hooks::modified_backend::{Call, ModifiedBackend, response};
@@ -61,10 +61,10 @@ async fn an_operation_that_is_refused_for_some_tables_fails() {
 
 #[tokio::test(start_paused = true)]
 async fn items_that_expire_only_in_some_tables_fail_a_story() {
-    use lookback_conformance::run::{Options, Verdict, run_case};
-    use lookback_conformance::target::model::Model;
+    use lookback_cases::run::{Options, Verdict, run_case};
+    use lookback_cases::target::model::Model;
 
-    let corpus = lookback_conformance::corpus::shared().unwrap();
+    let corpus = lookback_cases::corpus::shared().unwrap();
     let mut cases = corpus.cases.iter();
     let story = cases.find(|it| it.id == "data-backup/story-time-to-live");
     for (spares_every_table, verdict) in [(false, Verdict::Fail), (true, Verdict::Unsupported)] {

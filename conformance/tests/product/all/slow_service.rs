@@ -4,18 +4,21 @@
 use std::sync::{Arc, OnceLock};
 
 use async_trait::async_trait;
-use lookback_conformance::case::Case;
-use lookback_conformance::cli::args::CheckArgs;
-use lookback_conformance::expectations::{Policy, standing::Rules};
-use lookback_conformance::explore::recovery::{self, Explorer, Summary};
-use lookback_conformance::run::{CaseRun, Options, Verdict, judge_case, run_case};
-use lookback_conformance::server::clock::ClockKind;
-use lookback_conformance::server::{Config, Server};
-use lookback_conformance::target::model::Model;
-use lookback_conformance::target::{RawAnswer, Request, Target, Unreachable};
-use lookback_conformance::tier::Tier;
+use lookback_cases::case::Case;
+use lookback_cases::expectations::Policy;
+use lookback_cases::expectations::standing::Rules;
+use lookback_cases::finding::Tier;
+use lookback_cases::run::{CaseRun, Options, Verdict, judge_case, run_case};
+use lookback_cases::target::model::Model;
+use lookback_check::cli::CheckArgs;
+use lookback_check::report::{Judged, Outcome, terminal};
+use lookback_client::{RawAnswer, Request, Target, Unreachable};
+use lookback_explore::judge::recovery::Summary;
+use lookback_explore::run::Explorer;
+use lookback_explore::settings::Settings;
 use lookback_reference::{Choices, Settings};
-use lookback_runner::report::{Judged, Outcome, terminal};
+use lookback_reference_server::server::clock::ClockKind;
+use lookback_reference_server::server::{Config, Server};
 use serde_json::{Value, json};
 
 use crate::check::tiers::service::run_info;
@@ -78,7 +81,7 @@ impl Hooks for Pending {
 
 #[tokio::test(start_paused = true)]
 async fn slow_work_passes_and_endless_work_never_does() {
-    let corpus = lookback_conformance::corpus::shared().unwrap();
+    let corpus = lookback_cases::corpus::shared().unwrap();
     for (id, pointer, status) in [
         (
             "data-export/story-short",
@@ -150,7 +153,7 @@ impl Hooks for StuckRestores {
 
 #[tokio::test(start_paused = true)]
 async fn a_restore_that_never_ends_fails_where_a_plainer_one_does_end() {
-    let corpus = lookback_conformance::corpus::shared().unwrap();
+    let corpus = lookback_cases::corpus::shared().unwrap();
     let mut cases = corpus.cases.iter();
     let case = cases.find(|it| it.id == "restore/indexes-hold-the-items");
     let model = Arc::new(Model::new(Settings::default()));
@@ -180,7 +183,7 @@ async fn a_restore_that_never_ends_fails_where_a_plainer_one_does_end() {
 }
 
 async fn assert_none_fails(is_chosen: impl Fn(&Case) -> bool) {
-    let (corpus, mut problems) = (lookback_conformance::corpus::shared().unwrap(), Vec::new());
+    let (corpus, mut problems) = (lookback_cases::corpus::shared().unwrap(), Vec::new());
     let cases = Vec::from_iter(corpus.cases.iter().filter(|it| is_chosen(it)));
     assert!(!cases.is_empty());
     for case in cases {
@@ -214,11 +217,8 @@ async fn check_outwaits_the_slowest_service() {
     assert_none_fails(|_| true).await;
 }
 
-async fn explore_on_real_clock(
-    choices: Choices,
-    edit: impl FnOnce(&mut recovery::Settings),
-) -> Summary {
-    let mut settings = recovery::Settings::default();
+async fn explore_on_real_clock(choices: Choices, edit: impl FnOnce(&mut Settings)) -> Summary {
+    let mut settings = Settings::default();
     (settings.seed, settings.keeps_going, settings.is_guided) = (7, true, true);
     settings.programs.has_small_data = true;
     edit(&mut settings);

@@ -366,7 +366,8 @@ fn short_pages_are_followed() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_a_persistent_service_keeps_has_to_survive_a_restart() {
-    use lookback_conformance::server::{Config, Server, clock::ClockKind};
+    use lookback_reference_server::server::clock::ClockKind;
+    use lookback_reference_server::server::{Config, Server};
 
     let config = Config {
         clock: ClockKind::Manual,

@@ -4,9 +4,9 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use lookback_conformance::run::{Options, Verdict, judge_case};
-use lookback_conformance::target::model::Model;
-use lookback_conformance::target::{RawAnswer, Request, Target, Unreachable};
+use lookback_cases::run::{Options, Verdict, judge_case};
+use lookback_cases::target::model::Model;
+use lookback_client::{RawAnswer, Request, Target, Unreachable};
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
@@ -141,7 +141,7 @@ impl Hooks for Delay {
 
 #[tokio::test(start_paused = true)]
 async fn only_work_that_never_ends_is_held_against_a_service() {
-    let corpus = lookback_conformance::corpus::shared().unwrap();
+    let corpus = lookback_cases::corpus::shared().unwrap();
     let seconds = Duration::from_secs;
     for work in WORKS {
         let case = corpus.cases.iter().find(|it| it.id == work.case_id);

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use axum::response::Response;
-use lookback_conformance::server::clock::ClockKind;
-use lookback_conformance::server::{Config, Running};
+use lookback_reference_server::server::clock::ClockKind;
+use lookback_reference_server::server::{Config, Running};
 use serde_json::{Value, json};
 
 use crate::hooks::proxy::{self, Incoming};

@@ -1,7 +1,7 @@
 //! `check` repeats a case that was saved for a flaky failure.
 
-use lookback_conformance::server::{Config, Server};
 use lookback_reference::{Service, Settings};
+use lookback_reference_server::server::{Config, Server};
 use serde_json::json;
 
 use crate::hooks::modified_backend::{ModifiedBackend, response};

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use axum::response::Response;
-use lookback_conformance::server::Config;
+use lookback_reference_server::server::Config;
 
 use crate::all::started::{run, service};
 use crate::hooks::proxy::{self, Incoming};

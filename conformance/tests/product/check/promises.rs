@@ -1,9 +1,9 @@
 //! `check --profile promises` as a command, and its table in the README. `tests/promises` has the defects of each promise.
 
-use lookback_conformance::corpus::{self, Source};
-use lookback_conformance::expectations::Expectations;
-use lookback_conformance::tier::Tier;
-use lookback_runner::check::Promise;
+use lookback_cases::corpus::{self, Source};
+use lookback_cases::expectations::Expectations;
+use lookback_cases::finding::Tier;
+use lookback_check::check::Promise;
 use serde_json::Value;
 
 use crate::program::{lookback, program, run_to_end};

@@ -4,11 +4,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use lookback_conformance::case::Case;
-use lookback_conformance::corpus::Corpus;
-use lookback_conformance::run::{CaseRun, Options, Verdict, run_many};
-use lookback_conformance::target::http::HttpClient;
-use lookback_conformance::target::{Identities, Request, Target, reference};
+use lookback_cases::case::Case;
+use lookback_cases::corpus::Corpus;
+use lookback_cases::run::{CaseRun, Options, Verdict, run_many};
+use lookback_cases::target::reference;
+use lookback_client::http::HttpClient;
+use lookback_client::{Identities, Request, Target};
 use lookback_reference::{Choices, Settings};
 use serde_json::{Value, json};
 
@@ -16,7 +17,7 @@ use crate::program::lookback;
 
 /// Loads the test cases and clauses.
 pub fn corpus() -> &'static Corpus {
-    lookback_conformance::corpus::shared().unwrap()
+    lookback_cases::corpus::shared().unwrap()
 }
 
 /// Runs cases on a new reference server, and asserts that they leave no resources behind.

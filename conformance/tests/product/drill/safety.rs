@@ -6,7 +6,7 @@ use std::future::pending;
 use std::sync::Arc;
 use std::time::Duration;
 
-use lookback_conformance::aws::clean::CleanupReport;
+use lookback_account::clean::CleanupReport;
 use lookback_drill::report::Status;
 use lookback_drill::sweep::Sweep;
 use lookback_drill::{Options, Origin};

@@ -4,11 +4,11 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
+use lookback_cases::target::model::Model;
 use lookback_client::{Answer, RawAnswer, Request, Target, Unreachable};
-use lookback_conformance::target::model::Model;
 use lookback_drill::{Bucket, Drill, Options, Origin, Plan, Report};
 use lookback_reference::{Choices, Settings};
-use lookback_server::storage::{Location, Store};
+use lookback_reference_server::storage::{Location, Store};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 

@@ -20,7 +20,7 @@ fn each_stage_of_the_drill_uses_only_earlier_ones() {
         rank.unwrap_or_else(|| panic!("give {name} its place in ORDER"))
     };
     let import = regex::Regex::new(r"crate::(?:(\w+)|\{([^;]*)\};)").unwrap();
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("commands/drill/src");
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tools/drill/src");
     let mut import_count = 0;
     for entry in folder.read_dir().unwrap() {
         let path = entry.unwrap().path();

@@ -5,13 +5,16 @@ use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 
-use lookback_conformance::explore::baseline::{Build, Builds};
-use lookback_conformance::explore::campaign::{CampaignControl, Pair, Plan, TargetFactory};
-use lookback_conformance::explore::known::{KnownCauses, Matchers};
-use lookback_conformance::explore::recovery::{Explorer, Settings, Summary, load_regressions};
-use lookback_conformance::explore::save;
-use lookback_conformance::target::model::Model;
-use lookback_conformance::tier::Tier;
+use lookback_cases::finding::Tier;
+use lookback_cases::target::model::Model;
+use lookback_explore::baseline::{Build, Builds};
+use lookback_explore::judge::items::Pair;
+use lookback_explore::judge::items::known::{KnownCauses, Matchers};
+use lookback_explore::judge::recovery::Summary;
+use lookback_explore::run::{Explorer, TargetFactory};
+use lookback_explore::save;
+use lookback_explore::search::regressions::load_regressions;
+use lookback_explore::settings::{CampaignControl, Plan, Settings};
 use lookback_gate::baseline::{Comparison, Standing};
 use lookback_reference::{Answer, Buckets, Service};
 use serde_json::{Value, json};
@@ -216,7 +219,7 @@ async fn compare_accepting(
     let (mut summary, mut item_program_count) = (Summary::default(), 0);
     let search = async {
         let cases = accepted_cases.iter().map(|id| {
-            let corpus = lookback_conformance::corpus::shared().unwrap();
+            let corpus = lookback_cases::corpus::shared().unwrap();
             corpus.cases.iter().find(|it| it.id == *id).unwrap().clone()
         });
         builds.accept(&[], cases.collect()).await?;
@@ -232,7 +235,7 @@ async fn compare_accepting(
     let (folder, mut options) = (tempfile::tempdir().unwrap(), save::Options::default());
     (options.findings_max, options.tries_max) = (1, 200);
     options.folder = Some(folder.path().to_owned());
-    let source = lookback_conformance::corpus::Source::BuiltIn;
+    let source = lookback_cases::corpus::Source::BuiltIn;
     builds
         .save(&source, &options, "test", &Default::default())
         .await

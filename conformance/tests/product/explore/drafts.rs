@@ -4,13 +4,15 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use lookback_conformance::explore::campaign::{
-    CampaignControl, Pair, Plan, TargetFactory, explore_saving,
-};
-use lookback_conformance::explore::known::{KnownCauses, Matchers};
-use lookback_conformance::explore::recovery::{Explorer, Settings, Summary, load_regressions};
-use lookback_conformance::explore::save::Drafts;
-use lookback_conformance::target::model::Model;
+use lookback_cases::target::model::Model;
+use lookback_explore::judge::items::Pair;
+use lookback_explore::judge::items::known::{KnownCauses, Matchers};
+use lookback_explore::judge::recovery::Summary;
+use lookback_explore::run::{Explorer, TargetFactory};
+use lookback_explore::save::Drafts;
+use lookback_explore::search::items::explore_saving;
+use lookback_explore::search::regressions::load_regressions;
+use lookback_explore::settings::{CampaignControl, Plan, Settings};
 use lookback_reference::Service;
 use serde_json::json;
 

@@ -3,8 +3,9 @@
 use std::process::Stdio;
 use std::time::Duration;
 
-use lookback_conformance::explore::report::Report;
-use lookback_conformance::target::{Identities, Request, Target as _, reference};
+use lookback_cases::target::reference;
+use lookback_client::{Identities, Request, Target as _};
+use lookback_explore::report::Report;
 use lookback_reference::Settings;
 use serde_json::{Value, json};
 

@@ -3,20 +3,22 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
-use lookback_conformance::case::load;
-use lookback_conformance::corpus::Source;
-use lookback_conformance::explore::assertion::asserting_case;
-use lookback_conformance::explore::campaign::{
-    CampaignControl, CampaignResult, Pair, Plan, TargetFactory, explore,
-};
-use lookback_conformance::explore::case_file;
-use lookback_conformance::explore::difference::Kind;
-use lookback_conformance::explore::known::{Class, Classification, KnownCauses, Matchers};
-use lookback_conformance::explore::report::{CauseReport, Report, RunInfo};
-use lookback_conformance::explore::shrink::shrink;
-use lookback_conformance::explore::{exploration::Exploration, recovery::Explorer, save};
-use lookback_conformance::target::Target;
-use lookback_conformance::target::model::Model;
+use lookback_cases::case::load;
+use lookback_cases::corpus::Source;
+use lookback_cases::target::model::Model;
+use lookback_client::Target;
+use lookback_explore::judge::exploration::Exploration;
+use lookback_explore::judge::items::Pair;
+use lookback_explore::judge::items::difference::Kind;
+use lookback_explore::judge::items::known::{Class, Classification, KnownCauses, Matchers};
+use lookback_explore::judge::items::results::CampaignResult;
+use lookback_explore::report::{CauseReport, Report, RunInfo};
+use lookback_explore::run::{Explorer, TargetFactory};
+use lookback_explore::save;
+use lookback_explore::search::items::explore;
+use lookback_explore::settings::{CampaignControl, Plan};
+use lookback_explore::shrink::assertion::asserting_case;
+use lookback_explore::shrink::{case_file, shrink};
 use lookback_reference::{Buckets, ChoiceKind, Choices, Service, Settings};
 use lookback_traffic::program::Programs;
 use serde_json::{Value, json};

@@ -3,17 +3,20 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use lookback_conformance::case::load;
-use lookback_conformance::explore::campaign::{CampaignResult, TargetFactory};
-use lookback_conformance::explore::expectations::Expectations;
-use lookback_conformance::explore::exploration::Exploration;
-use lookback_conformance::explore::recovery::{Explorer, Settings, Summary, load_regressions};
-use lookback_conformance::explore::report::{Report, RunInfo};
-use lookback_conformance::explore::sdk::SdkCheck;
-use lookback_conformance::run::{Options, Shared, UnsupportedCapabilities, Verdict, run_case};
-use lookback_conformance::target::model::Model;
-use lookback_conformance::target::{RawAnswer, Request, Target, Unreachable};
-use lookback_conformance::tier::Tier;
+use lookback_cases::case::load;
+use lookback_cases::finding::Tier;
+use lookback_cases::run::{Options, Shared, UnsupportedCapabilities, Verdict, run_case};
+use lookback_cases::target::model::Model;
+use lookback_client::{RawAnswer, Request, Target, Unreachable};
+use lookback_explore::judge::expectations::Expectations;
+use lookback_explore::judge::exploration::Exploration;
+use lookback_explore::judge::items::results::CampaignResult;
+use lookback_explore::judge::recovery::Summary;
+use lookback_explore::judge::sdk::SdkCheck;
+use lookback_explore::report::{Report, RunInfo};
+use lookback_explore::run::{Explorer, TargetFactory};
+use lookback_explore::search::regressions::load_regressions;
+use lookback_explore::settings::Settings;
 use lookback_reference::{Buckets, Choices, Service};
 use serde_json::{Value, json};
 

@@ -3,17 +3,20 @@
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
-use lookback_conformance::corpus::Source;
-use lookback_conformance::explore::campaign::{
-    CampaignControl, Pair, Plan, TargetFactory, explore,
-};
-use lookback_conformance::explore::expectations::Gate;
-use lookback_conformance::explore::known::Matchers;
-use lookback_conformance::explore::recovery::{self, Explorer, Summary};
-use lookback_conformance::explore::report::{Report, RunInfo};
-use lookback_conformance::explore::{exploration::Exploration, save};
-use lookback_conformance::target::Target;
-use lookback_conformance::target::model::Model;
+use lookback_cases::corpus::Source;
+use lookback_cases::target::model::Model;
+use lookback_client::Target;
+use lookback_explore::judge::expectations::Gate;
+use lookback_explore::judge::exploration::Exploration;
+use lookback_explore::judge::items::Pair;
+use lookback_explore::judge::items::known::Matchers;
+use lookback_explore::judge::recovery::Summary;
+use lookback_explore::report::{Report, RunInfo};
+use lookback_explore::run::{Explorer, TargetFactory};
+use lookback_explore::save;
+use lookback_explore::search::items::explore;
+use lookback_explore::settings::Settings;
+use lookback_explore::settings::{CampaignControl, Plan};
 use lookback_reference::{Answer, Buckets, Service, Settings};
 use lookback_traffic::program::Programs;
 use serde_json::{Value, json};
@@ -157,7 +160,7 @@ async fn a_scan_that_ignores_its_segments_gets_a_test() {
 }
 
 async fn probed(behaviour: Behaviour) -> Summary {
-    let mut settings = recovery::Settings::default();
+    let mut settings = Settings::default();
     // The probes run before any random program.
     settings.steps = 1;
     settings.is_guided = true;

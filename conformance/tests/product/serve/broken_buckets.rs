@@ -9,10 +9,10 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use futures::stream::BoxStream;
-use lookback_conformance::s3::Store;
-use lookback_conformance::target::Target as _;
-use lookback_conformance::target::model::Model;
+use lookback_cases::target::model::Model;
+use lookback_client::Target as _;
 use lookback_reference::Settings;
+use lookback_reference_server::storage::Store;
 use object_store::memory::InMemory;
 use object_store::path::Path;
 use object_store::{

@@ -3,13 +3,13 @@
 use std::ops::Deref;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use lookback_conformance::s3::Location;
-use lookback_conformance::server::clock::ClockKind;
-use lookback_conformance::server::{Config, Running, Server};
-use lookback_conformance::target::buckets::{Buckets, S3Error};
-use lookback_conformance::target::endpoint::Endpoint;
-use lookback_conformance::target::{Identities, Target};
+use lookback_client::endpoint::Endpoint;
+use lookback_client::s3::{Buckets, S3Error};
+use lookback_client::{Identities, Target};
 use lookback_formats::Md5;
+use lookback_reference_server::server::clock::ClockKind;
+use lookback_reference_server::server::{Config, Running, Server};
+use lookback_reference_server::storage::Location;
 use serde_json::{Value, json};
 use tempfile::{TempDir, tempdir};
 use tokio::io::AsyncReadExt;

@@ -5,9 +5,9 @@
 
 use std::collections::BTreeMap;
 
-use lookback_conformance::case::Case;
-use lookback_conformance::corpus::Corpus;
-use lookback_conformance::run::Verdict;
+use lookback_cases::case::Case;
+use lookback_cases::corpus::Corpus;
+use lookback_cases::run::Verdict;
 use lookback_reference::Choices;
 
 use crate::check::reference::{corpus, run};

@@ -6,10 +6,11 @@
 
 mod scenarios;
 
-use lookback_conformance::case::Case;
-use lookback_conformance::run::{CaseRun, Options, Verdict, run_case};
-use lookback_conformance::target::model::Model;
-use lookback_conformance::target::{Identities, reference};
+use lookback_cases::case::Case;
+use lookback_cases::run::{CaseRun, Options, Verdict, run_case};
+use lookback_cases::target::model::Model;
+use lookback_cases::target::reference;
+use lookback_client::Identities;
 use lookback_reference::{Choices, Settings};
 use regex::Regex;
 
@@ -41,7 +42,7 @@ async fn run_on_typical(case: &Case) -> CaseRun {
 
 #[tokio::test]
 async fn every_record_is_shown_or_has_a_reason() {
-    let corpus = lookback_conformance::corpus::shared().unwrap();
+    let corpus = lookback_cases::corpus::shared().unwrap();
     let pattern = |text| Regex::new(text).unwrap();
     let (numbered, worded) = (
         pattern(r"^(S\d|[1-6]\.|19\.|2[12]\.|12\.([0-9]|[12][0-9]|3[0-3]|4[01])$)"),
@@ -77,7 +78,7 @@ async fn every_record_is_shown_or_has_a_reason() {
 /// The test above has checked each record that this figure counts.
 #[test]
 fn the_results_count_the_records() {
-    let corpus = lookback_conformance::corpus::shared().unwrap();
+    let corpus = lookback_cases::corpus::shared().unwrap();
     let records = corpus.records.keys();
     let checked_count = records.filter(|it| *it != CATALOGUE_OF_MESSAGES).count();
     let figure = format!(

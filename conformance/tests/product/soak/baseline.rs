@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use lookback_checker::Contract;
-use lookback_conformance::server::Running;
-use lookback_conformance::server::backend::Backend;
-use lookback_conformance::server::clock::ClockKind;
-use lookback_conformance::soak::Report;
 use lookback_reference::{Buckets, Choices, Service, Settings};
+use lookback_reference_server::server::Running;
+use lookback_reference_server::server::backend::Backend;
+use lookback_reference_server::server::clock::ClockKind;
+use lookback_soak::Report;
 use serde_json::Value;
 
 use super::defective::{Defect, backend};

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use lookback_conformance::target::{RawAnswer, Request, Unreachable};
+use lookback_client::{RawAnswer, Request, Unreachable};
 use lookback_traffic::AdminOperationKind::RestoreToMillisecond;
 use serde_json::Value;
 

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use lookback_checker::{Contract, history};
-use lookback_conformance::soak::{Recorded, Report};
 use lookback_gate::causes::{Gate, Options};
+use lookback_soak::{Recorded, Report};
 use serde_json::{Value, json};
 
 const BACKUP: &str = "on-demand-backup";

@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use lookback_conformance::soak::{Options as SoakOptions, soak_with};
 use lookback_reference::Answer;
+use lookback_soak::{Options as SoakOptions, soak_with};
 use lookback_traffic::AdminOperationKind;
 use serde_json::{Value, json};
 

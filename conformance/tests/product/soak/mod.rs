@@ -14,19 +14,19 @@ mod sources;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use lookback_cases::target::model::Model;
 use lookback_checker::history::{Entry, Header, Stats, VERSION};
 use lookback_checker::judge::{Options, judge};
 use lookback_checker::{Contract, Verdict};
-use lookback_conformance::server::backend::Backend;
-use lookback_conformance::server::clock::ClockKind;
-use lookback_conformance::server::{Config, Running, Server};
-use lookback_conformance::soak::faults::proxy::Proxy;
-use lookback_conformance::soak::run::Progress;
-use lookback_conformance::soak::{Plan, Recorded, soak};
-use lookback_conformance::target::endpoint::Endpoint;
-use lookback_conformance::target::model::Model;
-use lookback_conformance::target::{Identities, Target};
+use lookback_client::endpoint::Endpoint;
+use lookback_client::{Identities, Target};
 use lookback_reference::{Buckets, Choices, Service, Settings};
+use lookback_reference_server::server::backend::Backend;
+use lookback_reference_server::server::clock::ClockKind;
+use lookback_reference_server::server::{Config, Running, Server};
+use lookback_soak::faults::proxy::Proxy;
+use lookback_soak::run::Progress;
+use lookback_soak::{Plan, Recorded, soak};
 use lookback_traffic::Profile;
 
 use crate::hooks::modified_backend::ModifiedBackend;
@@ -43,7 +43,7 @@ fn plan(seed: u64) -> Plan {
         clients: 4,
         seconds: 30.0,
         wait_s_max: 60.0,
-        prefix: lookback_conformance::run::Options::new().prefix,
+        prefix: lookback_cases::run::Options::new().prefix,
         restart: None,
         header: Header {
             version: VERSION,

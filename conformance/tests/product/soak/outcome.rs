@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use lookback_conformance::server::clock::ClockKind;
+use lookback_reference_server::server::clock::ClockKind;
 use serde_json::Value;
 
 use crate::soak::command::folder;

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use lookback_checker::Contract;
-use lookback_conformance::soak::Report;
 use lookback_reference::{Buckets, Choices, Service, Settings};
+use lookback_soak::Report;
 use lookback_traffic::AdminOperationKind::{Backup, DeleteTable, RecoveryOn, RestoreToLatest};
 use lookback_traffic::{Family, Mix};
 use serde_json::{Value, json};

@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
-use lookback_conformance::verify_export::text::text;
 use lookback_formats::manifest::{FileEntry, Summary};
 use lookback_formats::{Format, Md5, part_etag};
+use lookback_verify_export::text::text;
 use proptest::prelude::*;
 use tempfile::{TempDir, tempdir};
 

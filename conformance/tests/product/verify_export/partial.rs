@@ -2,7 +2,8 @@
 
 use std::fs;
 
-use lookback_conformance::target::{Identities, Target, reference};
+use lookback_cases::target::reference;
+use lookback_client::{Identities, Target};
 use lookback_formats::Format;
 use lookback_reference::Settings;
 use serde_json::json;

@@ -3,13 +3,13 @@
 use std::path::Path;
 
 use indicatif::ProgressBar;
-use lookback_conformance::cli::CommandError;
-use lookback_conformance::server::{Config, Running, Server};
-use lookback_conformance::target::Identities;
-use lookback_conformance::target::buckets::{Buckets, S3Client};
-use lookback_conformance::verify_export::place::S3;
-use lookback_conformance::verify_export::{Options, Report, verify};
+use lookback_client::Identities;
+use lookback_client::s3::{Buckets, S3Client};
+use lookback_command::CommandError;
 use lookback_formats::Format;
+use lookback_reference_server::server::{Config, Running, Server};
+use lookback_verifier::place::S3;
+use lookback_verifier::{Options, Report, verify};
 use tempfile::tempdir;
 use tokio::runtime::Handle;
 

@@ -1,7 +1,8 @@
 //! `verify-export --against` where either side is a live table.
 
-use lookback_conformance::run::Answer;
-use lookback_conformance::target::{Identities, Request, Target, reference};
+use lookback_cases::run::Answer;
+use lookback_cases::target::reference;
+use lookback_client::{Identities, Request, Target};
 use lookback_reference::Settings;
 use serde_json::{Value, json};
 

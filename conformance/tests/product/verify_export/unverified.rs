@@ -6,17 +6,17 @@ use std::sync::Arc;
 
 use flate2::read::GzDecoder;
 use indicatif::ProgressBar;
-use lookback_conformance::target::model::Model;
-use lookback_conformance::verify_export::band::RestoreWindow;
-use lookback_conformance::verify_export::finding::Findings;
-use lookback_conformance::verify_export::objects::Objects;
-use lookback_conformance::verify_export::place::{ExportLocation, S3};
-use lookback_conformance::verify_export::scan::Scan;
-use lookback_conformance::verify_export::spill::{PLAIN_BYTES, Spill};
-use lookback_conformance::verify_export::table::TableScan;
-use lookback_conformance::verify_export::{Extras, manifests, pool, verify_with};
+use lookback_cases::target::model::Model;
 use lookback_formats::Format;
 use lookback_reference::Settings;
+use lookback_verifier::band::RestoreWindow;
+use lookback_verifier::finding::Findings;
+use lookback_verifier::objects::Objects;
+use lookback_verifier::place::{ExportLocation, S3};
+use lookback_verifier::scan::Scan;
+use lookback_verifier::spill::{PLAIN_BYTES, Spill};
+use lookback_verifier::table::TableScan;
+use lookback_verifier::{Extras, manifests, pool, verify_with};
 use tempfile::tempdir;
 use tokio::runtime::Runtime;
 

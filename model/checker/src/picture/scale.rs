@@ -4,10 +4,6 @@
 //! [`ScaleExtent::gap_min`]. Beyond a fraction of the total width it grows only logarithmically, and is marked with an axis
 //! [`Break`]. A longer gap is never narrower than a shorter one.
 
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::Room;
-
 /// The fraction of the total width beyond which a gap is compressed, when there are many gaps.
 const LINEAR_FRACTION_MAX: f64 = 0.16;
 /// A compressed gap grows by this fraction of the widest linear gap when its duration grows by a factor of e.

@@ -28,10 +28,6 @@ use self::walk::BestFirstSearch;
 pub(crate) use self::walk::SearchStrategy;
 use super::{Changes, Op, Order, ValueId};
 
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::Searched;
-
 /// The result of a search.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SearchResult {

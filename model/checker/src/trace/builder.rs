@@ -237,7 +237,6 @@ impl Builder {
     }
 
     /// Creates a builder for a history that will be judged by `contract`.
-    #[doc(hidden)]
     pub fn for_contract(header: Header, contract: &Contract) -> Self {
         Self {
             allows_other_clients: contract.allows_other_clients(),

@@ -29,7 +29,6 @@ pub struct TracedIndex {
 }
 
 /// A way in which the entries of an index differ from those that its table's items imply.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum IndexFlaw {
     /// Its key or one of its entries cannot be read.
@@ -60,7 +59,6 @@ impl TracedIndex {
 
     /// How the `entries` of an index differ from those that the `items` of its table imply. `table` and `index` are their
     /// descriptions.
-    #[doc(hidden)]
     pub fn difference_of(
         (table, items): (&Value, &[Item]),
         (index, entries): (&Value, Vec<Box<RawValue>>),
@@ -79,7 +77,6 @@ impl TracedIndex {
     }
 
     /// Every way in which an index differs from the `items` of the table that `table` describes.
-    #[doc(hidden)]
     pub fn flaws_of(
         contents: &IndexContents,
         table: &Value,

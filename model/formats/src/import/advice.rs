@@ -12,7 +12,6 @@ const DELIMITERS: [char; 6] = [',', ';', '\t', '|', ':', ' '];
 
 impl ImportSource {
     /// The likely mistake, and what to do about it, if the beginning of the object shows one.
-    #[doc(hidden)]
     pub fn likely_cause(&self, mut object: impl BufRead + Send) -> Option<String> {
         if let Some(cause) = compression_cause(self.compression, object.fill_buf().ok()?) {
             return Some(cause);

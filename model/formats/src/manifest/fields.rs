@@ -6,7 +6,6 @@ use serde_json::{Map, Value};
 use super::ManifestTime;
 
 /// The count that stands in for an invalid one.
-#[doc(hidden)]
 pub const UNKNOWN_COUNT: u64 = u64::MAX;
 
 #[derive(Clone, Copy)]
@@ -28,7 +27,6 @@ pub(super) enum Need {
 }
 
 /// What could be read of a manifest.
-#[doc(hidden)]
 #[derive(Debug)]
 pub struct Salvaged<T> {
     /// `None` if the data cannot be read by it. An invalid text is empty here, and an invalid count is [`UNKNOWN_COUNT`].

@@ -51,7 +51,6 @@ impl FileEntry {
     }
 
     /// Like [`Self::read_all`], for each line, but goes on past the fields that a reader of the data can do without.
-    #[doc(hidden)]
     pub fn salvage_all(manifest: &[u8]) -> Vec<Salvaged<Self>> {
         let lines = manifest.split_inclusive(|byte| *byte == b'\n');
         Vec::from_iter(lines.map(|line| {

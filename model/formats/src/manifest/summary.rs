@@ -132,7 +132,6 @@ impl Summary {
     }
 
     /// Like [`Self::read`], but goes on past the fields that a reader of the data can do without.
-    #[doc(hidden)]
     pub fn salvage(bytes: &[u8]) -> Salvaged<Self> {
         salvage(bytes, &FIELDS)
     }

@@ -15,7 +15,6 @@ pub struct Guard<'a> {
 
 impl<'a> Guard<'a> {
     /// `on_failure` is the parameter ReturnValuesOnConditionCheckFailure.
-    #[doc(hidden)]
     pub fn new(condition: &'a Option<Condition<'a>>, on_failure: &Option<String>) -> Self {
         Self {
             condition: condition.as_ref(),

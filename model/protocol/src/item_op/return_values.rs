@@ -22,7 +22,6 @@ pub enum ReturnValues {
 
 impl ReturnValues {
     /// Parses the parameter of a request. Unknown values are rejected earlier, by the validation against the API model.
-    #[doc(hidden)]
     pub fn of_request(name: &Option<String>) -> Self {
         let name = name.as_deref();
         name.and_then(Self::from_name).unwrap_or_default()

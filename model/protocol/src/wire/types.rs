@@ -16,7 +16,6 @@ include!(concat!(env!("OUT_DIR"), "/types.rs"));
 
 impl TransactWriteItem {
     /// The table of its action; `None` if it has no action.
-    #[doc(hidden)]
     pub fn table_name(&self) -> Option<&str> {
         let put = self.put.as_ref().map(|it| &*it.table_name);
         let update = self.update.as_ref().map(|it| &*it.table_name);

@@ -113,7 +113,6 @@ impl Service {
     ///
     /// # Errors
     /// Plans would start too many jobs. A firing that takes no table counts as one.
-    #[doc(hidden)]
     pub fn check_step(&mut self, now_us: i64, to_us: i64) -> Result<(), String> {
         self.run_due_jobs(now_us);
         let mut job_count = 0;

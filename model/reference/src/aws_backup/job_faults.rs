@@ -8,27 +8,22 @@ use super::job::Run;
 use crate::service::Service;
 
 /// What a fault names, in place of an operation, to select the backup jobs of plans.
-#[doc(hidden)]
 pub const SCHEDULED_BACKUP: &str = "ScheduledBackupJob";
 /// The same for their copy jobs.
-#[doc(hidden)]
 pub const SCHEDULED_COPY: &str = "ScheduledCopyJob";
 
 /// Is asked once about each job of a plan, in the order of their creation.
-#[doc(hidden)]
 pub trait JobFaults: Debug + Send + Sync + RefUnwindSafe {
     /// `series` is the same for the jobs that bring one table into one vault.
     fn fails(&self, operation: &str, series: &str) -> bool;
 }
 
 impl Service {
-    #[doc(hidden)]
     pub fn set_job_faults(&mut self, faults: Arc<dyn JobFaults>) {
         self.aws_backup.job_faults = Some(faults);
     }
 
     /// Does what has come due in AWS Backup, which otherwise waits for the next request.
-    #[doc(hidden)]
     pub fn run_due_jobs(&mut self, now_us: i64) {
         if self.aws_backup.has_due_event(now_us) {
             self.advance_to(now_us);

@@ -87,13 +87,11 @@ impl Service {
     }
 
     /// The latest remarks.
-    #[doc(hidden)]
     pub fn aws_backup_remarks(&self) -> &[String] {
         &self.aws_backup.remarks.latest
     }
 
     /// The remarks that this has never returned before.
-    #[doc(hidden)]
     pub fn take_new_remarks(&mut self) -> Vec<String> {
         std::mem::take(&mut self.aws_backup.remarks.new)
     }

@@ -40,7 +40,6 @@ pub struct DueExport {
     /// The key schema of the exported table.
     pub key: KeySchema,
     /// Whether most lines begin with a space if the format is Ion.
-    #[doc(hidden)]
     pub indents_ion: bool,
     records: Records,
 }

@@ -77,7 +77,6 @@ pub(crate) fn list_tags_of_resource(
 
 impl Service {
     /// The visible tags of each of the caller's tables that has or had some, by its ARN. The tagging service lists these.
-    #[doc(hidden)]
     pub fn tagged_tables(
         &mut self,
         now_us: i64,

@@ -16,7 +16,6 @@ const SWEPT_VERSIONS_PER_STORE: usize = 4;
 impl Service {
     /// Sets how many items each step of a restore, a backfill or a search handles, which changes no response. With a small
     /// number, small tables need several steps. Call this before the first request.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_items_per_step(mut self, items: std::num::NonZeroUsize) -> Self {
         self.storage.step_size = StepSize(items.get());

@@ -57,7 +57,6 @@ pub fn has_duplicate_key(changes: &[Change]) -> bool {
 
 /// The rule that the records of an incremental export of this period break, if any. Timestamps and period are on the
 /// service's clock, so no tolerance applies.
-#[doc(hidden)]
 pub fn broken_rule(changes: &[Change], (from_us, to_us): (i64, i64)) -> Option<&'static str> {
     let is_inside = |change: &Change| (from_us..to_us).contains(&change.write_timestamp_us);
     if has_duplicate_key(changes) {

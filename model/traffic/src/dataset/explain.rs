@@ -139,7 +139,6 @@ fn by_position(wrong: &BTreeSet<usize>, right: &BTreeSet<usize>, order: &str) ->
 
 impl Dataset {
     /// What the items with these keys have in common, and the others lack, as the end of "the items that ...".
-    #[doc(hidden)]
     pub fn common_to(&self, wrong_keys: &BTreeSet<Key>) -> Option<String> {
         let contents = self.contents();
         let (wrong, right): (Vec<_>, Vec<_>) = contents

@@ -7,7 +7,7 @@ mod weeks;
 
 use lookback_checker::{format_duration, picture};
 use lookback_command::counted;
-use lookback_gate::story::{self, Story};
+use lookback_reporting::story::{self, Story};
 use lookback_sim::{Report, recovery};
 use lookback_verdict::story::{capitalised, title_of};
 use maud::{PreEscaped, html};

@@ -5,7 +5,8 @@ use std::time::{Duration, Instant};
 use comfy_table::{CellAlignment, presets};
 use indicatif::ProgressBar;
 use lookback_checker::format_duration;
-use lookback_gate::story::Story;
+use lookback_command::{CommandError, INTERRUPTED, columns, print, write};
+use lookback_reporting::story::Story;
 use lookback_sim::campaign::Interrupted;
 use lookback_sim::shrink::Size;
 use lookback_sim::{Finding, RunOptions};
@@ -16,7 +17,6 @@ use super::failing::FailingPlan;
 use super::interrupt::Interrupt;
 use super::systems::{AnyBug, SystemName};
 use super::{EXIT_FINDING, PLANTED_BUG_SEED_COUNT, campaign, command, jobs, pool, saved, stories};
-use lookback_command::{CommandError, INTERRUPTED, columns, print, write};
 
 #[derive(Serialize)]
 struct BugResult {

@@ -4,7 +4,8 @@ use std::fmt::Write;
 use std::time::Instant;
 
 use lookback_checker::format_duration;
-use lookback_gate::story::Story;
+use lookback_command::{CommandError, counted, print, write};
+use lookback_reporting::story::Story;
 use lookback_sim::{Finding, Level, Report, RunOptions};
 
 use super::args::SimulateArgs;
@@ -13,7 +14,6 @@ use super::interrupt::Interrupt;
 use super::promises::Table;
 use super::systems::AnyPlan;
 use super::{EXIT_FINDING, campaign, command, page, stories};
-use lookback_command::{CommandError, counted, print, write};
 
 /// Runs the plan and returns the exit status. With `--trace`, standard output has only the event log.
 pub fn run(args: &SimulateArgs, plan: AnyPlan) -> Result<u8, CommandError> {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use lookback_checker::{Contract, Options, Witness, judge};
 use lookback_command::columns;
-use lookback_gate::story::{self, Story, plain};
+use lookback_reporting::story::{self, Story, plain};
 use lookback_sim::{Report, recovery};
 use lookback_verdict::story::{Teller, failure};
 

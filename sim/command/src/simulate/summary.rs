@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use lookback_checker::format_duration;
 use lookback_command::counted;
-use lookback_gate::lines::Lines;
-use lookback_gate::story::Story;
+use lookback_reporting::lines::Lines;
+use lookback_reporting::story::Story;
 use lookback_sim::campaign::{REACHES_ALL_FROM, SeedResult};
 use lookback_sim::{Campaign, Finding, Sometimes, recovery};
 

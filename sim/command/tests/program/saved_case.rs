@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
-use lookback_conformance::case::{lint, load};
-use lookback_conformance::corpus::{Corpus, Source};
-use lookback_conformance::run::{Options, Verdict, run_case};
-use lookback_conformance::target::model::Model;
+use lookback_cases::case::{lint, load};
+use lookback_cases::corpus::{Corpus, Source};
+use lookback_cases::run::{Options, Verdict, run_case};
+use lookback_cases::target::model::Model;
 
 /// Checks that the model passes the case in this file, and that it could join the corpus.
 pub fn assert_model_passes(file: &Path) {

@@ -1,6 +1,6 @@
 //! The crashes of the services that a comparison has started. They fail it, whatever it has measured before.
 
-use lookback_gate::incidents::{Incident, IncidentKind, IncidentLog, Incidents};
+use lookback_reporting::incidents::{Incident, IncidentKind, IncidentLog, Incidents};
 use serde::Deserialize;
 
 use crate::field::Participant;

@@ -2,7 +2,7 @@
 
 use lookback_command::counted;
 use lookback_gate::baseline::{self, Entry, Sides, Standing};
-use lookback_gate::incidents::Incidents;
+use lookback_reporting::incidents::Incidents;
 
 use super::{Comparison, Excess, Gate, GateReport, Totals, Verdict};
 use crate::table::Section;

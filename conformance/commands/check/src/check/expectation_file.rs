@@ -6,13 +6,12 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
+use lookback_cases::case::Case;
+use lookback_cases::corpus::{CorpusError, Source};
+use lookback_cases::expectations::Expectations;
+use lookback_cases::run::{CaseResult, CaseRun};
 use lookback_command::{CommandError, write};
 use lookback_gate::files;
-
-use crate::case::Case;
-use crate::corpus::{CorpusError, Source};
-use crate::expectations::Expectations;
-use crate::run::{CaseResult, CaseRun};
 
 /// How much of the list of cases that do not exist a warning shows, in characters.
 const UNKNOWN_CHARS_MAX: usize = 200;
@@ -119,7 +118,6 @@ impl ExpectationFile {
     }
 
     /// Records how the service is reached, for the next update.
-    #[doc(hidden)]
     pub fn set_measured_with(&mut self, option: &str) {
         if let (Some(_), Some(known)) = (&self.destination, &mut self.known) {
             option.clone_into(&mut known.measured_with);
@@ -145,7 +143,7 @@ impl ExpectationFile {
     ) -> Result<String, CommandError> {
         self.record(
             versions,
-            &crate::released::converted(runs),
+            &lookback_cases::released::converted(runs),
             cases,
             &Case::ids(cases),
             prefix,
@@ -153,7 +151,6 @@ impl ExpectationFile {
     }
 
     /// [`Self::update`] with the findings themselves.
-    #[doc(hidden)]
     pub fn record(
         &mut self,
         versions: &[String],
@@ -206,7 +203,7 @@ impl ExpectationFile {
         format!(
             "{} expects a verdict of cases that do not exist: {}; --update-expectations takes them out\n",
             self.display_path,
-            crate::pattern::difference::shortened(&unknown.join(", "), UNKNOWN_CHARS_MAX)
+            lookback_cases::pattern::difference::shortened(&unknown.join(", "), UNKNOWN_CHARS_MAX)
         )
     }
 }

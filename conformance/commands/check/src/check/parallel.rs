@@ -3,11 +3,11 @@
 
 use std::sync::Arc;
 
+use lookback_cases::case::Case;
+use lookback_cases::run::{CaseResult, CaseRun, Options, TargetLost, judge_many};
+use lookback_cases::target::reference;
+use lookback_client::{Identities, Target};
 use lookback_reference::Settings;
-
-use crate::case::Case;
-use crate::run::{CaseResult, CaseRun, Options, TargetLost, judge_many};
-use crate::target::{Identities, Target, reference};
 
 /// The typical running time of a case with many or large generated items ("bulk data"), relative to a case without generated
 /// data.
@@ -29,7 +29,7 @@ pub async fn run_on_two_servers(
 ) -> Result<Vec<CaseRun>, TargetLost> {
     let on_result = |it: &CaseResult| on_result(&it.into());
     let runs = judge_on_two_servers(first_server, settings, cases, options, on_result).await?;
-    Ok(crate::released::converted(&runs))
+    Ok(lookback_cases::released::converted(&runs))
 }
 
 /// [`run_on_two_servers`] with the findings themselves.
@@ -132,7 +132,7 @@ mod tests {
 
     #[test]
     fn bulk_cases_share_one_thread_and_the_others_balance_the_load() {
-        let corpus = crate::corpus::shared().unwrap();
+        let corpus = lookback_cases::corpus::shared().unwrap();
         let mut cases: Vec<&Case> = corpus.cases.iter().collect();
         let [first, second] = divide(&cases);
         assert_eq!(first.len() + second.len(), cases.len());

@@ -5,9 +5,8 @@
 
 use std::sync::LazyLock;
 
+use lookback_cases::finding::RecoveryPath;
 use serde::Deserialize;
-
-use crate::finding::RecoveryPath;
 
 /// One promise of `corpus/promises.json`.
 #[derive(Debug, Deserialize)]
@@ -87,7 +86,7 @@ mod tests {
 
     #[test]
     fn each_case_of_a_promise_cites_one_of_its_clauses() {
-        let corpus = crate::corpus::shared().unwrap();
+        let corpus = lookback_cases::corpus::shared().unwrap();
         assert_eq!(Promise::all().len(), 6);
         for promise in Promise::all() {
             for clause in &promise.clauses {

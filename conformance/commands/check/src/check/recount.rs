@@ -5,10 +5,10 @@
 //!
 //! It runs up to five more times, and passes as flaky if its loss varies and has grown by no more than twice the spread.
 
-use crate::expectations::changes::Change;
-use crate::expectations::{Policy, Standing};
-use crate::finding::Tier;
-use crate::run::{CaseResult, Verdict};
+use lookback_cases::expectations::changes::Change;
+use lookback_cases::expectations::{Policy, Standing};
+use lookback_cases::finding::Tier;
+use lookback_cases::run::{CaseResult, Verdict};
 
 /// How often such a case runs again.
 pub const RECOUNTS: usize = 5;

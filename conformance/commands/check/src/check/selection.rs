@@ -2,14 +2,14 @@
 
 use std::path::{Path, PathBuf};
 
+use lookback_cases::case::{Case, load};
+use lookback_cases::corpus::{Corpus, CorpusError};
+use lookback_cases::expectations::OWN;
+use lookback_cases::finding::Tier;
 use wildmatch::WildMatch;
 
 use super::{Promise, SmokeProfile};
-use crate::case::{Case, load};
-use crate::corpus::{Corpus, CorpusError};
-use crate::expectations::OWN;
 use crate::report::levels::Level;
-use crate::tier::Tier;
 
 /// Why the requested cases cannot be run.
 #[derive(Debug, thiserror::Error)]
@@ -67,19 +67,15 @@ pub struct Selection {
     /// The conformance level that the case must belong to.
     pub level: Option<Level>,
     /// Whether the cases of the levels that `level` builds on are selected too.
-    #[doc(hidden)]
     pub has_lower_levels: bool,
     /// The least severe kind of difference (data, behaviour or wording) that counts. Cases that check only less severe kinds
     /// are excluded.
     pub tier: Tier,
     /// If set, the case must belong to this profile.
-    #[doc(hidden)]
     pub smoke: Option<SmokeProfile>,
     /// If set, the case must belong to the profile for pull requests that follows from this one.
-    #[doc(hidden)]
     pub gate: Option<SmokeProfile>,
     /// Whether the case must belong to the sample of a promise.
-    #[doc(hidden)]
     pub is_of_promises: bool,
 }
 
@@ -162,7 +158,6 @@ pub fn add_case_file(corpus: &mut Corpus, path: &Path) -> Result<Vec<String>, Se
 }
 
 /// Like [`add_case_file`], under another id than [`case_file_id`].
-#[doc(hidden)]
 pub fn add_case_file_as(
     corpus: &mut Corpus,
     path: &Path,

@@ -6,10 +6,9 @@
 
 use std::collections::BTreeMap;
 
+use lookback_cases::case::Case;
+use lookback_cases::corpus::{Corpus, CorpusError, Source};
 use serde::{Deserialize, Serialize};
-
-use crate::case::Case;
-use crate::corpus::{Corpus, CorpusError, Source};
 
 /// No gate waits longer than this on a real clock, in seconds.
 const REAL_WAIT_S_MAX: f64 = 900.0;
@@ -48,7 +47,6 @@ impl SmokeProfile {
 
     /// Leaves out the cases of generated data whose mutants the stories catch, for a fraction of the cost. Unlike a shared
     /// table, a story of one path needs no more of a service than they do, except perhaps a clock: so those stay that need none.
-    #[doc(hidden)]
     #[must_use]
     pub fn for_gate(mut self, corpus: &Corpus) -> Self {
         let case = |id: &String| corpus.cases.iter().find(|it| it.id == *id);
@@ -66,7 +64,6 @@ impl SmokeProfile {
 
     /// Whether a case belongs to `--profile gate`. Generated data takes most of an emulator's time, so it has only what
     /// smoke needs for a mutant.
-    #[doc(hidden)]
     pub fn gate_includes(&self, case: &Case) -> bool {
         let is_needed = self.cases.get(&case.id).is_some_and(|it| !it.is_empty());
         is_needed || !(case.has_generated_data() || case.is_slow())

@@ -5,11 +5,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use lookback_cases::baseline::{CheckId, Defect, Difference, Examined};
+use lookback_cases::finding::{StepKind, Tier};
+use lookback_cases::run::CaseResult;
 use lookback_gate::baseline::{Badness, Charge, Scope, Standing, Trial, Turn};
-use lookback_gate::incidents::{Excuse, Incidents};
-
-use crate::finding::{StepKind, Tier};
-use crate::run::CaseResult;
+use lookback_reporting::incidents::{Excuse, Incidents};
 
 /// How often one turn runs a case whose suspect has stayed away from a turn. The worst run counts.
 const RARE_RUNS: usize = 3;

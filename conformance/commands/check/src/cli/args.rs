@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{ArgGroup, Args};
+use lookback_cases::finding::Tier;
 use lookback_reference_server::ChoiceMode;
 use lookback_service::aws::args::{AwsArgs, BudgetArgs};
 use lookback_service::baseline::BaselineArgs;
@@ -11,7 +12,6 @@ use lookback_service::values::{Seconds, seconds, start_command};
 
 use crate::cli::profile::{Profile, Smoke, profile_parser};
 use crate::report::levels::{LEVELS, Level};
-use crate::tier::Tier;
 
 pub const CHECK_EXAMPLES: &str = "\
 Examples:
@@ -251,6 +251,9 @@ pub struct CasesArgs {
     /// The folder with cases/ and clauses/
     #[arg(long, value_name = "DIR")]
     pub corpus: Option<PathBuf>,
+    /// Print the clauses of this path in the order of building, with their cases and samples of its files. Its feature in --lacks, such as pitr, does too
+    #[arg(long, value_name = "NAME", value_parser = super::cases::path_names(), conflicts_with = "filters")]
+    pub path: Option<String>,
 }
 
 /// The options of `lookback clauses`.

@@ -1,26 +1,24 @@
 //! `lookback cases`: lists the cases, or prints what one recovery path has to do.
 
-use std::path::PathBuf;
+use std::path::Path;
 
-use clap::{Arg, ArgMatches};
+use clap::builder::PossibleValue;
+use lookback_cases::corpus::Corpus;
+use lookback_cases::finding::RecoveryPath;
 use lookback_command::{CommandError, print};
 
 use super::args::CasesArgs;
 use super::{find_corpus, load_corpus};
 use crate::check::Selection;
-use crate::corpus::Corpus;
-use crate::finding::RecoveryPath;
 use crate::specification;
 
 pub const EXAMPLES: &str = "Examples:
   lookback cases --path point-in-time
   lookback cases --filter 'import/*'";
 
-pub const PATH: &str = "path";
-
 /// The name of a path, and that of its feature in `--lacks`.
-fn names(path: RecoveryPath) -> clap::builder::PossibleValue {
-    clap::builder::PossibleValue::new(path.name()).alias(match path {
+fn names(path: RecoveryPath) -> PossibleValue {
+    PossibleValue::new(path.name()).alias(match path {
         RecoveryPath::Backup => "backups",
         RecoveryPath::SystemBackup => "system-backups",
         RecoveryPath::PointInTime => "pitr",
@@ -30,22 +28,14 @@ fn names(path: RecoveryPath) -> clap::builder::PossibleValue {
     })
 }
 
-/// `--path`, for which the released [`CasesArgs`] has no room.
-pub fn path_argument() -> Arg {
-    Arg::new(PATH)
-        .long(PATH)
-        .value_name("NAME")
-        .value_parser(RecoveryPath::ALL.map(names))
-        .conflicts_with("filters")
-        .help("Print the clauses of this path in the order of building, with their cases and samples of its files. Its feature in --lacks, such as pitr, does too")
+pub(super) fn path_names() -> [PossibleValue; RecoveryPath::ALL.len()] {
+    RecoveryPath::ALL.map(names)
 }
 
-pub fn print_path(options: &ArgMatches) -> Result<(), CommandError> {
-    let folder = options.get_one::<PathBuf>("corpus");
-    let (source, corpus) = load_corpus(folder.map(PathBuf::as_path))?;
-    let name = options.get_one::<String>(PATH).map(String::as_str);
+fn print_path(name: &str, corpus_folder: Option<&Path>) -> Result<(), CommandError> {
+    let (source, corpus) = load_corpus(corpus_folder)?;
     for path in RecoveryPath::ALL {
-        if name.is_some_and(|it| names(path).matches(it, false)) {
+        if names(path).matches(name, false) {
             print(&specification::of_path(&source, &corpus, path)?);
         }
     }
@@ -57,6 +47,9 @@ pub fn print_path(options: &ArgMatches) -> Result<(), CommandError> {
 /// # Errors
 /// The corpus cannot be read.
 pub fn run(args: &CasesArgs) -> Result<(), CommandError> {
+    if let Some(name) = &args.path {
+        return print_path(name, args.corpus.as_deref());
+    }
     let mut selection = Selection::default();
     selection.filters.clone_from(&args.filters);
     let source = find_corpus(args.corpus.as_deref())?;

@@ -22,28 +22,28 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
 
-use crate::cli::progress::Progress;
+use lookback_cases::case::Case;
+use lookback_cases::corpus::{Corpus, Source};
+use lookback_cases::expectations::Standing;
+use lookback_cases::recording::Recorder;
+use lookback_cases::resume::{ResumeStore, invocation};
+use lookback_cases::run::{CaseResult, Options, PathQuestion, Shared, UnsupportedCapabilities};
 use lookback_command::{
     CommandError, EXIT_ERROR, INTERRUPTED, Signals, columns, listen, print, print_diagnostic,
 };
 use lookback_gate::baseline::publish_error;
-use lookback_gate::incidents::IncidentLog;
+use lookback_reporting::incidents::IncidentLog;
+use lookback_service::aws;
 use lookback_service::owned::Completion;
-use lookback_service::setup::TargetSetup;
-use lookback_service::{aws, setup};
+use lookback_service::setup::{self, TargetSetup};
 
 use super::args::CheckArgs;
 use super::profile::Profile;
 use super::{find_corpus, profile};
-use crate::case::Case;
 use crate::check::{ExpectationFile, Selection};
-use crate::corpus::{Corpus, Source};
-use crate::expectations::Standing;
-use crate::recording::Recorder;
+use crate::cli::progress::Progress;
 use crate::report::paths::TableOfPaths;
 use crate::report::{Judged, TargetReport, promises};
-use crate::resume::{ResumeStore, invocation};
-use crate::run::{CaseResult, Options, PathQuestion, Shared, UnsupportedCapabilities};
 use crate::{explain, specification, traces};
 use case_files::CaseFile;
 use disagreement::SpareRecording;

@@ -1,10 +1,10 @@
 //! `lookback clauses`: shows which clauses are covered by test cases.
 
+use lookback_cases::corpus::coverage;
 use lookback_command::{CommandError, print};
 
 use super::args::ClausesArgs;
 use super::load_corpus;
-use crate::corpus::coverage;
 
 /// Prints the coverage of each group of clauses. With `--open`, prints instead the observable clauses that have
 /// neither a test case nor a stated exemption, in the groups marked as fully covered.

@@ -2,12 +2,12 @@
 
 use clap::builder::{EnumValueParser, TypedValueParser};
 use clap::{ArgMatches, Args, Command, FromArgMatches, ValueEnum};
+use lookback_cases::case::Case;
+use lookback_cases::corpus::Corpus;
 use lookback_command::counted;
 
 use super::args::CheckArgs;
-use crate::case::Case;
 use crate::check::Selection;
-use crate::corpus::Corpus;
 
 /// The longest total wait of a case in the quick profile, in seconds. A backup or an export may include writes within a minute of
 /// its request (CONSISTENCY-001), so its content cannot be checked with a shorter wait.
@@ -48,7 +48,6 @@ pub(super) fn profile_parser() -> impl TypedValueParser<Value = Smoke> {
 }
 
 /// The released view of the parsed [`Name`]. It adds no option of its own.
-#[doc(hidden)]
 impl FromArgMatches for Profile {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
         Ok(match matches.get_one("profile") {
@@ -63,7 +62,6 @@ impl FromArgMatches for Profile {
     }
 }
 
-#[doc(hidden)]
 impl Args for Profile {
     fn augment_args(command: Command) -> Command {
         command

@@ -4,10 +4,9 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use indicatif::ProgressDrawTarget;
+use lookback_cases::run::{CaseResult, Options, Verdict};
 use lookback_command::Bar;
 use tokio::task::JoinHandle;
-
-use crate::run::{CaseResult, Options, Verdict};
 
 /// A step that lasts this long is named.
 const LONG_STEP: Duration = Duration::from_secs(5);
@@ -49,7 +48,8 @@ impl Progress {
                 };
                 let message = progress_bar.message();
                 let failed = message.split(',').next().unwrap_or_default();
-                let state = lookback_command::sanitised(&crate::words::plain_names(&state));
+                let state =
+                    lookback_command::sanitised(&lookback_cases::words::plain_names(&state));
                 progress_bar.set_message(format!("{failed}, {state}"));
             }
         });

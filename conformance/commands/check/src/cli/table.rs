@@ -1,10 +1,10 @@
 //! `lookback table`: prints Markdown tables that compare the test results of several services.
 
+use lookback_cases::expectations::Expectations;
 use lookback_command::{CommandError, print};
 
 use super::args::TableArgs;
 use super::load_corpus;
-use crate::expectations::Expectations;
 use crate::report::file::ReportFile;
 use crate::report::paths::Row;
 use crate::report::table::{Column, MARKS, markdown, replace_section, totals};

@@ -5,12 +5,12 @@ use std::io::{BufRead, IsTerminal};
 use std::path::PathBuf;
 
 use clap::Args;
+use lookback_cases::expectations::{Expectations, Expected, Standing};
+use lookback_cases::run::Verdict;
 use lookback_command::{CommandError, columns, print};
 
-use crate::expectations::{Expectations, Expected, Standing};
 use crate::report::file::ReportFile;
 use crate::report::{JudgedCase, causes, terminal};
-use crate::run::Verdict;
 
 /// The end of the help text.
 pub const EXAMPLES: &str = "\

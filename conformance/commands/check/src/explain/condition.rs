@@ -1,10 +1,10 @@
 //! Translates the expectation that ends a poll into a jq condition. Paths and conditions are [templates](super::shell).
 
+use lookback_cases::case::Expectation;
 use lookback_cases::json::{elements, operator, unescaped};
 use serde_json::Value;
 
 use super::shell::Variables;
-use crate::case::Expectation;
 
 /// The jq path of a JSON pointer.
 pub fn path(pointer: &str, variables: &Variables) -> String {

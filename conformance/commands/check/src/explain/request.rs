@@ -1,11 +1,11 @@
 //! The command that sends one request: with the AWS CLI where that sends and shows it faithfully, else with curl.
 
+use lookback_cases::case::step::OtherCaller;
+use lookback_cases::case::{CallStep, Expectation, Raw};
 use lookback_cases::json::{Json, anywhere};
 use serde_json::Value;
 
 use super::shell::{Variables, quote, text_word};
-use crate::case::step::OtherCaller;
-use crate::case::{CallStep, Expectation, Raw};
 
 /// The assignment before a command that makes it run as another caller.
 pub fn caller_prefix(caller: Option<OtherCaller>) -> &'static str {

@@ -11,7 +11,7 @@ use serde_json::Value;
 
 pub use lookback_command::quote;
 
-use crate::bind::text::{Piece, pieces};
+use lookback_cases::bind::text::{Piece, pieces};
 
 /// The longest repeated text that is written out, in bytes.
 const INLINE_BYTES_MAX: usize = 80;

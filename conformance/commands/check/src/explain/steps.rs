@@ -2,19 +2,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use lookback_cases::bind::mentions;
+use lookback_cases::case::files::Compress;
+use lookback_cases::case::step::OtherCaller;
+use lookback_cases::case::{
+    CallStep, EachStep, Expectation, ExportStep, ItemsStep, LetStep, PagesStep, PutStep, Quantity,
+    Step,
+};
 use lookback_cases::json::only_field;
+use lookback_cases::run;
 use serde_json::Value;
 
 use super::shell::{Kind, Variables, quote, text_word, variable, word};
 use super::{condition, request};
-use crate::bind::mentions;
-use crate::case::files::Compress;
-use crate::case::step::OtherCaller;
-use crate::case::{
-    CallStep, EachStep, Expectation, ExportStep, ItemsStep, LetStep, PagesStep, PutStep, Quantity,
-    Step,
-};
-use crate::run;
 
 /// The endings of the pointers at which responses have strings that need no escapes.
 const PLAIN_ENDINGS: [&str; 9] = [
@@ -225,7 +225,7 @@ impl Script {
             .map(|line| self.variables.value_word(line))
             .chain(step.text.iter().map(|text| text_word(text)))
             .collect();
-        if step.put == crate::case::files::POLICY_KEY {
+        if step.put == lookback_cases::case::files::POLICY_KEY {
             return self.line(&format!(
                 "aws s3api put-bucket-policy --bucket {} --policy {} --endpoint-url \"${{S3_ENDPOINT:-$ENDPOINT}}\" --region \"$region\"",
                 text_word(&step.bucket),

@@ -1,8 +1,8 @@
+use lookback_cases::case::load;
 use serde_json::json;
 
 use super::script;
 use super::shell::{Kind, Variables, quote, text_word};
-use crate::case::load;
 
 fn script_of(text: &str) -> String {
     script(&load::parse("group/name", "name.json", text).unwrap(), None)
@@ -258,7 +258,7 @@ fn a_printed_script_has_the_bytes_of_its_case() {
 #[test]
 #[cfg(unix)]
 fn a_verbose_script_saves_the_generated_objects_of_an_import() {
-    let mut corpus = crate::corpus::shared()
+    let mut corpus = lookback_cases::corpus::shared()
         .unwrap()
         .part(|it| it.id == "data-import/ion-many");
     let script =

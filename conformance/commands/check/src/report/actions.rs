@@ -7,10 +7,11 @@ use lookback_gate::actions::{
 
 use super::changes::{CaseChange, worse_and_gained};
 pub use super::released::actions::{annotations, summary, summary_with_outcome};
+use lookback_cases::expectations::Standing;
+use lookback_cases::pattern::difference::shortened;
+use lookback_cases::run::Verdict;
+
 use super::{Judged, JudgedCase, Outcome, causes};
-use crate::expectations::Standing;
-use crate::pattern::difference::shortened;
-use crate::run::Verdict;
 
 /// The length limit of one case's details, in characters.
 const CASE_CHARS_MAX: usize = 2_000;
@@ -37,7 +38,6 @@ pub fn group(title: &str, lines: &str) -> String {
 }
 
 /// An `::error` annotation for each unexpected or inconclusive verdict, up to GitHub's limit for one step.
-#[doc(hidden)]
 pub fn render_annotations(report: &Judged) -> String {
     let mut text = String::new();
     for case in unexpected_cases(report).take(ANNOTATIONS_MAX) {
@@ -66,7 +66,6 @@ fn verdict_label(case: &JudgedCase) -> &'static str {
 }
 
 /// The job summary: conformance levels, totals, changes since the baseline, and each unexpected verdict with its rerun command.
-#[doc(hidden)]
 pub fn render_summary(
     report: &Judged,
     changes: Option<&[CaseChange]>,
@@ -175,8 +174,9 @@ fn escape_html(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use lookback_cases::expectations::standing::Rules;
+
     use super::*;
-    use crate::expectations::standing::Rules;
     use crate::report::changes::moves;
     use crate::report::tests::report;
 

@@ -8,17 +8,16 @@ pub use defects::name_of_cause;
 
 use std::collections::BTreeMap;
 
+use lookback_cases::corpus::Corpus;
+use lookback_cases::expectations::Standing as CaseStanding;
 use lookback_command::counted;
 use lookback_gate::baseline::{ChangedRow, Comparison, Entry, Standing};
-
 use lookback_gate::evidence::Evidence;
-use lookback_gate::incidents::Incidents;
+use lookback_reporting::incidents::Incidents;
 
 use super::paths::Row;
 use super::{Judged, Outcome};
 use crate::check::Suspects;
-use crate::corpus::Corpus;
-use crate::expectations::Standing as CaseStanding;
 
 /// How many further cases an entry names, unless it fails the gate.
 const NAMED_CASES_MAX: usize = 5;

@@ -11,11 +11,11 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 pub use super::released::causes::{group_failures, triage_groups};
+use lookback_cases::finding::{Finding, Tier, mask_volatile};
+use lookback_cases::run::Verdict;
+use lookback_cases::words;
+
 use super::{Judged, JudgedCase};
-use crate::finding::{Finding, mask_volatile};
-use crate::run::Verdict;
-use crate::tier::Tier;
-use crate::words;
 pub(super) use order::size;
 use order::{Lead, Turns};
 
@@ -175,7 +175,6 @@ pub(super) fn failure_counts_by_tier(report: &Judged) -> String {
 
 /// Groups cases for review with `lookback triage`: failures by cause, then the other cases by verdict and reason. Each group
 /// comes with its title.
-#[doc(hidden)]
 pub fn for_triage<'a>(cases: &[&'a JudgedCase]) -> VecDeque<(String, Vec<&'a JudgedCase>)> {
     let mut ungrouped: BTreeMap<&String, &JudgedCase> =
         cases.iter().map(|case| (&case.id, *case)).collect();

@@ -9,15 +9,12 @@ use lookback_command::counted;
 
 use super::outcome::{FAILED, NOT_JUDGED};
 pub use super::released::changes::{moves, outcome, text};
-use super::{Figures, Judged, JudgedCase, Outcome};
-use crate::expectations::KnownDifferences;
-use crate::run::Verdict;
-use crate::tier::Tier;
-use crate::verdict::reason::ReasonKind;
+use lookback_cases::expectations::KnownDifferences;
+use lookback_cases::finding::Tier;
+use lookback_cases::run::Verdict;
+use lookback_cases::verdict::reason::ReasonKind;
 
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::Move;
+use super::{Figures, Judged, JudgedCase, Outcome};
 
 /// A case whose verdict changed, that still fails but has a new data difference, or that only one run has.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -63,7 +60,6 @@ impl CaseChange {
 }
 
 /// The cases whose results changed between two runs, sorted by id.
-#[doc(hidden)]
 pub fn between(before: &Judged, now: &Judged) -> Vec<CaseChange> {
     let mut cases: BTreeMap<&str, (Option<&JudgedCase>, Option<&JudgedCase>)> = BTreeMap::new();
     for case in &before.cases {
@@ -135,7 +131,6 @@ fn is_unjudged(verdict: Verdict) -> bool {
 /// The outcome of a comparison. It fails on a regression, or on wrong data in a case that was not judged before. It is
 /// inconclusive if an earlier pass is now indeterminate, unspecified or pending, or if no case of both runs passed or failed in
 /// the later one. Cases that only one run has are ignored.
-#[doc(hidden)]
 pub fn outcome_between(before: &Judged, now: &Judged) -> Outcome {
     let changes = between(before, now);
     let regressions = changes.iter().filter(|change| change.is_loss()).count();
@@ -186,7 +181,6 @@ pub fn outcome_between(before: &Judged, now: &Judged) -> Outcome {
 }
 
 /// The changes as text: regressions, new passes, other changes, and totals.
-#[doc(hidden)]
 pub fn render(before: &Judged, now: &Judged) -> String {
     let changes = between(before, now);
     let mut lines = Vec::new();

@@ -1,8 +1,9 @@
 //! Describes the evidence for a case: the sources of its clause, then its records.
 
+use lookback_cases::corpus::Corpus;
+use lookback_cases::corpus::record::Record;
+
 use super::links;
-use crate::corpus::Corpus;
-use crate::corpus::record::Record;
 
 /// Where a reader finds a record by its id.
 const RECORDS_FOLDER: &str = "Lookback's corpus/records";

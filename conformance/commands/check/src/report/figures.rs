@@ -4,12 +4,12 @@
 //! A case has *weak evidence* if its expected behaviour is inferred, disputed or reported by only one source. All other evidence
 //! is *strong*.
 
+use lookback_cases::corpus::Strength;
+use lookback_cases::run::Verdict;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::CaseReport;
-use crate::corpus::Strength;
-use crate::run::Verdict;
 
 /// The counts of verdicts in a set of cases.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]

@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use lookback_cases::finding::Tier;
+
 use super::{Found, Judged, Report};
-use crate::tier::Tier;
 
 /// Why a report cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -69,13 +70,11 @@ impl ReportFile {
     }
 
     /// The report with its findings.
-    #[doc(hidden)]
     pub fn judged(self) -> Judged {
         Judged::new(self.report, self.found)
     }
 
     /// [`Self::without_partial_failures`] with the findings.
-    #[doc(hidden)]
     pub fn judged_if_complete(mut self) -> Judged {
         let found = std::mem::take(&mut self.found);
         Judged::new(self.without_partial_failures(), found)
@@ -90,7 +89,6 @@ impl ReportFile {
     }
 
     /// [`Self::read_baseline`] with the findings.
-    #[doc(hidden)]
     pub fn read_judged_baseline(path: &Path, tier: Tier) -> Result<Judged, ReportFileError> {
         let report = Self::read(path)?.judged_if_complete();
         if report.tier() != tier {

@@ -2,17 +2,18 @@
 
 use std::path::Path;
 
+use lookback_cases::case::dimension::Dimension;
+use lookback_cases::case::{Case, load};
+use lookback_cases::corpus::index::{Index, Summary};
+use lookback_cases::corpus::{Corpus, CorpusError, Source};
+use lookback_cases::expectations::Policy;
+use lookback_cases::expectations::standing::Rules;
+use lookback_cases::finding::Tier;
+use lookback_cases::run::{CaseResult, Verdict};
+
 use super::levels::Level;
 use super::paths::{Row, column_of, columns, shares};
 use super::{Judged, RunInfo, TargetReport};
-use crate::case::dimension::Dimension;
-use crate::case::{Case, load};
-use crate::corpus::index::{Index, Summary};
-use crate::corpus::{Corpus, CorpusError, Source};
-use crate::expectations::Policy;
-use crate::expectations::standing::Rules;
-use crate::run::{CaseResult, Verdict};
-use crate::tier::Tier;
 
 const CASE: &str = "backup-delete/answers-with-the-description-and-deleted";
 
@@ -91,7 +92,7 @@ fn reported(corpus: &Corpus, part: &str) -> String {
 
 #[test]
 fn a_selection_is_reported_as_if_every_case_were_loaded() {
-    let whole = crate::corpus::shared().unwrap();
+    let whole = lookback_cases::corpus::shared().unwrap();
     for part in [
         CASE,
         "survival/",

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use lookback_gate::baseline::Comparison;
-use lookback_gate::incidents::Incidents;
+use lookback_reporting::incidents::Incidents;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -43,7 +43,6 @@ struct Document<'a> {
 }
 
 /// Renders the report, with the region and the account of a run on AWS.
-#[doc(hidden)]
 pub fn render(
     report: &Judged,
     outcome: &Outcome,

@@ -3,16 +3,16 @@
 use std::collections::BTreeMap;
 use std::ops::Deref;
 
+use lookback_cases::case::dimension::Dimension;
+use lookback_cases::expectations::changes::{Change, CountsAtPlace};
+use lookback_cases::expectations::{OWN, Standing};
+use lookback_cases::finding::{Finding, Findings, Tier};
+use lookback_cases::run::Verdict;
+use lookback_cases::words;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{CaseReport, Report};
-use crate::case::dimension::Dimension;
-use crate::expectations::changes::{Change, CountsAtPlace};
-use crate::expectations::{OWN, Standing};
-use crate::finding::{Finding, Findings, Tier};
-use crate::run::Verdict;
-use crate::words;
 
 /// What a failing case has found.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -102,7 +102,7 @@ impl Judged {
 
     /// Adds the rows of the promises.
     #[must_use]
-    pub fn with_promises(mut self, corpus: &crate::corpus::Corpus) -> Self {
+    pub fn with_promises(mut self, corpus: &lookback_cases::corpus::Corpus) -> Self {
         self.promises = super::promises::rows(corpus, &self);
         self
     }

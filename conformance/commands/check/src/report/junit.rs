@@ -1,17 +1,17 @@
 //! The report as JUnit XML, with a suite for each capability. Known failures appear as skipped.
 
-use lookback_gate::junit::{self, Status, Test};
+use lookback_reporting::junit::{self, Status, Test};
 
 pub use super::released::junit::{text, with_outcome};
+use lookback_cases::expectations::Standing;
+use lookback_cases::run::Verdict;
+
 use super::{Judged, JudgedCase, Outcome, promises, terminal};
-use crate::expectations::Standing;
-use crate::run::Verdict;
 
 /// Renders the report with a given outcome, which may cover more than the cases, such as a soak test.
 ///
 /// # Errors
 /// Serialisation fails.
-#[doc(hidden)]
 pub fn render(report: &Judged, outcome: &Outcome) -> Result<String, quick_junit::SerializeError> {
     let cases = report.capabilities.iter().flat_map(|capability| {
         let cases = report.cases.iter();

@@ -8,14 +8,13 @@ mod essential;
 
 use std::collections::BTreeMap;
 
+use lookback_cases::case::Case;
+use lookback_cases::corpus::Corpus;
+use lookback_cases::run::Verdict;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{CaseReport, JudgedCase};
-use crate::case::Case;
-
-use crate::corpus::Corpus;
-use crate::run::Verdict;
 
 /// A conformance level: a named set of cases that a service must pass to be fit for one use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -189,7 +188,7 @@ impl LevelReport {
 
     /// The progress towards every level, given the case results of a run.
     pub fn all(corpus: &Corpus, cases: &[CaseReport]) -> Vec<Self> {
-        Self::of_cases(corpus, &crate::released::converted(cases))
+        Self::of_cases(corpus, &lookback_cases::released::converted(cases))
     }
 
     pub(super) fn of_cases(corpus: &Corpus, cases: &[JudgedCase]) -> Vec<Self> {
@@ -282,8 +281,9 @@ pub fn badge(levels: &[LevelReport]) -> String {
 
 #[cfg(test)]
 mod tests {
+    use lookback_cases::expectations::standing::Rules;
+
     use super::*;
-    use crate::expectations::standing::Rules;
     use crate::report::tests::{corpus, report};
 
     /// The progress towards a level that needs no soak test.
@@ -367,7 +367,7 @@ mod tests {
 
     #[test]
     fn no_level_needs_a_key_management_service() {
-        let corpus = crate::corpus::shared().unwrap();
+        let corpus = lookback_cases::corpus::shared().unwrap();
         for id in [
             "export-full/kms-key-that-is-missing",
             "export-full/kms-without-a-key",

@@ -3,17 +3,17 @@
 //! A run is inconclusive if all its `data-*` cases, which send generated items through backups, exports and imports, are
 //! unsupported and the target's expectation file lists none of them.
 
+use lookback_cases::expectations::Standing;
+use lookback_cases::run::Verdict;
 use lookback_command::{EXIT_ERROR, INTERRUPTED, counted};
 use lookback_gate::evidence::Evidence;
-use lookback_gate::incidents::Incidents;
 use lookback_gate::outcome::{self, nothing_unexpected, worse};
+use lookback_reporting::incidents::Incidents;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::levels::Level;
 use super::{CaseReport, Report};
-use crate::expectations::Standing;
-use crate::run::Verdict;
 
 /// The exit status of a run that found something unexpected.
 pub const FAILED: u8 = outcome::FAILED;
@@ -114,7 +114,6 @@ impl Outcome {
     }
 
     /// The outcome of a run that only has to reach `level`. The status of a soak that the level requires is added by the caller.
-    #[doc(hidden)]
     pub fn of_level(report: &Report, level: Level, mut evidence: Evidence) -> Self {
         let name = level.name;
         let required = report

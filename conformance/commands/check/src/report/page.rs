@@ -17,12 +17,12 @@ use maud::{PreEscaped, html};
 use super::changes::between;
 use super::paths::Row;
 pub use super::released::page::{text, with_outcome};
+use lookback_cases::corpus::Corpus;
+use lookback_cases::expectations::Standing;
+
 use super::{Judged, Outcome, causes};
-use crate::corpus::Corpus;
-use crate::expectations::Standing;
 
 /// What has decided the outcome of a run, besides its cases.
-#[doc(hidden)]
 #[derive(Clone, Copy)]
 pub enum Gate<'a> {
     None,
@@ -31,7 +31,6 @@ pub enum Gate<'a> {
 }
 
 /// Renders the page. `before` is an earlier report of the same target.
-#[doc(hidden)]
 pub fn render(
     report: &Judged,
     corpus: &Corpus,

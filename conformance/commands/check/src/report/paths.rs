@@ -14,22 +14,21 @@ mod shows;
 
 use std::collections::BTreeMap;
 
+use lookback_cases::case::Case;
+use lookback_cases::case::dimension::Dimension;
+use lookback_cases::corpus::Corpus;
+use lookback_cases::expectations::Expectations;
+use lookback_cases::expectations::known::Entry;
+use lookback_cases::finding::{Blamed, Findings, RecoveryPath, Tier, Verdict};
+use lookback_cases::pattern::difference::shortened;
+use lookback_cases::run::{CaseResult, PathQuestion};
+use lookback_cases::words;
 use lookback_command::counted;
 
 use super::causes::most_important;
 use super::judged::selector;
 use super::table::title;
 use super::{Judged, Report};
-use crate::case::Case;
-use crate::case::dimension::Dimension;
-use crate::corpus::Corpus;
-use crate::expectations::Expectations;
-use crate::expectations::known::Entry;
-use crate::finding::{Blamed, Findings, RecoveryPath, Tier, Verdict};
-use crate::pattern::difference::shortened;
-use crate::run::{CaseResult, PathQuestion};
-use crate::words;
-#[doc(hidden)]
 pub use counts::table_of_counts;
 use shows::{Ending, Shows, against_path, live_defect, of_live_table, of_path};
 
@@ -137,7 +136,6 @@ fn compares_items(case: &Case) -> bool {
 }
 
 /// The question of a run that only has to fill this table.
-#[doc(hidden)]
 pub struct TableOfPaths<'a>(pub &'a Corpus);
 
 impl PathQuestion for TableOfPaths<'_> {
@@ -158,7 +156,6 @@ impl Row {
         Self::of_judged(corpus, &report.into())
     }
 
-    #[doc(hidden)]
     pub fn of_judged(corpus: &Corpus, report: &Judged) -> Self {
         let runs: BTreeMap<_, _> = report.cases.iter().map(|case| (&case.id, case)).collect();
         let title = title(&report.target.name, &report.target.versions);
@@ -457,7 +454,7 @@ fn path_cell(
 
 /// The table for a terminal, from the name of each row and its lines.
 pub(super) fn table(rows: impl IntoIterator<Item = (&'static str, String)>) -> String {
-    let mut lines = lookback_gate::lines::Lines::new(2, 19, None);
+    let mut lines = lookback_reporting::lines::Lines::new(2, 19, None);
     rows.into_iter()
         .for_each(|(name, text)| lines.line(name, &text));
     match lines.text() {

@@ -15,6 +15,12 @@
 mod breach;
 mod formats;
 
+use lookback_cases::case::Case;
+use lookback_cases::corpus::Corpus;
+use lookback_cases::finding::{Finding, Findings, Verdict};
+use lookback_cases::verdict::reason::{Absence, Prerequisite, ReasonKind};
+use lookback_cases::words;
+use lookback_client::Need;
 use lookback_command::counted;
 use lookback_gate::evidence::{Coverage, Evidence};
 use schemars::JsonSchema;
@@ -22,12 +28,7 @@ use serde::Serialize;
 
 use super::causes::most_important;
 use super::{Judged, JudgedCase, Outcome};
-use crate::case::{Case, Need};
 use crate::check::{Promise, Sampled};
-use crate::corpus::Corpus;
-use crate::finding::{Finding, Findings, Verdict};
-use crate::verdict::reason::{Absence, Prerequisite, ReasonKind};
-use crate::words;
 use breach::Reason;
 pub use formats::{MARKS, junit_tests, markdown, section, text};
 

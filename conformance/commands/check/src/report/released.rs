@@ -4,15 +4,16 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use lookback_cases::corpus::Corpus;
+use lookback_cases::expectations::changes::{Change, CountsAtPlace};
+use lookback_cases::finding::{Finding, Findings, Kind};
+use lookback_cases::pattern::difference::shortened;
+use lookback_cases::released::wording;
+
 use super::causes::Cause;
 use super::changes::CaseChange;
 use super::terminal::Layout;
 use super::{CaseReport, Judged, JudgedCase, Outcome, Report};
-use crate::corpus::Corpus;
-use crate::expectations::changes::{Change, CountsAtPlace};
-use crate::finding::{Finding, Findings, Kind};
-use crate::pattern::difference::shortened;
-use crate::released::wording;
 
 const FAILURE_CHANGED: &str = "the known failure has changed\n";
 const GONE: &str = "gone: ";

@@ -2,16 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use lookback_cases::corpus::Corpus;
+use lookback_cases::expectations::Expectations;
+use lookback_cases::run::Verdict;
+
 use super::{Capability, Figures, Report};
-use crate::corpus::Corpus;
-use crate::expectations::Expectations;
-use crate::run::Verdict;
 
 pub use lookback_command::replace_section;
-
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::placed;
 
 /// The markers around the generated table in a Markdown file.
 pub const MARKS: (&str, &str) = ("<!-- table:begin -->\n", "<!-- table:end -->");

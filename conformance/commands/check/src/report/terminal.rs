@@ -11,19 +11,16 @@ use lookback_command::{counted, sanitised};
 
 use super::paths::Row;
 pub use super::released::terminal::{details, one, text, with_layout, with_outcome};
+use lookback_cases::corpus::Corpus;
+use lookback_cases::expectations::Standing;
+use lookback_cases::run::Verdict;
+
 use super::{Figures, Judged, JudgedCase, Outcome, actions, causes};
-use crate::corpus::Corpus;
-use crate::expectations::Standing;
-use crate::run::Verdict;
 pub(super) use case::details_of;
 pub use case::headline;
-use lookback_gate::lines::{self, Lines};
-use lookback_gate::story;
+use lookback_reporting::lines::{self, Lines};
+use lookback_reporting::story;
 pub(super) use summary::repairs;
-
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::laid_out;
 
 /// The length limit of requests and responses, in characters. The other formats show more.
 const SHOWN_CHARS_MAX: usize = 600;
@@ -31,7 +28,6 @@ const SHOWN_CHARS_MAX: usize = 600;
 const REMARKS_MAX: usize = 3;
 
 /// Up to this many failures are all named, even if they have one cause.
-#[doc(hidden)]
 pub const FEW_CASES: usize = 5;
 
 /// How a report is laid out.
@@ -47,7 +43,6 @@ pub struct Layout {
 
 /// Renders the report with the table of paths. `is_gate`: expectations decide the outcome. `names_cases`: known
 /// failures are told too.
-#[doc(hidden)]
 pub fn of_run(
     report: &Judged,
     layout: Layout,
@@ -160,7 +155,6 @@ fn what_got_worse(report: &Judged, cases: &[&JudgedCase], layout: Layout) -> Str
 }
 
 /// Renders the headline and details of a single case, wrapped at `columns`. Long requests and responses are truncated.
-#[doc(hidden)]
 pub fn of_case(case: &JudgedCase, columns: Option<usize>) -> String {
     let rendered = case::render(case, SHOWN_CHARS_MAX, columns);
     lines::wrapped(&headline(case), 6, columns) + &rendered

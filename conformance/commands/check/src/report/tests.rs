@@ -1,12 +1,13 @@
 use std::collections::BTreeMap;
 
+use lookback_cases::case::load;
+use lookback_cases::corpus::Corpus;
+use lookback_cases::expectations::standing::Rules;
+use lookback_cases::expectations::{Expectations, Expected};
+use lookback_cases::pattern::Difference;
+use lookback_cases::run::{CaseRun, Failure, Verdict};
+
 use super::{Figures, Report, RunInfo, TargetReport, changes, json, junit, table, terminal};
-use crate::case::load;
-use crate::corpus::Corpus;
-use crate::expectations::standing::Rules;
-use crate::expectations::{Expectations, Expected};
-use crate::pattern::Difference;
-use crate::run::{CaseRun, Failure, Verdict};
 
 /// A small corpus: seven cases, and two clauses, one with strong evidence and one with weak evidence.
 pub(super) fn corpus() -> Corpus {
@@ -255,7 +256,7 @@ fn a_run_of_mostly_unsupported_cases_warns() {
 fn repairs_are_counted_and_regressions_shown_in_full() {
     let mut report = report(&rules_with_known_failures());
     let mut changed = report.cases[0].clone();
-    changed.standing = crate::expectations::Standing::Unexpected;
+    changed.standing = lookback_cases::expectations::Standing::Unexpected;
     for (id, changes) in [("a/better", "gone: x"), ("a/worse", "new: y\ngone: x")] {
         changed.id = id.to_owned();
         changed.reason = Some(format!("the known failure has changed\n{changes}"));

@@ -6,8 +6,7 @@
 
 use lookback_cases::baseline::cause::Cause;
 use lookback_cases::case::Case;
-use lookback_cases::finding::mask_volatile;
-use lookback_cases::tier::Tier;
+use lookback_cases::finding::{Tier, mask_volatile};
 use lookback_command::CommandError;
 use lookback_gate::baseline::Standing;
 
@@ -60,7 +59,6 @@ impl Builds<'_> {
     ///
     /// # Errors
     /// A build cannot be reached.
-    #[doc(hidden)]
     pub async fn accept(&self, names: &[String], cases: Vec<Case>) -> Result<(), CommandError> {
         self.state().accepted.extend(names.iter().cloned());
         let samples: Vec<Sample> = cases

@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use futures::StreamExt as _;
 use lookback_cases::case::Case;
-use lookback_cases::tier::Tier;
+use lookback_cases::finding::Tier;
 use lookback_cases::verdict::reason::Prerequisite;
 use lookback_command::{CommandError, Shard};
 use lookback_gate::baseline::Standing;

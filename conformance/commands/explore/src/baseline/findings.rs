@@ -7,12 +7,11 @@
 
 use lookback_cases::baseline::cause::Cause;
 use lookback_cases::baseline::{CheckId, Defect, Results};
-use lookback_cases::finding::{RecoveryPath, mask_volatile};
+use lookback_cases::finding::{RecoveryPath, Tier, mask_volatile};
 use lookback_cases::knowledge::rule_of_finding;
-use lookback_cases::tier::Tier;
 use lookback_cases::{story, words};
 use lookback_gate::baseline::{Badness, Sides, Standing};
-use lookback_gate::story::Event;
+use lookback_reporting::story::Event;
 
 use super::accept;
 use super::build::{Run, Sample};

@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 
 use futures::StreamExt as _;
-use lookback_cases::tier::Tier;
+use lookback_cases::finding::Tier;
 use lookback_command::{CommandError, counted, print_diagnostic};
 use lookback_gate::baseline::{Badness, Scope, Standing, Turn};
 

@@ -10,7 +10,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use lookback_cases::baseline::CheckId;
-use lookback_cases::tier::Tier;
+use lookback_cases::finding::Tier;
 use lookback_gate::baseline::{Charge, Entry, Scope, Standing, Trial};
 
 use super::build::Sample;

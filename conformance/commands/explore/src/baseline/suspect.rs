@@ -6,8 +6,8 @@
 
 use std::sync::{Arc, OnceLock};
 
+use lookback_cases::finding::Tier;
 use lookback_cases::knowledge;
-use lookback_cases::tier::Tier;
 use lookback_gate::baseline::{Charge, Entry, Standing};
 
 use super::build::{Run, Sample};

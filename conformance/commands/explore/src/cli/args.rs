@@ -13,7 +13,7 @@ use std::path::PathBuf;
 
 use clap::builder::Resettable;
 use clap::{Args, ValueEnum};
-use lookback_cases::tier::Tier;
+use lookback_cases::finding::Tier;
 use lookback_command::Shard;
 use lookback_reference_server::ChoiceMode;
 use lookback_service::aws::args::{AwsArgs, BudgetArgs};

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use lookback_cases::aws::cost::Estimate;
+use lookback_account::cost::Estimate;
 use lookback_cases::aws::plan;
 use lookback_cases::case::Case;
 use lookback_cases::run::Options;

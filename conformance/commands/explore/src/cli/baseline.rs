@@ -14,7 +14,7 @@ use lookback_command::{
     print_verbatim,
 };
 use lookback_gate::baseline::{Comparison, Entry, Files, Standing};
-use lookback_gate::story::{Severity, Story};
+use lookback_reporting::story::{Severity, Story};
 use lookback_service::baseline::{creates_no_table, of_baseline};
 use lookback_service::owned::supervise;
 

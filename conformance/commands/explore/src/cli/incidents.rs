@@ -4,8 +4,8 @@
 //! of `--expectations` says that a Query gets no response. The crash is then known, and is excused.
 
 use lookback_command::CommandError;
-use lookback_gate::incidents::{Excuse, Incident, Incidents};
-use lookback_gate::story::Severity;
+use lookback_reporting::incidents::{Excuse, Incident, Incidents};
+use lookback_reporting::story::Severity;
 
 use super::Session;
 use super::saved::Failures;

@@ -10,8 +10,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use lookback_cases::corpus::{Corpus, Source};
 use lookback_cases::run::Shared;
 use lookback_command::CommandError;
-use lookback_gate::incidents::IncidentLog;
 use lookback_gate::outcome::FAILED;
+use lookback_reporting::incidents::IncidentLog;
 use lookback_traffic::program::Program;
 
 use super::args::ExploreArgs;

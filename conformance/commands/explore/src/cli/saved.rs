@@ -9,7 +9,7 @@ use std::path::PathBuf;
 
 use lookback_cases::corpus::{Clause, Corpus};
 use lookback_command::{columns, counted};
-use lookback_gate::story::{self, Severity, Story};
+use lookback_reporting::story::{self, Severity, Story};
 use lookback_reproduce::Reproduction;
 
 use super::args::ExploreArgs;

@@ -2,15 +2,14 @@
 
 use std::sync::Arc;
 
-use lookback_cases::aws::propagation_delay::PropagationDelayTarget;
-use lookback_cases::case::Need;
+use lookback_account::propagation_delay::PropagationDelayTarget;
 use lookback_cases::run::Options;
-use lookback_cases::target::Target;
+use lookback_client::{Need, Target};
 use lookback_command::CommandError;
-use lookback_gate::incidents::IncidentLog;
 use lookback_launch::no_tables::TableWatch;
 use lookback_launch::started::Instance;
 use lookback_reference::Settings;
+use lookback_reporting::incidents::IncidentLog;
 use lookback_service::AwsArgs;
 use lookback_service::connection::At;
 use lookback_service::owned::OwnedRun;

@@ -10,7 +10,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use lookback_cases::tier::Tier;
+use lookback_cases::finding::Tier;
 use lookback_command::CommandError;
 use lookback_gate::causes::not_offered;
 use serde::{Deserialize, Serialize};
@@ -70,19 +70,16 @@ impl Expectations {
     }
 
     /// Whether the file was written from recovery programs without situations, with which its seed may show further causes.
-    #[doc(hidden)]
     pub fn predates_situations(&self) -> bool {
         self.is_from_file() && !self.situations
     }
 
     /// Like [`Self::predates_situations`], for the states before and after each situation.
-    #[doc(hidden)]
     pub fn predates_every_state(&self) -> bool {
         self.is_from_file() && !self.every_state
     }
 
     /// Like [`Self::predates_situations`], for the steps after a program's first wrong data.
-    #[doc(hidden)]
     pub fn predates_whole_programs(&self) -> bool {
         self.is_from_file() && !self.whole_programs
     }
@@ -190,7 +187,6 @@ impl Expectations {
     }
 
     /// The number of expected causes.
-    #[doc(hidden)]
     pub fn cause_count(&self) -> usize {
         self.causes().len()
     }

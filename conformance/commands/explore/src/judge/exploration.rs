@@ -19,8 +19,8 @@ use std::path::Path;
 use lookback_command::{CommandError, EXIT_ERROR};
 use lookback_gate::baseline::Comparison;
 use lookback_gate::evidence::{Coverage, Evidence};
-use lookback_gate::incidents::Incidents;
 use lookback_gate::outcome::FAILED;
+use lookback_reporting::incidents::Incidents;
 use serde::{Deserialize, Serialize};
 
 use super::items::known::Matchers;
@@ -42,11 +42,9 @@ pub struct Exploration {
     #[serde(default)]
     pub recovery: Summary,
     /// The crashes of the service, its work that has never ended, and what the run has left out.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Incidents::is_empty")]
     pub incidents: Incidents,
     /// With a baseline: the comparison, which alone decides the outcome.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub against_baseline: Option<Comparison>,
 }

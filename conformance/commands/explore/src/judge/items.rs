@@ -13,7 +13,7 @@ pub mod message;
 pub mod normalise;
 mod parts;
 pub(crate) mod places;
-pub(crate) mod results;
+pub mod results;
 mod ruling;
 pub(crate) mod steps;
 mod symptom;
@@ -21,7 +21,7 @@ mod symptom;
 use std::sync::Arc;
 use std::time::Duration;
 
-use lookback_cases::target::Request;
+use lookback_client::Request;
 use lookback_client::retry::Backoff;
 use lookback_protocol::wire::Operation;
 use lookback_traffic::program::Program;

@@ -11,7 +11,7 @@ mod typed;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use lookback_cases::tier::Tier;
+use lookback_cases::finding::Tier;
 
 use super::recovery::{Finding, Summary};
 use crate::run::TargetFactory;

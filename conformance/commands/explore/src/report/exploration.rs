@@ -5,8 +5,8 @@
 //! `--expectations`, excuses it.
 
 use lookback_gate::causes::{Gate, not_offered};
-use lookback_gate::junit::Status;
 use lookback_gate::outcome::{FAILED, NOT_JUDGED};
+use lookback_reporting::junit::Status;
 use serde::Serialize;
 
 use super::{Report, truncate};
@@ -16,7 +16,6 @@ use crate::judge::recovery::Summary;
 
 impl Exploration {
     /// Adds each cause, and each reason why something was not compared, to `gate`, which collects the entries of the JUnit report.
-    #[doc(hidden)]
     pub fn add_to(&self, gate: &mut Gate<'_>) {
         self.add_recovery_causes(gate);
         self.add_item_causes(gate);

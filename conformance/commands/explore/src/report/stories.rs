@@ -9,8 +9,8 @@ use std::collections::BTreeSet;
 use lookback_cases::json::Json as _;
 use lookback_cases::knowledge::rule_of_finding;
 use lookback_cases::story;
-use lookback_gate::story::{Severity, Story, plain};
 use lookback_machine::Goal;
+use lookback_reporting::story::{Severity, Story, plain};
 use lookback_reproduce::Trigger;
 use serde_json::Value;
 

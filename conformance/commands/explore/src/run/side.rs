@@ -10,13 +10,13 @@ use std::time::Duration;
 
 use lookback_cases::json::Json;
 use lookback_cases::run::Answer;
-use lookback_cases::target::{RawAnswer, Request, Target, Unreachable};
 use lookback_client::ledger::Ledger;
 use lookback_client::retry::{Backoff, after_lost_connection, is_read};
 use lookback_client::wait::{Wait, is_active};
-use lookback_gate::incidents::Incident;
+use lookback_client::{RawAnswer, Request, Target, Unreachable};
 use lookback_launch::unfinished::{self, Examination};
 use lookback_protocol::wire::Operation;
+use lookback_reporting::incidents::Incident;
 use lookback_traffic::program::{Body, FIRST_TABLE, Program, ProgramStep, Reading, SECOND_TABLE};
 use serde_json::{Map, Value, json};
 

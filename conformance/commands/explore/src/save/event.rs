@@ -22,7 +22,6 @@ pub enum Event<'a> {
         /// The number of steps of the case, apart from waits.
         steps: usize,
         /// The shrunk case, and the path of its pytest file.
-        #[doc(hidden)]
         test: Option<(&'a Reproduction, &'a Path)>,
         /// Whether later runs replay it.
         is_regression: bool,
@@ -32,7 +31,6 @@ pub enum Event<'a> {
     Merged { cause: &'a str, path: &'a Path },
     /// Its case is saved without a test, because the case in the file `twin` seems to show the same defect and has one.
     #[non_exhaustive]
-    #[doc(hidden)]
     Twin {
         cause: &'a str,
         path: &'a Path,
@@ -40,7 +38,6 @@ pub enum Event<'a> {
     },
     /// Shrinking it revealed a different defect, which was saved as a case of its own.
     #[non_exhaustive]
-    #[doc(hidden)]
     Other { cause: &'a str, path: &'a Path },
     /// Its case is saved without a test.
     #[non_exhaustive]

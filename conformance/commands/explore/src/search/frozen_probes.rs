@@ -7,8 +7,7 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::finding::RecoveryPath;
-use lookback_cases::tier::Tier;
+use lookback_cases::finding::{RecoveryPath, Tier};
 use lookback_traffic::recovery::Feature;
 use lookback_traffic::recovery::situation::Pair;
 

@@ -35,7 +35,6 @@ pub async fn explore_shard(
 }
 
 /// Like [`explore_shard`]. With `drafts`, the first program that shows each new cause is saved there at once, before any shrinking.
-#[doc(hidden)]
 pub async fn explore_saving(
     pair: &Pair,
     plan: &Plan,

@@ -7,9 +7,9 @@
 
 use std::collections::BTreeSet;
 
+use lookback_cases::finding::Tier;
 use lookback_cases::run::Verdict;
-use lookback_cases::tier::Tier;
-use lookback_gate::incidents::{Incident, IncidentKind};
+use lookback_reporting::incidents::{Incident, IncidentKind};
 
 use crate::judge::recovery::{Finding, Summary};
 use crate::run::Explorer;

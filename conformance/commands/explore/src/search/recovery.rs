@@ -34,7 +34,6 @@ impl Explorer {
     }
 
     /// Like [`Self::explore`]. The unshrunk program of each new finding is saved in `drafts` at once, so that a killed run loses none.
-    #[doc(hidden)]
     pub async fn explore_saving(&self, summary: &mut Summary, drafts: Option<&Drafts>) {
         let search = Search {
             explorer: self,

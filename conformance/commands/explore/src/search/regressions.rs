@@ -13,10 +13,9 @@ use std::path::Path;
 use std::sync::Arc;
 
 use lookback_cases::case::{Case, load};
-use lookback_cases::finding::Findings;
+use lookback_cases::finding::{Findings, Tier};
 use lookback_cases::released::outline::by_step;
 use lookback_cases::run::{CaseResult, TargetLost, Verdict};
-use lookback_cases::tier::Tier;
 use lookback_cases::{story, words};
 use lookback_command::CommandError;
 use lookback_gate::folder::Contents;
@@ -188,7 +187,6 @@ impl Explorer {
     }
 
     /// Like [`Self::replay`], and registers each case that still fails in `drafts`, so that its cause is not saved again.
-    #[doc(hidden)]
     pub async fn replay_noting(
         &self,
         cases: &[Case],

@@ -13,13 +13,12 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use lookback_cases::case::found::{FOUND, Found};
 use lookback_cases::case::{Case, load};
-use lookback_cases::finding::Findings;
+use lookback_cases::finding::{Findings, Tier};
 use lookback_cases::json::Json as _;
 use lookback_cases::knowledge;
 use lookback_cases::program::Program;
 use lookback_cases::run::{CaseResult, Options, Verdict, judge_program};
 use lookback_cases::target::model::Model;
-use lookback_cases::tier::Tier;
 use lookback_protocol::wire::Operation;
 use lookback_reproduce::{Failure, case_text, on_model};
 use lookback_traffic::program::ProgramStep;

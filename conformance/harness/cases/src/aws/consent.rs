@@ -5,10 +5,6 @@ use lookback_command::counted;
 
 use crate::case::{CallStep, Case};
 
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::client::Bill;
-
 /// A rough count of the resources that a run creates. Steps in loops are counted once.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ResourceEstimate {

@@ -4,18 +4,14 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::clean::{CleanupReport, clean};
-use super::names::ResourceFilter;
+use lookback_account::clean::{CleanupReport, clean};
+use lookback_account::names::ResourceFilter;
+use lookback_client::{RateLimitedTarget, Target};
+use lookback_command::Signals;
+
 use crate::case::Case;
 use crate::released::converted;
 use crate::run::{CaseResult, CaseRun, Options, Verdict, judge_many};
-use crate::target::Target;
-use lookback_client::RateLimitedTarget;
-use lookback_command::Signals;
-
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::client::Ended;
 
 /// How long the clean-up waits for in-flight requests before it lists resources.
 const IN_FLIGHT_TIMEOUT: Duration = Duration::from_secs(40);
@@ -47,7 +43,6 @@ pub async fn run(
 }
 
 /// Like [`run`], but the cases send their requests to `shared`, which wraps `target`.
-#[doc(hidden)]
 pub async fn run_through(
     shared: Arc<dyn Target>,
     target: &RateLimitedTarget,

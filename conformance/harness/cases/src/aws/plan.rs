@@ -3,15 +3,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use lookback_account::cost::Estimate;
+use lookback_client::{Request, Target};
 use lookback_reference::{Choices, Settings};
 use lookback_traffic::{Pause, Profile, Step, Traffic};
 
-use super::cost::Estimate;
 use crate::case::Case;
 use crate::margins::LAG_WAIT_S;
 use crate::run::{Options, Shared, TargetLost, UnsupportedCapabilities, run_case};
 use crate::target::model::Model;
-use crate::target::{Request, Target};
 
 /// How many steps of one client are sampled to extrapolate the whole workload.
 const SAMPLE_STEPS: usize = 2_000;

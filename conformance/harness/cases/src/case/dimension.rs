@@ -105,13 +105,11 @@ fn logs_its_writes(program: &Program) -> bool {
 
 impl Case {
     /// What the case says that it varies. A fixed scenario about one option of a path, such as a filter, says nothing.
-    #[doc(hidden)]
     pub fn dimension(&self) -> Option<Dimension> {
         (self.later_field(DIMENSION)).filter(|_| self.kind().is_data_case())
     }
 
     /// The ids of the cases that show nothing more, once this one and all others that name them have found every item right.
-    #[doc(hidden)]
     pub fn replaces(&self) -> impl Iterator<Item = &str> {
         let ids = self.later_field::<Vec<&str>>(REPLACES);
         let ids = ids.filter(|_| self.kind().is_data_case());
@@ -119,7 +117,6 @@ impl Case {
     }
 
     /// Whether one table of this case serves several paths, for each of which it counts.
-    #[doc(hidden)]
     pub fn has_shared_table(&self) -> bool {
         self.kind().is_data_case() && self.id.contains("/shared-table")
     }
@@ -127,7 +124,6 @@ impl Case {
 
 impl Corpus {
     /// For each replaced case, those that replace it together.
-    #[doc(hidden)]
     pub fn replacements(&self) -> BTreeMap<String, Vec<String>> {
         let mut all = BTreeMap::<_, Vec<_>>::new();
         for case in &self.cases {

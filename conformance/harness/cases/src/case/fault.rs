@@ -22,7 +22,6 @@ pub const LARGE_IMPORT_LINES: usize = 1_000;
 
 /// How many items of a source with so many lines are processed before the restart. At the first item, a service has next to no
 /// unfinished work to store. Near the last, the import may end while the service is still stopping.
-#[doc(hidden)]
 pub fn items_before_restart(line_count: usize) -> usize {
     match line_count {
         LARGE_IMPORT_LINES.. => line_count / 5,

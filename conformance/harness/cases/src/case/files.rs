@@ -11,11 +11,9 @@ use serde_json::Value;
 use super::expectation::{Expectation, Quantity};
 
 /// `{"$flush": true}` among the lines of an object starts another gzip member or Zstandard frame.
-#[doc(hidden)]
 pub const FLUSH: &str = "$flush";
 
 /// The key by which a `put` step sets the policy of its bucket.
-#[doc(hidden)]
 pub const POLICY_KEY: &str = "?policy";
 
 /// `put`: puts an object into a bucket.
@@ -56,7 +54,6 @@ pub enum Compress {
 
 impl Compress {
     /// Its name in a case, and as an InputCompressionType.
-    #[doc(hidden)]
     pub fn name(self) -> &'static str {
         match self {
             Self::Gzip => "GZIP",

@@ -52,7 +52,6 @@ impl Found {
 }
 
 impl Case {
-    #[doc(hidden)]
     pub fn found(&self) -> Option<Found> {
         self.later_field(FOUND)
     }

@@ -10,10 +10,6 @@ use super::{CallStep, Case, Step};
 use crate::corpus::Corpus;
 use crate::json::Json;
 
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::idle_records;
-
 /// A lint warning.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Finding {

@@ -89,7 +89,6 @@ pub(crate) fn read(
 }
 
 /// The case of a file that Lookback has made itself.
-#[doc(hidden)]
 pub fn of_file(id: &str, file: Value) -> Result<Case, Problem> {
     validated_case(id.to_owned(), file, Validation::Full)
 }

@@ -9,10 +9,6 @@ use serde::de::{Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde_json::Value;
 use serde_json::value::RawValue;
 
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::Places;
-
 /// The span of each value in a JSON text.
 #[derive(Clone, Debug, Default)]
 pub struct JsonSpans {

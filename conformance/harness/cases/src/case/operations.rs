@@ -1,6 +1,5 @@
 //! The operations of DynamoDB, API version 2012-08-10.
 
-#[doc(hidden)]
 pub use lookback_client::access::Access;
 pub use lookback_protocol::wire::{
     OPERATION_NAMES as OPERATIONS, is_known_operation_name as is_known,

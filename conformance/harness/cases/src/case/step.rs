@@ -136,7 +136,6 @@ pub enum OtherCaller {
 
 impl OtherCaller {
     /// Its name in a case.
-    #[doc(hidden)]
     pub fn name(self) -> &'static str {
         match self {
             Self::OtherAccount => "other_account",
@@ -233,7 +232,6 @@ pub struct ItemsStep {
 
 impl ItemsStep {
     /// Whether the table is compared with its own Scan.
-    #[doc(hidden)]
     pub fn is_of_itself(&self) -> bool {
         matches!(self.are.as_deref(), Some([only]) if only.get(lookback_traffic::story::ITSELF).is_some())
     }

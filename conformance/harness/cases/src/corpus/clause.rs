@@ -3,9 +3,6 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-// Former names, kept for compatibility.
-pub use crate::compat::How;
-
 /// One promise of the documentation: what a conforming service does.
 #[derive(Clone, Debug, Deserialize)]
 pub struct Clause {
@@ -104,7 +101,6 @@ impl Strength {
 
 impl Clause {
     /// Its statement with its id and the strength of its evidence.
-    #[doc(hidden)]
     pub fn citation(&self) -> String {
         format!(
             "{} ({}, {})",

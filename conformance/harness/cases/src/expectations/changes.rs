@@ -58,7 +58,6 @@ pub struct CountsAtPlace {
 impl KnownDifferences {
     /// Compares a failure with the known one, ignoring differences less severe than `tier`. Returns whether the failure is
     /// expected, unexpected or inconclusive, and each new difference and each difference in data that is gone.
-    #[doc(hidden)]
     pub fn compare(&self, failure: &Findings, tier: Tier) -> (Standing, Vec<Change>) {
         self.compare_by(Excuses::ItsResponse, failure, tier)
     }

@@ -28,7 +28,6 @@ pub struct KnownDifferences(BTreeMap<String, (Entry, u64)>);
 
 type Written = BTreeMap<String, u64>;
 
-#[doc(hidden)]
 impl From<Written> for KnownDifferences {
     fn from(written: Written) -> Self {
         let entries = written.into_iter();
@@ -39,7 +38,6 @@ impl From<Written> for KnownDifferences {
     }
 }
 
-#[doc(hidden)]
 impl From<KnownDifferences> for Written {
     fn from(known: KnownDifferences) -> Self {
         Self::from_iter(known.0.into_iter().map(|(text, (_, count))| (text, count)))
@@ -91,7 +89,6 @@ impl Entry {
 
 impl KnownDifferences {
     /// The differences of a failure, with large counts rounded up.
-    #[doc(hidden)]
     pub fn of(failure: &Findings) -> Self {
         let mut known = Self::exactly(failure.counted());
         for (_, count) in known
@@ -129,7 +126,6 @@ impl KnownDifferences {
         Self(entries)
     }
 
-    #[doc(hidden)]
     pub fn entries(&self) -> impl Iterator<Item = &Entry> + Clone {
         self.0.values().map(|(entry, _)| entry)
     }
@@ -179,7 +175,6 @@ impl KnownDifferences {
     }
 
     /// The entries of `self` that `known` lacks, has with a smaller count, or blames on another than their path.
-    #[doc(hidden)]
     pub fn not_covered_by<'a>(&'a self, known: &'a Self) -> impl Iterator<Item = &'a Entry> {
         let new = self.0.values().filter(|(entry, count)| {
             known.count(entry) < self.count(entry)

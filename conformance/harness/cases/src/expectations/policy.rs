@@ -32,13 +32,10 @@ const CONFIRMATIONS_MAX: usize = 10;
 /// Decides whether the result of a case is expected.
 #[derive(Clone, Debug)]
 pub struct Policy {
-    #[doc(hidden)]
     pub rules: Rules,
     /// The least severe kind of difference that counts.
-    #[doc(hidden)]
     pub tier: Tier,
     /// How well each case's expectations are supported, by case id.
-    #[doc(hidden)]
     pub case_evidence: BTreeMap<String, CaseEvidence>,
 }
 
@@ -90,7 +87,6 @@ impl Policy {
     }
 
     /// The result to report: the verdict is recomputed without the differences that are less severe than the policy's `tier`.
-    #[doc(hidden)]
     pub fn restricted_to_tiers(&self, run: &CaseResult) -> CaseResult {
         let is_counted = |it: &Finding| it.tier() <= Some(self.tier);
         match run
@@ -114,7 +110,6 @@ impl Policy {
     }
 
     /// [`Self::standing`] with the findings themselves.
-    #[doc(hidden)]
     pub fn standing_of(&self, run: &CaseResult) -> Standing {
         let standing = self.standing_even_if_new(run);
         let file = self.rules.expectations.as_ref();
@@ -169,7 +164,6 @@ impl Policy {
 
     /// Whether a result differs from the expectation file, but does not count because the file is older than its case or this
     /// release.
-    #[doc(hidden)]
     pub fn is_excused_as_new(&self, run: &CaseResult) -> bool {
         self.standing_of(run) == Standing::Expected
             && self.standing_even_if_new(run) != Standing::Expected

@@ -142,7 +142,6 @@ impl Expectations {
     }
 
     /// Whether the entry of a case blames by evidence about each item.
-    #[doc(hidden)]
     pub fn has_evidence_of_blame(&self, id: &str) -> bool {
         self.ran
             .get(id)
@@ -174,7 +173,6 @@ impl Expectations {
     }
 
     /// Whether an earlier release has recorded one of these cases.
-    #[doc(hidden)]
     pub fn is_of_earlier_release<'i>(&self, mut ids: impl Iterator<Item = &'i str>) -> bool {
         self.is_of_first_releases()
             || ids.any(|id| {
@@ -185,7 +183,6 @@ impl Expectations {
     }
 
     /// Whether the file shows that a case which it does not list was not measured.
-    #[doc(hidden)]
     pub fn lacks_verdict_of(&self, id: &str) -> bool {
         let is_unknown = match self.ran.is_empty() {
             true => self.age_of(id) == Age::NoEntry,

@@ -11,7 +11,6 @@ use crate::verdict::{CaseResult, Verdict};
 impl Expectations {
     /// The runs, in which a listed case is *not shown* instead of passed if it expects an error that the same operation has newly
     /// returned for a valid request.
-    #[doc(hidden)]
     pub fn without_doubtful_passes<'r>(
         &self,
         runs: &'r [CaseResult],

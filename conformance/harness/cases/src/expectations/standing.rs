@@ -112,7 +112,6 @@ impl Rules {
     }
 
     /// Compares the failure of a run with the known one; `None` without either.
-    #[doc(hidden)]
     pub fn compare_failure(
         &self,
         run: &CaseResult,
@@ -128,7 +127,6 @@ impl Rules {
     }
 
     /// What is known to differ in a case that is listed as failing.
-    #[doc(hidden)]
     pub fn known_differences(&self, id: &str) -> Option<&super::KnownDifferences> {
         let known = self.expectations.as_ref()?.differences.get(id);
         known.filter(|_| self.expected_verdict(id) == Some(Verdict::Fail))

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use lookback_checker::relations::SOURCE_CLAUSE;
+use lookback_client::Request;
 use serde_json::{Value, json};
 
 use super::compare::{Call, is_pending, status_of};
@@ -13,7 +14,6 @@ use crate::json::{Json, body_of};
 use crate::knowledge::{self, Deviation};
 use crate::run::Answer;
 use crate::run::observe::env::Env;
-use crate::target::Request;
 use crate::verdict::trail::NotCompared::{self, *};
 
 impl Shadow {

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use lookback_client::access::Access;
 use lookback_client::body::table_name;
+use lookback_client::{Caller, Identities, Request, Target};
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
@@ -20,7 +21,6 @@ use crate::finding::{Finding, Got};
 use crate::json::{Json, body_of};
 use crate::run::Answer;
 use crate::run::observe::env::Env;
-use crate::target::{Caller, Identities, Request, Target};
 use crate::verdict::trail::NotCompared::{self, *};
 
 /// What a SYSTEM backup may or may not record (SYSTEM-BACKUP-011), and what a restore to a time before an update may take from
@@ -149,15 +149,9 @@ fn new_model(table_arn: &str, now_s: f64) -> Option<Box<dyn Target>> {
         }
         _ => Identities::default(),
     };
-    #[cfg(feature = "embedded")]
-    return Some(Box::new(crate::target::model::Model::instant(
+    Some(Box::new(crate::target::model::Model::instant(
         identities, now_s,
-    )));
-    #[cfg(not(feature = "embedded"))]
-    {
-        drop((identities, now_s));
-        None
-    }
+    )))
 }
 
 impl Shadow {

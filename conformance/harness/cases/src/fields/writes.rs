@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;
 
+use lookback_client::Request;
 use lookback_client::access::Access;
 use lookback_client::body::{ItemWrite, WriteKind, item_writes, table_name};
 use serde_json::{Value, json};
@@ -17,7 +18,6 @@ use crate::equality::{are_equal, canonical_key};
 use crate::finding::Got;
 use crate::json::{Json, body_of};
 use crate::program::{self, Overlap, Program};
-use crate::target::Request;
 use crate::verdict::trail::NotCompared::{UnknownToModel, UnusableResponse};
 
 /// By how much the times of an export may differ from the service's clock (CONSISTENCY-010).

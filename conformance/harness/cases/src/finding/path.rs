@@ -28,7 +28,6 @@ impl RecoveryPath {
     ];
 
     /// Its name on the command line and in files.
-    #[doc(hidden)]
     pub fn name(self) -> &'static str {
         match self {
             Self::Backup => "backup",

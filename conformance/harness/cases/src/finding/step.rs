@@ -38,7 +38,6 @@ pub enum StepKind {
 
 impl StepId {
     /// The position of a finding about an operation that is throttled only beside others.
-    #[doc(hidden)]
     pub const BESIDE_OTHER_OPERATIONS: &str = "steps/together";
 
     /// A call that is not tied to one step, because timing decides where it shows. `position` says so.

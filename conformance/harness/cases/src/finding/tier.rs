@@ -31,7 +31,6 @@ pub enum Tier {
 }
 
 impl Tier {
-    #[doc(hidden)]
     pub const ALL: [Self; 3] = [Self::Data, Self::Behaviour, Self::Wording];
 
     /// The tier's name in reports and on the command line.

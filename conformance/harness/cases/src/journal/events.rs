@@ -1,5 +1,5 @@
 //! Collects the calls of a journal that explain a finding. `Journal::result` attaches them to the finding as a [`Told`], from which
-//! reports print the [story](lookback_gate::story) of the failure.
+//! reports print the [story](lookback_reporting::story) of the failure.
 //!
 //! This module finds the failing call, and [`relevance`](super::relevance) the earlier ones that it depends on. A story shows only the
 //! writes of one wrong item. All writes are kept here nevertheless, because the code that reports the finding may later pick another of
@@ -11,9 +11,9 @@ use std::cell::LazyCell;
 use std::sync::Arc;
 
 use lookback_client::Caller;
-use lookback_gate::story::Event;
-use lookback_gate::story::plain::{self, TableDefinition};
 use lookback_protocol::wire::Operation::{DeleteBackup, ListBackups};
+use lookback_reporting::story::Event;
+use lookback_reporting::story::plain::{self, TableDefinition};
 use serde_json::Value;
 
 use super::Journal;

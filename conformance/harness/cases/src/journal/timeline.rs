@@ -8,8 +8,8 @@
 use std::sync::Arc;
 
 use lookback_client::{Request, body, retry};
-use lookback_gate::story::plain;
 use lookback_protocol::wire::Operation;
+use lookback_reporting::story::plain;
 use serde_json::Value;
 
 use super::{Fact, Journal};

@@ -4,9 +4,9 @@ use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
 use lookback_client::Request;
-use lookback_gate::story::plain;
 use lookback_protocol::value::{AttributeValue, Item, differing_names};
 use lookback_protocol::wire::AnswerItem;
+use lookback_reporting::story::plain;
 use lookback_traffic::dataset::{Key, Schema};
 use serde::Deserialize;
 use serde_json::{Value, json};

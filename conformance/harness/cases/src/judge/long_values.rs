@@ -1,6 +1,6 @@
 //! Shows an attribute's value beside the one that it differs from. A long one is given by its size and by the part that differs.
 
-use lookback_gate::story::plain::{self, grouped};
+use lookback_reporting::story::plain::{self, grouped};
 use serde_json::Value;
 
 use super::generated::{DISPLAYED_CHARS_MAX, escape_non_ascii, format_brief};

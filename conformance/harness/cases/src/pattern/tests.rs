@@ -1,6 +1,7 @@
 use serde_json::{Value, json};
 
-use super::{check, differences, matches};
+use super::{check, matches};
+use crate::released::pattern_differences as differences;
 
 fn messages(pattern: Value, actual: Value) -> Vec<String> {
     differences(&pattern, Some(&actual))

@@ -12,12 +12,10 @@ use crate::case::{Case, DETOURS, Step};
 use crate::json::Json;
 
 impl Case {
-    #[doc(hidden)]
     pub fn kind(&self) -> Kind {
         Kind::of_id(&self.id)
     }
 
-    #[doc(hidden)]
     pub fn program(&self) -> Program {
         let kind = self.kind();
         let mut program = Program {

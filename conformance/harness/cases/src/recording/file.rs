@@ -9,13 +9,13 @@ use std::sync::{Arc, Mutex, OnceLock};
 use flate2::Compression;
 use flate2::bufread::MultiGzDecoder;
 use flate2::write::GzEncoder;
+use lookback_client::Need;
 use lookback_command::CommandError;
 use serde::{Deserialize, Serialize};
 
 use super::JournalWriter;
 use super::events::Event;
 use super::redact::Redactor;
-use crate::case::Need;
 use crate::finding::Verdict;
 use crate::sync::lock;
 use crate::verdict::CaseResult;

@@ -3,12 +3,12 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use lookback_client::Target;
 use lookback_command::CommandError;
 
 use crate::case::Case;
 use crate::recording::file::{Header, Recorder, VERSION};
 use crate::run::Options;
-use crate::target::Target;
 
 impl Recorder {
     /// Starts the recording of a run. `lacks` names the capabilities that the target is declared not to offer. `caller_arn` is a

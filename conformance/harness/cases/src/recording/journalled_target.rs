@@ -3,15 +3,15 @@
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use lookback_client::s3::{Buckets, FetchedObject, ListedObject, S3Error};
 use lookback_client::wrapper::{S3Action, S3Reply, S3Request};
+use lookback_client::{Caller, Description, RawAnswer, Request, Target, Unreachable};
 use serde::de::DeserializeOwned;
 use serde_json::json;
 
 use crate::journal::wire::{Received, Sent};
 use crate::journal::{Call, Fact, Sender};
 use crate::recording::JournalWriter;
-use crate::target::buckets::{Buckets, FetchedObject, ListedObject, S3Error};
-use crate::target::{Caller, Description, RawAnswer, Request, Target, Unreachable};
 
 /// A target whose requests and responses are recorded, or replayed from a recording.
 pub(crate) struct JournalledTarget<'a> {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use lookback_client::{Description, Identities};
 use lookback_command::CommandError;
 
 use super::analysis::{self, CaseAnalysis};
@@ -15,7 +16,6 @@ use crate::recording::journalled_target::{JournalledTarget, Offline};
 use crate::run::{
     CaseResult, CaseRun, Options, Shared, UnsupportedCapabilities, Verdict, run_alone,
 };
-use crate::target::{Description, Identities};
 use crate::verdict::TargetReport;
 
 /// The result of a replay.
@@ -30,7 +30,6 @@ pub struct Replay {
     pub prefix: String,
     /// The verdicts, sorted by id.
     pub runs: Vec<CaseRun>,
-    #[doc(hidden)]
     pub results: Vec<CaseResult>,
     /// The number of cases without a verdict because the recording lacks some or all of their responses, or marks them as
     /// invalid.

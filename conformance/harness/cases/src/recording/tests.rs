@@ -1,5 +1,6 @@
 use std::sync::Arc;
 
+use lookback_client::Target;
 use serde_json::json;
 
 use super::events::Event;
@@ -8,7 +9,6 @@ use crate::case::{Case, load};
 use crate::journal::Fact;
 use crate::recording::redact::Redactor;
 use crate::run::{Options, Shared, Verdict, run_many};
-use crate::target::Target;
 use crate::target::model::Model;
 
 const CASE: &str = r#"{"title": "t", "clauses": ["ITEM-001"], "tables": {"t": {"items": [{"pk": {"S": "a"}, "v": {"S": "right"}}]}},

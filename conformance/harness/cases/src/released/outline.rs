@@ -18,7 +18,6 @@ pub struct StepDifference {
     pub cause: String,
     /// What was expected, and what was found.
     pub detail: String,
-    #[doc(hidden)]
     pub blamed: Blamed,
 }
 

@@ -2,12 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use lookback_client::Answer;
 use lookback_client::ledger::{Ledger, Resource};
+use lookback_client::retry::Backoff;
+use lookback_client::{Answer, Caller, RawAnswer, Request, Target};
 use serde::{Deserialize, Serialize};
-
-use crate::target::retry::Backoff;
-use crate::target::{Caller, RawAnswer, Request, Target};
 
 /// The tables, backups and buckets that a case has created and not yet deleted, as the file of `--resume` holds them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use lookback_client::Target;
 use lookback_command::{CommandError, counted};
 
 use crate::case::Case;
@@ -12,7 +13,6 @@ use crate::resume::ResumeStore;
 use crate::resume::file::StateFile;
 use crate::resume::state::{Stage, State};
 use crate::run::{CaseResult, CaseRun, Options, format_timestamp, is_gone};
-use crate::target::Target;
 
 /// Reads a state file for `lookback sweep`, which deletes leftover resources. The returned [`StateFile`] holds the lock.
 ///
@@ -139,7 +139,6 @@ pub fn with_earlier_verdicts(store: &ResumeStore, runs: Vec<CaseRun>) -> Vec<Cas
 }
 
 /// [`with_earlier_verdicts`] with the findings themselves.
-#[doc(hidden)]
 pub fn with_earlier_results(store: &ResumeStore, mut runs: Vec<CaseResult>) -> Vec<CaseResult> {
     let current_ids: BTreeSet<String> = runs.iter().map(|run| run.id.clone()).collect();
     let before = store.verdicts();

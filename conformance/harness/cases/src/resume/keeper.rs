@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Mutex;
 
+use lookback_client::Request;
 use lookback_client::ledger::Ledger;
 
 use super::CreatedResources;
@@ -17,12 +18,7 @@ use crate::case::Case;
 use crate::finding::Verdict;
 use crate::released::CaseRun;
 use crate::sync::lock;
-use crate::target::Request;
 use crate::transcript::requests::is_read;
-
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::Keeper;
 
 /// The state file of `--resume`, shared by the running cases. After a failed update the caller must send no further request.
 #[derive(Debug)]
@@ -268,7 +264,6 @@ impl ResumeStore {
     }
 
     /// Adds the prefixes and the resources of the suspended cases to a ledger.
-    #[doc(hidden)]
     pub fn with_suspended_cases(&self, mut ledger: Ledger) -> Ledger {
         for (_, entry, _) in lock(&self.inner).state.suspended() {
             ledger.add_prefix(&entry.prefix);

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use lookback_client::Caller;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -9,12 +10,7 @@ use super::CreatedResources;
 use crate::bind::Bindings;
 use crate::case::Case;
 use crate::released::CaseRun;
-use crate::target::Caller;
 use crate::verdict::Observed;
-
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::{Stands, resume::About};
 
 /// The progress of a run.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

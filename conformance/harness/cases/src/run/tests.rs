@@ -6,13 +6,12 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures::future::{BoxFuture, ready};
+use lookback_client::{Description, Identities, Need, RawAnswer, Request, Target, Unreachable};
 use serde_json::{Value, json};
 
 use super::{CaseRun, Options, TargetLost, Verdict, run_case};
-use crate::case::{Case, Need, load};
-use crate::target::{Description, Identities, RawAnswer, Request, Target, Unreachable};
+use crate::case::{Case, load};
 
-#[cfg(feature = "embedded")]
 mod export;
 mod fairness;
 mod items;

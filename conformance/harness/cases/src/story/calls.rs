@@ -8,8 +8,8 @@ use std::sync::Arc;
 
 use lookback_client::Request;
 use lookback_client::body::{self, ListKind};
-use lookback_gate::story::Event;
-use lookback_gate::story::plain::{self, TableDefinition};
+use lookback_reporting::story::Event;
+use lookback_reporting::story::plain::{self, TableDefinition};
 use serde_json::Value;
 
 use super::file::S3File;

@@ -7,7 +7,7 @@ use std::io::Read as _;
 
 use lookback_command::counted;
 use lookback_formats::Format;
-use lookback_gate::story::{Event, plain};
+use lookback_reporting::story::{Event, plain};
 use ruzstd::decoding::StreamingDecoder;
 use serde_json::Value;
 

@@ -6,7 +6,7 @@
 //! an empty list "lists no backup", although "returns no BackupSummaries" and "returns a wrong BackupSummaries" would fit too.
 
 use lookback_command::counted;
-use lookback_gate::story::plain;
+use lookback_reporting::story::plain;
 
 use super::told::EarlierCause;
 use crate::finding::{

@@ -4,7 +4,7 @@
 //! depend on which wrong item the report takes as its example, and that may change after the run. So the calls themselves are kept, unless
 //! they are too large.
 
-use lookback_gate::story::Event;
+use lookback_reporting::story::Event;
 use serde_json::Value;
 
 use super::calls::Calls;

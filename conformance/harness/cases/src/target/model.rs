@@ -5,19 +5,20 @@ use std::time::Duration;
 
 use futures::future::{BoxFuture, ready};
 use lookback_client::fault::Shutdown;
+use lookback_client::s3::Buckets;
+use lookback_client::{Description, Identities, RawAnswer, Request, Target, Unreachable};
 use lookback_reference::{
     Buckets as BucketMode, Caller as ModelCaller, Choices, Service, Settings,
 };
-use tokio::runtime::Handle;
-use tokio::time::Instant;
-
-use super::buckets::{Buckets, LocalBuckets};
-use super::{Description, Identities, RawAnswer, Request, Target, Unreachable};
-use crate::sync::lock;
 use lookback_reference_server::server::backend::Backend;
 use lookback_reference_server::storage::{
     ModelHandle, Store, has_due_transfers, run_due_transfers,
 };
+use tokio::runtime::Handle;
+use tokio::time::Instant;
+
+use crate::sync::lock;
+use crate::target::local_buckets::LocalBuckets;
 
 /// Where the clock starts: 1 January 2026, in microseconds since the Unix epoch.
 const START_US: i64 = 1_767_225_600_000_000;
@@ -86,7 +87,6 @@ impl Model {
     }
 
     /// Lets it be called in another account and region.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_identities(mut self, identities: Identities) -> Self {
         self.local_buckets.owner.clone_from(&identities.access_key);

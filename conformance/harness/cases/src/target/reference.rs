@@ -1,9 +1,8 @@
 //! The reference server on a free loopback port, driven over HTTP like any other endpoint.
 
+use lookback_client::endpoint::Endpoint;
+use lookback_client::{Identities, Unreachable};
 use lookback_reference::Settings;
-
-use super::endpoint::Endpoint;
-use super::{Identities, Unreachable};
 use lookback_reference_server::server::clock::ClockKind;
 use lookback_reference_server::server::{Config, Error, Running, Server};
 

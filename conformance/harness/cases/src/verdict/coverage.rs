@@ -9,7 +9,6 @@ use crate::finding::RecoveryPath;
 use crate::words::plain_names;
 
 impl RecoveryPath {
-    #[doc(hidden)]
     pub fn subject(self) -> Path {
         match self {
             Self::Backup => paths::BACKUP,

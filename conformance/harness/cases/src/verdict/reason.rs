@@ -16,7 +16,6 @@ pub const NOT_SHOWN: &str = "not shown: ";
 pub const CONTINUED_LATE: &str = "continued too late";
 
 /// The start of a reason when no process of the service could be had for a case.
-#[doc(hidden)]
 pub const NOT_RUN: &str = "it was not run";
 
 /// The start of a reason when a transient status ended before the request that tests it got its response.

@@ -8,7 +8,7 @@ use crate::actions::SUMMARY_BYTES_MAX;
 
 impl Entry {
     fn markup(&self) -> Markup {
-        let mut calls = crate::story::Story::default();
+        let mut calls = lookback_reporting::story::Story::default();
         calls.events.clone_from(&self.events);
         html! {
             @if !self.events.is_empty() { pre tabindex="0" { code { (calls.body(None)) } } }

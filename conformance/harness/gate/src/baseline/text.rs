@@ -1,8 +1,9 @@
 //! A comparison for the terminal.
 
+use lookback_reporting::lines::Lines;
+use lookback_reporting::story::{self, Severity, Story};
+
 use super::{Comparison, Entry, Standing};
-use crate::lines::Lines;
-use crate::story::{self, Severity, Story};
 
 /// How many entries are printed of a standing that passes.
 const ENTRIES_MAX: usize = 10;

@@ -3,9 +3,9 @@
 //!
 //! A *namesake* is a table with the same name in another region or account.
 
-use lookback_cases::case::Need;
 use lookback_cases::case::step::OtherCaller;
 use lookback_cases::program::{Call, build};
+use lookback_client::Need;
 use serde_json::{Value, json};
 
 use super::NOT_READY_ERRORS;

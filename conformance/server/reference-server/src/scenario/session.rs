@@ -47,31 +47,23 @@ pub struct Activity {
     /// Whether a client read or moved the server's clock.
     pub used_server_clock: bool,
     /// The sum of the client's sleeps that took no real time.
-    #[doc(hidden)]
     pub skipped: Duration,
     /// Whether the client has waited in real time, so that long waits did not test its patience.
-    #[doc(hidden)]
     pub is_wait_cut_short: bool,
     /// Whether a long wait was skipped for a client that polled without sleeping.
-    #[doc(hidden)]
     pub is_wait_skipped: bool,
     /// Whether skipped sleeps have lasted longer than a timer of the client, which stays real.
-    #[doc(hidden)]
     pub is_timer_outlasted: bool,
     /// Whether the client has ended a second set-up without saying where it began.
-    #[doc(hidden)]
     pub has_unmarked_set_up: bool,
     /// What the client has said about its set-ups, for each test that has a server of its own, and for `None`.
     marks: BTreeMap<Option<String>, Vec<Mark>>,
     /// Whether the client has tried to create or import a table.
-    #[doc(hidden)]
     pub has_created_table: bool,
     /// The operation, error and message of the last request other than to S3, if the server has rejected it.
-    #[doc(hidden)]
     pub last_rejection: Option<String>,
     has_called_aws_backup: bool,
     /// What AWS Backup has done without an error response, and the client may have overlooked.
-    #[doc(hidden)]
     pub remarks: Vec<String>,
 }
 
@@ -187,7 +179,6 @@ impl Session {
     }
 
     /// Applies the scenario's behaviours to `config`, and the default account and start time of `lookback rehearse`.
-    #[doc(hidden)]
     pub fn configure(&self, config: &mut Config) {
         let scenario = self.state().activity.scenario.clone();
         config.settings.choices = scenario.model_choices();
@@ -232,7 +223,6 @@ impl Session {
     }
 
     /// The real time that the client has spent on polls between skipped sleeps, which is no hang.
-    #[doc(hidden)]
     pub fn polling_time(&self) -> Duration {
         let tests = &self.state().tests;
         self.patience.polling_time() + tests.iter().map(TestServer::polling_time).sum::<Duration>()
@@ -271,7 +261,6 @@ impl Session {
     }
 
     /// Draws no faults for the calls that the client has marked as set-ups in an earlier run.
-    #[doc(hidden)]
     pub fn spare_set_ups(&self, earlier: &Activity) {
         let mut state = self.state();
         state.set_ups.expected = earlier.marks.get(&None).cloned().unwrap_or_default();

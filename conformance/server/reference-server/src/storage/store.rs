@@ -232,7 +232,6 @@ impl Store {
     }
 
     /// Like [`Self::put`], for an object that reports an encryption.
-    #[doc(hidden)]
     pub async fn put_encrypted(
         &self,
         bucket: &str,
@@ -259,7 +258,6 @@ impl Store {
     }
 
     /// The server-side encryption that was asked for an object.
-    #[doc(hidden)]
     pub async fn encryption(
         &self,
         bucket: &str,

@@ -67,7 +67,6 @@ pub trait Buckets: Send + Sync {
         bytes: Vec<u8>,
     ) -> BoxFuture<'a, Result<(), S3Error>>;
     /// Puts an object with the encryption that an export asks for: by this KMS key, or else by S3's own.
-    #[doc(hidden)]
     fn put_encrypted<'a>(
         &'a self,
         bucket: &'a str,
@@ -78,7 +77,6 @@ pub trait Buckets: Send + Sync {
         self.put(bucket, key, bytes)
     }
     /// Deletes an object, and returns whether the bucket keeps it as an old version.
-    #[doc(hidden)]
     fn delete_versioned<'a>(
         &'a self,
         bucket: &'a str,
@@ -87,7 +85,6 @@ pub trait Buckets: Send + Sync {
         Box::pin(async { self.delete(bucket, key).await.map(|()| false) })
     }
     /// The server-side encryption that S3 reports for an object, such as `aws:kms`.
-    #[doc(hidden)]
     fn encryption<'a>(
         &'a self,
         _bucket: &'a str,
@@ -96,7 +93,6 @@ pub trait Buckets: Send + Sync {
         Box::pin(async { Ok(None) })
     }
     /// Sets the policy of a bucket.
-    #[doc(hidden)]
     fn put_policy<'a>(
         &'a self,
         _bucket: &'a str,

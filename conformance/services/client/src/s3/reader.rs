@@ -84,7 +84,6 @@ impl BucketReader {
     }
 
     /// Waits out an outage of up to ten minutes from now on, and not only once the endpoint has responded.
-    #[doc(hidden)]
     pub fn be_patient(&self) {
         self.http.be_patient();
     }

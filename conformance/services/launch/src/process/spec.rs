@@ -30,7 +30,6 @@ pub struct LaunchSpec {
 
 impl LaunchSpec {
     /// Runs a command line through `sh`, or on a Windows without one through `cmd`. The service is named after its program.
-    #[doc(hidden)]
     pub fn of_shell_command(command: &str) -> Self {
         let mut last_command = command.rsplit("&&").next().unwrap_or(command);
         // Other semicolons may be part of an argument.

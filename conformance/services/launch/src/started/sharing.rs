@@ -17,7 +17,6 @@ impl Launcher {
     ///
     /// # Errors
     /// The first instance does not start again.
-    #[doc(hidden)]
     pub async fn start_second(
         &self,
         first: &Instance,

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use lookback_checker::History;
 use lookback_checker::history::{Artefact, Call, Entry, Fault, Return};
-use lookback_gate::story::plain::TableDefinition;
-use lookback_gate::story::{Event, plain};
+use lookback_reporting::story::Event;
+use lookback_reporting::story::plain::{self, TableDefinition};
 use serde_json::Value;
 use serde_json::value::RawValue;
 

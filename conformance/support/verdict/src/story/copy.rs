@@ -4,7 +4,7 @@ use lookback_checker::contract::{Anchor, Contract};
 use lookback_checker::format_duration;
 use lookback_checker::history::Call;
 use lookback_checker::verdict::{Reading, Source, Verdict, Witness};
-use lookback_gate::story::plain;
+use lookback_reporting::story::plain;
 use serde_json::Value;
 
 use super::calls::{Calls, Scene, input};

@@ -2,7 +2,7 @@
 //!
 //! The items of a load are wide on purpose. A story shows the key, the attributes that differ, and the shortest of the others.
 
-use lookback_gate::story::plain;
+use lookback_reporting::story::plain;
 use serde_json::{Map, Value, json};
 
 /// How many characters the attributes get that are neither the key nor a difference.

@@ -2,7 +2,7 @@
 
 use lookback_checker::format_duration;
 use lookback_checker::verdict::{Anomaly, Role, Source, Witness, WriteEffect, WrongRead};
-use lookback_gate::story::{Severity, Story, plain};
+use lookback_reporting::story::{Severity, Story, plain};
 
 use super::calls::Scene;
 use super::copy::Copies;

@@ -1,7 +1,7 @@
 //! Fuzzes the JSON files of test cases: parsing, round trip, conversion to a script, and pattern matching.
 
-use lookback_runner::case::load::parse;
-use lookback_runner::{explain, pattern};
+use lookback_cases::case::load::parse;
+use lookback_check::explain;
 use serde_json::Value;
 
 pub fn check(input: &[u8]) {
@@ -24,7 +24,7 @@ pub fn check(input: &[u8]) {
     for step in steps {
         let body = &step["expect"]["body"];
         for actual in [Some(body), Some(&step["in"]), Some(&Value::Null), None] {
-            pattern::differences(body, actual);
+            lookback_cases::released::pattern_differences(body, actual);
         }
     }
 }

@@ -11,8 +11,9 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use indicatif::ProgressBar;
 use lookback_formats::{Md5, part_etag};
-use lookback_verify_export::place::S3;
-use lookback_verify_export::{Options, Report, text, verify};
+use lookback_verifier::place::S3;
+use lookback_verifier::{Options, Report, verify};
+use lookback_verify_export::text;
 use tokio::runtime::Runtime;
 
 use crate::SEPARATOR;

@@ -11,9 +11,9 @@ use axum::body::Body;
 use axum::http::{Request, StatusCode};
 use http_body_util::BodyExt;
 use lookback_reference::{Buckets, Service, Settings};
-use lookback_server::s3::Store;
-use lookback_server::server::clock::{Clock, ClockKind};
-use lookback_server::server::http::{State, router};
+use lookback_reference_server::server::clock::{Clock, ClockKind};
+use lookback_reference_server::server::http::{State, router};
+use lookback_reference_server::storage::Store;
 use tokio::runtime::{Builder, Runtime};
 use tower_service::Service as _;
 

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::LazyLock;
 
-use lookback_conformance::case::Case;
-use lookback_conformance::corpus::{Corpus, Source};
+use lookback_cases::case::Case;
+use lookback_cases::corpus::{Corpus, Source};
 use lookback_traffic::dataset::{Activity, Dataset};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};

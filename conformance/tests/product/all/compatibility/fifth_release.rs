@@ -3,11 +3,11 @@
 
 use std::path::PathBuf;
 
-use lookback_conformance::expectations::standing::Rules;
-use lookback_conformance::expectations::{Expectations, Policy, Standing};
-use lookback_conformance::run::CaseResult;
-use lookback_conformance::tier::Tier;
-use lookback_runner::report::file::ReportFile;
+use lookback_cases::expectations::standing::Rules;
+use lookback_cases::expectations::{Expectations, Policy, Standing};
+use lookback_cases::finding::Tier;
+use lookback_cases::run::CaseResult;
+use lookback_check::report::file::ReportFile;
 
 use super::fourth_release::assert_resumes_drill;
 use super::second_release::{assert_kept, lookback_in};
@@ -53,7 +53,7 @@ async fn a_drill_is_resumed() {
 #[ignore = "needs the emulators' reports of .ci/run, in the folder LOOKBACK_REPORTS"]
 fn unchanged_emulators_are_green_with_their_released_expectations() {
     let reports = PathBuf::from(std::env::var("LOOKBACK_REPORTS").unwrap());
-    let (corpus, mut red) = (lookback_conformance::corpus::shared().unwrap(), Vec::new());
+    let (corpus, mut red) = (lookback_cases::corpus::shared().unwrap(), Vec::new());
     let files =
         ["0be33f6e", "e48774f5"].map(|it| ["moto", "ministack", "roto"].map(|name| (it, name)));
     for (release, name) in files.concat() {

@@ -2,8 +2,8 @@
 
 use std::path::PathBuf;
 
-use lookback_conformance::expectations::Expectations;
-use lookback_conformance::server::{Config, Server};
+use lookback_cases::expectations::Expectations;
+use lookback_reference_server::server::{Config, Server};
 use serde_json::Value;
 
 use crate::all::compatibility::second_release::{assert_kept, lookback_in};
@@ -43,7 +43,8 @@ async fn a_drill_is_resumed() {
 
 /// The file's server is gone, so the plan is all that can be shown: it goes on with the file's copy.
 pub async fn assert_resumes_drill(file: PathBuf) {
-    use lookback_client::{Identities, Request, Target as _, endpoint::Endpoint};
+    use lookback_client::endpoint::Endpoint;
+    use lookback_client::{Identities, Request, Target as _};
     use serde_json::json;
 
     let state: Value = std::fs::read_to_string(&file).unwrap().parse().unwrap();
@@ -56,7 +57,7 @@ pub async fn assert_resumes_drill(file: PathBuf) {
     let endpoint = Endpoint::connect(&url, "server", Identities::default(), None)
         .await
         .unwrap();
-    let table: lookback_conformance::case::TableSpec = serde_json::from_value(json!({})).unwrap();
+    let table: lookback_cases::case::TableSpec = serde_json::from_value(json!({})).unwrap();
     let recovery = json!({ "TableName": "orders", "PointInTimeRecoverySpecification": { "PointInTimeRecoveryEnabled": true } });
     for (operation, body, then_s) in [
         ("CreateTable", table.create_body("orders"), 60),

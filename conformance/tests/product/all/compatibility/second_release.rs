@@ -3,11 +3,15 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use lookback_conformance::corpus::Source;
-use lookback_conformance::expectations::Expectations;
-use lookback_conformance::explore::known::Known;
-use lookback_conformance::resume::file::StateFile;
-use lookback_conformance::{bench, case, explore, report, sql, traces};
+use lookback_bench as bench;
+use lookback_cases::case;
+use lookback_cases::corpus::Source;
+use lookback_cases::expectations::Expectations;
+use lookback_cases::resume::file::StateFile;
+use lookback_check::{report, traces};
+use lookback_explore as explore;
+use lookback_explore::judge::items::known::KnownCauses;
+use lookback_sql as sql;
 use serde_json::{Value, json};
 
 fn folder() -> PathBuf {
@@ -67,7 +71,7 @@ fn reports_expectations_and_contracts_are_read_whole() {
     let expectations = Expectations::read(&folder().join("expectations.json"))
         .unwrap()
         .unwrap();
-    let known_differences = Known::load(&Source::Folder(folder()), "dynalite")
+    let known_differences = KnownCauses::load(&Source::Folder(folder()), "dynalite")
         .unwrap()
         .unwrap();
     let contract = lookback_checker::Contract::from_json(&text("contract.json")).unwrap();

@@ -3,7 +3,7 @@
 
 use std::path::PathBuf;
 
-use lookback_server::scenario::Scenario;
+use lookback_reference_server::scenario::Scenario;
 use serde_json::Value;
 
 use super::second_release::{assert_kept, lookback_in};
@@ -30,7 +30,7 @@ fn expectations_and_saved_failures_are_read_whole() {
     let again = folder.path().join("again.json");
     let scenario = Scenario::load(&path("rehearsal.json")).unwrap();
     scenario.save(&again).unwrap();
-    let check = lookback_conformance::expectations::Expectations::read(&path("expectations.json"));
+    let check = lookback_cases::expectations::Expectations::read(&path("expectations.json"));
     let soak = lookback_soak::Expectations::read(&path("soak-expectations.json"));
     for (name, read) in [
         ("rehearsal.json", value(again)),

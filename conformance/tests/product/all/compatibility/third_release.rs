@@ -2,13 +2,16 @@
 
 use std::path::{Path, PathBuf};
 
+use lookback_bench as bench;
+use lookback_cases::case;
+use lookback_cases::expectations::Expectations;
+use lookback_cases::resume::file::StateFile;
+use lookback_check::report;
 use lookback_client::endpoint::Endpoint;
 use lookback_client::{Identities, Target as _};
-use lookback_conformance::expectations::Expectations;
-use lookback_conformance::resume::file::StateFile;
-use lookback_conformance::server::{Config, Server};
-use lookback_conformance::{bench, case, explore, report};
-use lookback_server::scenario::Scenario;
+use lookback_explore as explore;
+use lookback_reference_server::scenario::Scenario;
+use lookback_reference_server::server::{Config, Server};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -48,9 +51,11 @@ fn reports_expectations_cases_and_saved_failures_are_read_whole() {
     let expectations = Expectations::read(&path("expectations.json"))
         .unwrap()
         .unwrap();
-    let exploration = explore::exploration::Exploration::read(&path("explored.json")).unwrap();
+    let exploration =
+        explore::judge::exploration::Exploration::read(&path("explored.json")).unwrap();
     let causes =
-        explore::expectations::Expectations::read(&path("explore-expectations.json")).unwrap();
+        explore::judge::expectations::Expectations::read(&path("explore-expectations.json"))
+            .unwrap();
     let bench_report = bench::report::Report::read(&text("bench.json")).unwrap();
     let folder = copy();
     let saved_again = folder.path().join("again.json");

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use lookback_conformance::server::clock::ClockKind;
-use lookback_conformance::server::{Config, Running, Server};
-use lookback_conformance::target::model::Model;
+use lookback_cases::target::model::Model;
 use lookback_reference::{Answer, Buckets, Service, Settings};
+use lookback_reference_server::server::clock::ClockKind;
+use lookback_reference_server::server::{Config, Running, Server};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 

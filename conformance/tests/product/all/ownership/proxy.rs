@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 
 use axum::body::Body;
 use axum::response::{IntoResponse, Response};
-use lookback_conformance::server::{Config, Running};
 use lookback_reference::Settings;
+use lookback_reference_server::server::{Config, Running};
 use serde_json::{Value, json};
 
 use crate::hooks::proxy::{self, Incoming, edit_json, relay};

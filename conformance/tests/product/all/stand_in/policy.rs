@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use lookback_conformance::case::Step;
+use lookback_cases::case::Step;
 use serde_json::Value;
 
 use crate::all::stand_in::gateway::ACCOUNT;
@@ -188,7 +188,7 @@ fn the_policy_allows_exactly_the_dynamodb_actions_that_the_test_cases_use() {
             _ => Vec::new(),
         }
     }
-    let corpus = lookback_conformance::corpus::shared().unwrap();
+    let corpus = lookback_cases::corpus::shared().unwrap();
     let used: BTreeSet<String> = corpus
         .cases
         .iter()

@@ -9,8 +9,9 @@ use std::process::{Command, ExitCode};
 use std::sync::Arc;
 
 use clap::FromArgMatches as _;
-use lookback_conformance::cli::{self, args::Cli};
-use lookback_runner::aws::cost::Estimate;
+use lookback_account::cost::Estimate;
+use lookback_conformance::cli;
+use lookback_conformance::cli::args::Cli;
 use regex::Regex;
 use tokio::runtime::Builder;
 

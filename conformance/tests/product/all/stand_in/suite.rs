@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use futures::StreamExt;
+use lookback_cases::recording::{Recorder, Recording};
+use lookback_cases::run::{Options, Shared, Verdict, run_many};
+use lookback_check::cli::CheckArgs;
 use lookback_client::clock::{self, MovableClock};
 use lookback_client::{Need, RateLimitedTarget, Target, Unreachable};
-use lookback_conformance::cli::args::CheckArgs;
-use lookback_conformance::run::{Options, Shared, Verdict, run_many};
 use lookback_reference::{Choices, Settings, Throttling};
-use lookback_runner::recording::{Recorder, Recording};
 
 use crate::all::stand_in::command::{CommandOutput, isolated_lookback, table_name_with_age};
 use crate::all::stand_in::gateway::{ACCOUNT, Gateway, TOKEN};
@@ -252,7 +252,7 @@ impl Hooks for FastForward {
 #[ignore = "takes minutes; .ci/run full runs it"]
 async fn all_short_cases_run_within_the_policy_and_their_recordings_replay() {
     let (corpus, mut args) = (
-        lookback_conformance::corpus::shared().unwrap(),
+        lookback_cases::corpus::shared().unwrap(),
         CheckArgs::default(),
     );
     args.aws.aws = true;

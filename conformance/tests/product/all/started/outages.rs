@@ -1,7 +1,7 @@
 //! A service that crashes, or does not come back from a restart, fails every command.
 
-use lookback_conformance::server::clock::ClockKind;
-use lookback_conformance::server::{Config, Running, Server};
+use lookback_reference_server::server::clock::ClockKind;
+use lookback_reference_server::server::{Config, Running, Server};
 
 use super::{run, service};
 use crate::program::CommandOutput;

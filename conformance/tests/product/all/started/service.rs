@@ -12,7 +12,7 @@ use axum::http::{Response, request::Parts};
 use axum::serve::ListenerExt as _;
 use jiff::Timestamp;
 use lookback_client::transport::Transport;
-use lookback_conformance::server::{Config, Server};
+use lookback_reference_server::server::{Config, Server};
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 

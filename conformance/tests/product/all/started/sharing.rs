@@ -1,6 +1,6 @@
 //! Instances of a service that are not independent of each other.
 
-use lookback_conformance::server::{Config, Server};
+use lookback_reference_server::server::{Config, Server};
 
 use super::{run, service};
 

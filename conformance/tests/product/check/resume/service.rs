@@ -3,13 +3,13 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 
-use lookback_conformance::run::Answer as ParsedAnswer;
-use lookback_conformance::server::Running;
-use lookback_conformance::target::clock::{self, MovableClock};
-use lookback_conformance::target::endpoint::Endpoint;
-use lookback_conformance::target::{Identities, Request, Target};
+use lookback_cases::run::Answer as ParsedAnswer;
+use lookback_client::clock::{self, MovableClock};
+use lookback_client::endpoint::Endpoint;
+use lookback_client::{Identities, Request, Target};
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_reference::{Answer, Service as Model, Settings};
+use lookback_reference_server::server::Running;
 use serde_json::{Value, json};
 
 use crate::hang::wait_until;

@@ -1,11 +1,11 @@
 //! Tests what turns a gate red, with expectations that say which cases ran and with those of earlier releases.
 
-use lookback_conformance::expectations::standing::Rules;
-use lookback_conformance::expectations::{Expectations, Policy, Standing};
-use lookback_conformance::report::table::Column;
-use lookback_conformance::report::terminal;
-use lookback_conformance::run::{CaseRun, Verdict};
-use lookback_conformance::tier::Tier;
+use lookback_cases::expectations::standing::Rules;
+use lookback_cases::expectations::{Expectations, Policy, Standing};
+use lookback_cases::finding::Tier;
+use lookback_cases::run::{CaseRun, Verdict};
+use lookback_check::report::table::Column;
+use lookback_check::report::terminal;
 use serde_json::json;
 
 use super::service::{CORPUS, Defect, expectations_from, report, run, run_where};

@@ -4,17 +4,16 @@ mod gate;
 pub mod service;
 mod short_statuses;
 
-use lookback_conformance::case::paths::RecoveryPath;
-use lookback_conformance::expectations::{KnownDifferences, Standing};
-use lookback_conformance::pattern::Difference;
-use lookback_conformance::report::levels::Level;
-use lookback_conformance::report::paths::{self, Row};
-use lookback_conformance::report::terminal::{self, Layout};
-use lookback_conformance::report::{Report, actions, causes, changes, junit, page};
-use lookback_conformance::run::{CaseRun, Failure, Verdict};
-use lookback_conformance::tier::Tier;
+use lookback_cases::case::paths::RecoveryPath;
+use lookback_cases::expectations::{KnownDifferences, Standing};
+use lookback_cases::finding::Tier;
+use lookback_cases::pattern::Difference;
+use lookback_cases::run::{CaseRun, Failure, Verdict};
+use lookback_check::report::levels::Level;
+use lookback_check::report::paths::{self, Row};
+use lookback_check::report::terminal::{self, Layout};
+use lookback_check::report::{Report, actions, causes, changes, junit, page};
 use serde_json::{Value, json};
-
 use service::{CORPUS, Defect, GENERATED_DATA_CASE, expectations_from, report, run, run_where};
 
 const RESTORE_CASE: &str = "restore/all-items";

@@ -3,15 +3,15 @@
 use std::sync::{Arc, LazyLock};
 
 use async_trait::async_trait;
-use lookback_conformance::case::Case;
-use lookback_conformance::corpus::Corpus;
-use lookback_conformance::expectations::standing::Rules;
-use lookback_conformance::expectations::{Expectations, Policy};
-use lookback_conformance::report::{Report, RunInfo, TargetReport};
-use lookback_conformance::run::{CaseRun, Options, run_case};
-use lookback_conformance::target::model::Model;
-use lookback_conformance::target::{RawAnswer, Request, Target, Unreachable};
-use lookback_conformance::tier::Tier;
+use lookback_cases::case::Case;
+use lookback_cases::corpus::Corpus;
+use lookback_cases::expectations::standing::Rules;
+use lookback_cases::expectations::{Expectations, Policy};
+use lookback_cases::finding::Tier;
+use lookback_cases::run::{CaseRun, Options, run_case};
+use lookback_cases::target::model::Model;
+use lookback_check::report::{Report, RunInfo, TargetReport};
+use lookback_client::{RawAnswer, Request, Target, Unreachable};
 use serde_json::Value;
 
 use crate::hooks::modified_target::{Hooks, ModifiedTarget};
@@ -21,7 +21,7 @@ pub const GENERATED_DATA_CASE: &str = "data-backup/restores-numbers";
 
 /// The built-in test suite, with only one of the slow `data-*` cases.
 pub static CORPUS: LazyLock<Corpus> = LazyLock::new(|| {
-    lookback_conformance::corpus::shared()
+    lookback_cases::corpus::shared()
         .unwrap()
         .part(|case| !case.kind().is_data_case() || case.id == GENERATED_DATA_CASE)
 });

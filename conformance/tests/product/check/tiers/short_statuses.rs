@@ -4,13 +4,13 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use lookback_conformance::case::Case;
-use lookback_conformance::expectations::standing::Rules;
-use lookback_conformance::expectations::{Policy, Standing};
-use lookback_conformance::run::{CaseRun, Options, Verdict, relies_on_transient_status, run_case};
-use lookback_conformance::target::model::Model;
-use lookback_conformance::target::{RawAnswer, Request, Target, Unreachable};
-use lookback_conformance::tier::Tier;
+use lookback_cases::case::Case;
+use lookback_cases::expectations::standing::Rules;
+use lookback_cases::expectations::{Policy, Standing};
+use lookback_cases::finding::Tier;
+use lookback_cases::run::{CaseRun, Options, Verdict, relies_on_transient_status, run_case};
+use lookback_cases::target::model::Model;
+use lookback_client::{RawAnswer, Request, Target, Unreachable};
 
 use super::service::{CORPUS, expectations_from};
 use crate::hooks::modified_target::{Hooks, ModifiedTarget};

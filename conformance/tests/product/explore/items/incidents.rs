@@ -4,7 +4,7 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use lookback_conformance::target::{RawAnswer, Request, Unreachable};
+use lookback_client::{RawAnswer, Request, Unreachable};
 
 use super::*;
 use crate::hooks::modified_target::{EditResponse, Hooks, ModifiedTarget};

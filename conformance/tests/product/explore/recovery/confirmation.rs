@@ -2,8 +2,8 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use lookback_conformance::case::fault::Fault;
-use lookback_conformance::target::Identities;
+use lookback_cases::case::fault::Fault;
+use lookback_client::Identities;
 
 use super::*;
 

@@ -1,13 +1,14 @@
 //! Builds whose restores lose items, for certain or by chance.
 
-use super::*;
-use crate::finding::{
+use lookback_cases::finding::{
     Blamed, Finding, Findings, Got, Kind, Mismatch, Place, Read, RecoveryPath, StepId, StepKind,
     Wanted, WrongPart,
 };
-use crate::run::Verdict;
-use crate::verdict::Trail;
-use crate::verdict::trail::{Check, Ending};
+use lookback_cases::run::Verdict;
+use lookback_cases::verdict::Trail;
+use lookback_cases::verdict::trail::{Check, Ending};
+
+use super::*;
 
 /// Draws a number below its argument.
 type Draw<'a> = &'a mut dyn FnMut(u64) -> u64;
@@ -24,7 +25,7 @@ fn result(id: &str, lost: Option<Vec<u64>>) -> CaseResult {
     let parts = lost.iter().flatten().map(|key| WrongPart {
         key: Some(key.to_string()),
         within: Vec::new(),
-        damage: crate::finding::Damage::Missing,
+        damage: lookback_cases::finding::Damage::Missing,
         wanted: Wanted::Items,
         got: Got::Nothing,
     });

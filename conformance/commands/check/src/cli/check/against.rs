@@ -8,23 +8,24 @@ use std::time::Instant;
 use futures::FutureExt as _;
 use futures::future::join_all;
 use lookback_cases::baseline::{CheckId, Examined};
-use lookback_command::Bar;
-use lookback_command::{CommandError, INTERRUPTED, Signals, counted, listen, print_diagnostic};
+use lookback_cases::case::Case;
+use lookback_cases::finding::Tier;
+use lookback_cases::run::{CaseResult, Verdict};
+use lookback_command::{
+    Bar, CommandError, INTERRUPTED, Signals, counted, listen, print_diagnostic,
+};
 use lookback_gate::baseline::{Comparison, Scope, Standing};
-use lookback_gate::incidents::{Excuse, IncidentLog, Incidents};
+use lookback_reporting::incidents::{Excuse, IncidentLog, Incidents};
 use lookback_service::baseline::{creates_no_table, of_baseline};
 use tokio::sync::oneshot;
 
 use super::Check;
-use crate::case::Case;
 use crate::check::Sighting;
 use crate::check::{BuildRun, Suspects, table_probe};
 use crate::cli::args::CheckArgs;
-use crate::finding::Tier;
 use crate::report::against::conclude;
 use crate::report::against::name_of_cause;
 use crate::report::{Judged, Outcome};
-use crate::run::{CaseResult, Verdict};
 use build::Build;
 
 /// How often a case runs again in which a time-out or a throttle has left the baseline without a verdict.

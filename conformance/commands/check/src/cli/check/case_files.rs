@@ -3,12 +3,12 @@
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
+use lookback_cases::expectations::OWN;
 use lookback_command::CommandError;
 use lookback_gate::folder::Contents;
 use serde_json::Value;
 
 use crate::check::case_file_id;
-use crate::expectations::OWN;
 
 const OPTION: &str = "--case-file";
 /// How much of a file with another ending is searched for a case.

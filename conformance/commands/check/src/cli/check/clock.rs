@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use lookback_cases::case::Case;
+use lookback_cases::expectations::Expectations;
+use lookback_cases::run::CaseResult;
+use lookback_client::Need;
 use lookback_command::counted;
 
-use crate::case::{Case, Need};
 use crate::cli::args::CheckArgs;
-use crate::expectations::Expectations;
-use crate::run::CaseResult;
 
 /// The value of `measured_with` in expectations that were written with `--start-cmd`.
 pub const START_CMD: &str = "start-cmd";

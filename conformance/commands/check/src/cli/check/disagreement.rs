@@ -2,11 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
+use lookback_account::names::now_ms;
+use lookback_cases::run::{CaseResult, Verdict};
 use lookback_command::quote;
 use lookback_service::aws::MODEL_IS_SUSPECT;
-
-use crate::aws::names::now_ms;
-use crate::run::{CaseResult, Verdict};
 
 /// The recording of a run on AWS without `--record`. It is deleted unless a case fails.
 pub(super) struct SpareRecording(pub PathBuf);

@@ -1,13 +1,13 @@
 //! What a run of cases was asked for beyond their verdicts, and how far it has got with that.
 
+use lookback_cases::corpus::Corpus;
+use lookback_cases::run::{CaseResult, PartialRefusal, Verdict};
 use lookback_gate::evidence::{Coverage, Evidence, RESTARTS};
 
 use crate::check::Selection;
 use crate::cli::args::CheckArgs;
-use crate::corpus::Corpus;
 use crate::report::Judged;
 use crate::report::paths::coverage::add_paths;
-use crate::run::{CaseResult, PartialRefusal, Verdict};
 
 impl CheckArgs {
     fn selects_cases(&self) -> bool {

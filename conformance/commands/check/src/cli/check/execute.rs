@@ -3,18 +3,18 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use crate::cli::progress::Progress;
+use lookback_cases::aws::guard::{RunEnd, run_through};
+use lookback_cases::case::Case;
+use lookback_cases::run::{CaseResult, Options, PathQuestion, judge_many, run_on_instances};
+use lookback_client::Target;
 use lookback_command::{CommandError, INTERRUPTED, Signals};
 use lookback_launch::no_tables::TableWatch;
 use lookback_service::owned::{Completion, supervise};
 use lookback_service::setup::TargetSetup;
 
-use crate::aws::guard::{RunEnd, run_through};
-use crate::case::Case;
 use crate::check::judge_on_two_servers;
 use crate::cli::args::CheckArgs;
-use crate::run::{CaseResult, Options, PathQuestion, judge_many, run_on_instances};
-use crate::target::Target;
+use crate::cli::progress::Progress;
 
 /// Who follows the results as they come.
 pub struct Watch<'a> {

@@ -1,12 +1,12 @@
 //! `check --failed`: says what has become of the failures in an earlier report.
 
+use lookback_cases::expectations::KnownDifferences;
+use lookback_cases::run::Verdict;
+use lookback_cases::words;
 use lookback_command::counted;
 use lookback_reproduce::replay::{Listing, Outcome, Replayed};
 
-use crate::expectations::KnownDifferences;
 use crate::report::{Judged, JudgedCase};
-use crate::run::Verdict;
-use crate::words;
 
 /// `None` for a case that passes now as it did before.
 fn replayed(before: Option<&JudgedCase>, now: &JudgedCase) -> Option<Replayed> {
@@ -44,7 +44,7 @@ fn new_cause(before: &JudgedCase, now: &JudgedCase) -> Option<String> {
     );
     let mut counted = findings.counted().into_iter();
     let new = counted.find(|it| {
-        let alone = KnownDifferences::of(&crate::finding::Findings(vec![(*it).clone()]));
+        let alone = KnownDifferences::of(&lookback_cases::finding::Findings(vec![(*it).clone()]));
         alone.not_covered_by(&known).next().is_some()
     });
     new.map(words::cause)

@@ -1,10 +1,10 @@
 //! Repeats the cases that were saved for a flaky failure, since one pass does not show that it is fixed.
 
+use lookback_cases::run::Verdict;
 use lookback_command::{CommandError, print_diagnostic};
 use lookback_service::setup::TargetSetup;
 
 use super::{Check, Results};
-use crate::run::Verdict;
 
 impl Check<'_> {
     /// Runs each until it no longer passes, or has had the runs that its file asks for.

@@ -1,15 +1,15 @@
 //! Hands the incidents of a service, such as its crashes, to the reports of `check`.
 
+use lookback_cases::expectations::Standing;
+use lookback_cases::run::{CaseResult, Verdict};
 use lookback_command::{CommandError, columns, print, print_diagnostic};
 use lookback_gate::evidence::Evidence;
-use lookback_gate::incidents::{Excuse, Incident, Incidents};
 use lookback_gate::outcome::worse;
+use lookback_reporting::incidents::{Excuse, Incident, Incidents};
 use lookback_service::setup::TargetSetup;
 
 use super::Check;
-use crate::expectations::Standing;
 use crate::report::{Judged, Outcome};
-use crate::run::{CaseResult, Verdict};
 
 impl Check<'_> {
     /// The incidents of a run without a baseline. Expectations excuse those of the cases that they list for that reason.

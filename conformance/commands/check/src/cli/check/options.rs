@@ -2,28 +2,29 @@
 
 use std::sync::Arc;
 
+use lookback_account::cost::Estimate;
+use lookback_cases::aws::plan::estimate_cases;
+use lookback_cases::case::Case;
+use lookback_cases::corpus::{Corpus, Source};
+use lookback_cases::expectations::Policy;
+use lookback_cases::expectations::standing::Rules;
+use lookback_cases::resume::{ResumeStore, TargetIdentity};
+use lookback_cases::run::{Options, RerunPolicy, Shared, UnsupportedCapabilities};
+use lookback_client::Need;
 use lookback_command::{CommandError, counted};
-use lookback_gate::incidents::IncidentLog;
 use lookback_reference::{Settings, Throttling};
 use lookback_reference_server::ChoiceMode;
+use lookback_reporting::incidents::IncidentLog;
 use lookback_service::aws::Location;
 use lookback_service::setup::{Named, TargetSetup, model_settings};
 
 use super::case_files::CaseFile;
 use super::output::Output;
-use crate::aws::cost::Estimate;
-use crate::aws::plan::estimate_cases;
-use crate::case::{Case, Need};
 use crate::check::{ExpectationFile, ExpectationFileError, Selection};
 use crate::cli::args::CheckArgs;
 use crate::cli::profile::Name;
-use crate::corpus::{Corpus, Source};
-use crate::expectations::Policy;
-use crate::expectations::standing::Rules;
 use crate::report::file::ReportFile;
 use crate::report::{RunInfo, TargetReport};
-use crate::resume::{ResumeStore, TargetIdentity};
-use crate::run::{Options, RerunPolicy, Shared, UnsupportedCapabilities};
 
 /// The default number of concurrent cases on a real clock.
 const JOBS: usize = 8;

@@ -3,6 +3,9 @@
 use std::borrow::Cow;
 use std::path::PathBuf;
 
+use lookback_cases::corpus::Corpus;
+use lookback_cases::expectations::Policy;
+use lookback_cases::run::CaseResult;
 use lookback_command::{CommandError, columns, counted, print, print_verbatim};
 use lookback_gate::actions::{append_job_summary, is_in_github_actions};
 use lookback_gate::baseline::{Comparison, Files};
@@ -10,14 +13,11 @@ use lookback_gate::evidence::Evidence;
 use lookback_gate::files::{check_report_paths, write_junit, write_report};
 use lookback_service::aws::Location;
 
-use crate::corpus::Corpus;
-use crate::expectations::Policy;
 use crate::report::levels::Level;
 use crate::report::terminal::Layout;
 use crate::report::{
     Judged, Outcome, RunInfo, actions, changes, json, junit, levels, page, promises, terminal,
 };
-use crate::run::CaseResult;
 
 /// The reports that the user has asked for.
 pub struct Output {

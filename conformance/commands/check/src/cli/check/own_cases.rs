@@ -1,10 +1,10 @@
 //! Tells a mistake in a user's own case from a defect of the service.
 
-use crate::corpus::Corpus;
-use crate::expectations::OWN;
-use crate::finding::{Got, Kind};
-use crate::run::CaseResult;
-use crate::words;
+use lookback_cases::corpus::Corpus;
+use lookback_cases::expectations::OWN;
+use lookback_cases::finding::{Got, Kind};
+use lookback_cases::run::CaseResult;
+use lookback_cases::words;
 
 /// Gives a reason to each failure of an own case at a step which the reference model fails too.
 pub async fn note_doubts(corpus: &Corpus, runs: &mut [CaseResult]) {
@@ -35,7 +35,7 @@ pub async fn note_doubts(corpus: &Corpus, runs: &mut [CaseResult]) {
         );
         run.reason = Some(Vec::from_iter(run.reason.take().into_iter().chain([doubt])).join("; "));
         // Their words would call the request valid.
-        let is_unreturned = |it: &crate::finding::Finding| it.kind == Kind::NotReturned;
+        let is_unreturned = |it: &lookback_cases::finding::Finding| it.kind == Kind::NotReturned;
         for finding in failure
             .0
             .iter_mut()

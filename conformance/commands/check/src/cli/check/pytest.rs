@@ -6,6 +6,12 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
+use lookback_cases::case::Case;
+use lookback_cases::finding::Insight;
+use lookback_cases::program::Program;
+use lookback_cases::run::{CaseResult, Options, judge_program};
+use lookback_cases::words;
+use lookback_client::Target;
 use lookback_command::{Bar, CommandError, INTERRUPTED, counted, listen, print, print_diagnostic};
 use lookback_launch::started::{Instance, Launcher};
 use lookback_reproduce::files::{self, Folder};
@@ -16,14 +22,8 @@ use serde_json::Value;
 use tokio::sync::Mutex;
 
 use super::Check;
-use crate::case::Case;
 use crate::cli::args::CheckArgs;
-use crate::finding::Insight;
 use crate::report::{Judged, JudgedCase, causes};
-use crate::run::{CaseResult, Options, judge_program};
-use crate::target::Target;
-use crate::words;
-use lookback_cases::program::Program;
 
 /// The most runs on the service for one test.
 const TRIES_MAX: u32 = 1500;
@@ -88,7 +88,7 @@ pub fn hint(args: &CheckArgs, report: &Judged) -> Option<String> {
         .then_some(())?;
     let mut cases = causes::cases_in_fix_order(report).into_iter();
     let first = cases.find(|it| {
-        it.failure.is_some() && it.standing != crate::expectations::Standing::Expected
+        it.failure.is_some() && it.standing != lookback_cases::expectations::Standing::Expected
     })?;
     let is_alone = report.cases.len() == 1;
     let selector = if is_alone {

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use lookback_cases::expectations::Standing;
 use lookback_command::{CommandError, counted, print_diagnostic};
 use lookback_service::setup::TargetSetup;
 
 use super::{Check, Results};
 use crate::check::{RECOUNTS, needs_recount, varies_by_chance};
-use crate::expectations::Standing;
 
 impl Check<'_> {
     /// The ids of the cases whose difference from the expectations is due to chance.

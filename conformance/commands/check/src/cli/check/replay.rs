@@ -4,15 +4,15 @@
 use std::path::Path;
 use std::time::Instant;
 
-use crate::cli::progress::Progress;
+use lookback_cases::corpus::{Corpus, Source};
+use lookback_cases::recording::Recording;
+use lookback_cases::run::Options;
 use lookback_command::{CommandError, columns, counted, print};
 
 use crate::check::Selection;
 use crate::cli::args::CheckArgs;
-use crate::corpus::{Corpus, Source};
-use crate::recording::Recording;
+use crate::cli::progress::Progress;
 use crate::report::terminal::FEW_CASES;
-use crate::run::Options;
 
 /// Evaluates the selected cases of the recording, and returns the exit status.
 pub async fn run(

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use lookback_cases::finding::Tier;
 use lookback_command::{program, quote, relative};
 use lookback_reference_server::ChoiceMode;
 use lookback_service::connection::REGION;
@@ -10,7 +11,6 @@ use super::case_files::CaseFile;
 use crate::cli::args::CheckArgs;
 use crate::cli::profile::Name;
 use crate::report::Report;
-use crate::tier::Tier;
 
 /// The command line that reruns a case, without the option that selects the case.
 pub fn command(args: &CheckArgs) -> String {

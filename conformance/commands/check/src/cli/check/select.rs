@@ -2,18 +2,18 @@
 
 use std::collections::BTreeSet;
 
+use lookback_cases::case::lint;
+use lookback_cases::corpus::{Corpus, CorpusError, Source};
+use lookback_cases::expectations::{OWN, Standing};
+use lookback_cases::finding::Tier;
+use lookback_cases::run::Verdict;
 use lookback_command::CommandError;
 
 use super::case_files::CaseFile;
-use crate::case::lint;
 use crate::check::{Promise, Selection, SmokeProfile, add_case_file_as, filter_matches};
 use crate::cli::args::CheckArgs;
 use crate::cli::profile::Name;
-use crate::corpus::{Corpus, CorpusError, Source};
-use crate::expectations::{OWN, Standing};
 use crate::report::file::ReportFile;
-use crate::run::Verdict;
-use crate::tier::Tier;
 
 impl CheckArgs {
     /// The ids of the cases that fail in the report of `--failed`.

@@ -3,20 +3,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use lookback_cases::baseline::cause::Cause;
+use lookback_cases::case::Case;
+use lookback_cases::case::step::flattened;
+use lookback_cases::corpus::Corpus;
+use lookback_cases::finding::{Aspect, Finding, Insight, Tier, mask_volatile};
 use lookback_cases::knowledge::rule_of_finding;
-use lookback_cases::story;
+use lookback_cases::pattern::difference::shortened;
+use lookback_cases::{story, words};
 use lookback_command::counted;
 use lookback_gate::baseline::{Entry, Sides, Standing};
 
 use super::Sources;
 use super::sides::{self, SHOWN_CHARS_MAX};
-use crate::case::Case;
-use crate::case::step::flattened;
 use crate::check::Sighting;
-use crate::corpus::Corpus;
-use crate::finding::{Aspect, Finding, Insight, Tier, mask_volatile};
-use crate::pattern::difference::shortened;
-use crate::words;
 
 /// The length limit of a message in a title, in characters.
 const TITLE_MESSAGE_CHARS_MAX: usize = 120;

@@ -2,15 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use lookback_cases::case::{Case, Step};
+use lookback_cases::finding::{RecoveryPath, mask_volatile};
+use lookback_cases::run::Verdict;
 use lookback_command::counted;
 use lookback_gate::baseline::{Entry, Standing};
 
 use super::Sources;
-use crate::case::{Case, Step};
 use crate::check::{Pair, Sighting, Suspect};
-use crate::finding::{RecoveryPath, mask_volatile};
 use crate::report::paths::coverage::has_only_right_data;
-use crate::run::Verdict;
 
 /// How many reasons the entry about unreached steps gives.
 const REASONS_MAX: usize = 10;

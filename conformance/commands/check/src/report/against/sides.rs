@@ -5,14 +5,14 @@
 use std::collections::BTreeSet;
 
 use lookback_cases::baseline::Examined;
+use lookback_cases::finding::{Aspect, Finding, Kind, Place, Shown, StepKind, mask_volatile};
+use lookback_cases::pattern::difference::shortened;
+use lookback_cases::verdict::trail::{Exchange, Trail};
+use lookback_cases::words;
 use lookback_command::counted;
 use serde_json::Value;
 
 use crate::check::Sighting;
-use crate::finding::{Aspect, Finding, Kind, Place, Shown, StepKind, mask_volatile};
-use crate::pattern::difference::shortened;
-use crate::verdict::trail::{Exchange, Trail};
-use crate::words;
 
 /// The length limit of a request or a response, in characters.
 pub(super) const SHOWN_CHARS_MAX: usize = 420;

@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use lookback_cases::case::dimension::Dimension;
+use lookback_cases::finding::{Finding, Insight, Kind, RecoveryPath};
+use lookback_cases::words;
+
 use super::most_important;
-use crate::case::dimension::Dimension;
-use crate::finding::{Finding, Insight, Kind, RecoveryPath};
 use crate::report::JudgedCase;
-use crate::words;
 
 /// How much a reader has to take in to understand a case. The best example has strong evidence, says why, is a simple story or
 /// lists its few items, shows no other defect, and fails early.

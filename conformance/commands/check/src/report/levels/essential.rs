@@ -8,17 +8,17 @@
 //! - Tables have their status, keys and indexes, recovery is on when enabled, and the checksums and counts of exports agree.
 //! - Settings read back in the groups `infrastructure` and `restored-settings`.
 
+use lookback_cases::case::Case;
+use lookback_cases::finding::{Finding, Tier};
 use lookback_cases::json::{Json, anywhere};
+use lookback_cases::run::Verdict;
+use lookback_cases::verdict::counting_only;
+use lookback_cases::verdict::reason::ReasonKind;
+use lookback_client::Need;
 use serde_json::Value;
 
 use super::Level;
-use crate::case::{Case, Need};
-use crate::finding::Finding;
 use crate::report::JudgedCase;
-use crate::run::Verdict;
-use crate::tier::Tier;
-use crate::verdict::counting_only;
-use crate::verdict::reason::ReasonKind;
 
 /// A case that waits longer than this, in seconds, is optional for the `restores` level. The limit leaves room to wait out the
 /// one-minute window around a backup's creation time, within which a write may or may not be included.

@@ -2,20 +2,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use lookback_cases::case::Case;
+use lookback_cases::corpus::Corpus;
+use lookback_cases::expectations::Standing;
+use lookback_cases::finding::{Finding, Tier, Verdict};
+use lookback_cases::pattern::difference::shortened;
+use lookback_cases::words;
 use lookback_command::counted;
 use maud::{Markup, html};
 
 use super::answer;
-use crate::case::Case;
-use crate::corpus::Corpus;
-use crate::expectations::Standing;
 use crate::explain;
-use crate::finding::{Finding, Tier, Verdict};
-use crate::pattern::difference::shortened;
 use crate::report::causes::Cause;
 use crate::report::levels::{LEVELS, Level};
 use crate::report::{Judged, JudgedCase, links};
-use crate::words;
 
 /// The length limit of the difference in a collapsed case, in characters.
 const SHORT_REASON_CHARS_MAX: usize = 160;

@@ -1,11 +1,11 @@
 //! The top of the HTML report: the target, its totals and conformance levels, and the changes since the baseline (an earlier
 //! run).
 
+use lookback_cases::expectations::Standing;
 use lookback_command::counted;
 use maud::{Markup, html};
 
 use super::Gate;
-use crate::expectations::Standing;
 use crate::report::causes::{Cause, failure_counts_by_tier};
 use crate::report::changes::{self, CaseChange};
 use crate::report::levels::{Level, LevelReport};
@@ -52,7 +52,7 @@ pub fn header(
                    ", " (report.tool)
                }
                @if report.promises.is_empty() { (what_comes_back(report, paths)) } @else { (crate::report::promises::section(report)) }
-               (lookback_gate::story::section(&stories))
+               (lookback_reporting::story::section(&stories))
     dl.figures {
                    div {
                        dt { "Result" }

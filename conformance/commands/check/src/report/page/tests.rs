@@ -18,7 +18,7 @@ fn the_page_is_self_contained_and_escaped() {
 fn known_failures_are_not_headed_by_a_green_word() {
     let mut report = report(&Default::default());
     report.cases.retain(|case| case.id == "backup/creating");
-    report.cases[0].standing = crate::expectations::Standing::Expected;
+    report.cases[0].standing = lookback_cases::expectations::Standing::Expected;
     let page = super::text(&report, &corpus(), None);
     assert_eq!(report.exit_status(), 0);
     assert!(page.contains(">1 failure</dd>") && !page.contains("as expected"));
@@ -32,7 +32,8 @@ fn wrong_data_in_a_case_that_was_unsupported_is_worse_in_every_format() {
     let mut failure = now.cases[0].failure.clone().unwrap();
     failure.step = "steps/1 Scan".to_owned();
     failure.differences[0].at = "/Items".to_owned();
-    (now.cases[3].verdict, now.cases[3].failure) = (crate::run::Verdict::Fail, Some(failure));
+    (now.cases[3].verdict, now.cases[3].failure) =
+        (lookback_cases::run::Verdict::Fail, Some(failure));
     assert_eq!(changes::outcome(&before, &now).status, 1);
     assert!(super::text(&now, &corpus(), Some(&before)).contains("1 got worse"));
     assert!(changes::text(&before, &now).starts_with("new difference in the data (1)"));

@@ -2,17 +2,17 @@
 
 use std::collections::BTreeMap;
 
+use lookback_cases::case::Case;
+use lookback_cases::corpus::Corpus;
+use lookback_cases::expectations::Standing;
+use lookback_cases::finding::{Findings, RecoveryPath, Verdict};
 use lookback_cases::verdict::coverage::of_ending;
+use lookback_cases::verdict::reason::ReasonKind;
 use lookback_gate::evidence::{Coverage, EXPECTATIONS, Evidence};
 
 use super::shows::{Ending, Shows, of_path};
 use super::{column_of, shares};
-use crate::case::Case;
-use crate::corpus::Corpus;
-use crate::expectations::Standing;
-use crate::finding::{Findings, RecoveryPath, Verdict};
 use crate::report::{Judged, JudgedCase};
-use crate::verdict::reason::ReasonKind;
 
 /// Adds every path to `evidence`. `narrowed_by` is what has left out a path of which no case has run.
 pub fn add_paths(evidence: &mut Evidence, corpus: &Corpus, report: &Judged, narrowed_by: &str) {

@@ -2,9 +2,9 @@
 //!
 //! Without that, a service that copies the live table whenever it is asked for the past would pass.
 
-use crate::case::step::flattened;
-use crate::case::{CallStep, Case, Step};
-use crate::finding::RecoveryPath;
+use lookback_cases::case::step::flattened;
+use lookback_cases::case::{CallStep, Case, Step};
+use lookback_cases::finding::RecoveryPath;
 
 /// What none of the cases that found right data has done, if anything.
 pub fn missing<'c>(

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use lookback_cases::case::Case;
+use lookback_cases::case::dimension::Dimension;
+use lookback_cases::finding::RecoveryPath;
+
 use super::shows::Shows;
-use crate::case::Case;
-use crate::case::dimension::Dimension;
-use crate::finding::RecoveryPath;
 
 /// The dimensions that the catalogue has for a path, and in which no case has found right data, or one has ended before it could
 /// compare its items. `unloaded` are those of the cases that the run has not loaded.

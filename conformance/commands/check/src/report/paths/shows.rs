@@ -1,12 +1,14 @@
 //! What the ending of one case shows about the live table and about its path.
 
-use crate::blame::strength::CaseEvidence;
-use crate::case::Case;
-use crate::corpus::Corpus;
-use crate::expectations::KnownDifferences;
-use crate::expectations::known::Entry;
-use crate::finding::{Blamed, Findings, Kind, RecoveryPath, StepId, StepKind, Tier, Verdict};
-use crate::verdict::reason::ReasonKind;
+use lookback_cases::blame::strength::CaseEvidence;
+use lookback_cases::case::Case;
+use lookback_cases::corpus::Corpus;
+use lookback_cases::expectations::KnownDifferences;
+use lookback_cases::expectations::known::Entry;
+use lookback_cases::finding::{
+    Blamed, Findings, Kind, RecoveryPath, StepId, StepKind, Tier, Verdict,
+};
+use lookback_cases::verdict::reason::ReasonKind;
 
 /// What one case shows about the data of the live table, or of its recovery path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -213,12 +215,13 @@ pub(super) fn against_path(
 
 #[cfg(test)]
 mod tests {
+    use lookback_cases::finding::{Finding, Got, Place, Wanted};
+
     use super::*;
-    use crate::finding::{Finding, Got, Place, Wanted};
 
     #[test]
     fn a_restore_that_crashes_the_service_shows_no_right_data() {
-        let corpus = crate::corpus::shared().unwrap();
+        let corpus = lookback_cases::corpus::shared().unwrap();
         let case = corpus
             .cases
             .iter()

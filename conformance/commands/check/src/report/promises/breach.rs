@@ -7,10 +7,13 @@
 //! - a case of the promise that it [rests on](Promise::rests_on) has the same failure. A backup that is wrong while its table exists
 //!   says nothing about the deletion of that table.
 
-use crate::case::{Case, Step};
+use lookback_cases::case::{Case, Step};
+use lookback_cases::finding::{
+    Blamed, Finding, Insight, Kind, Place, RecoveryPath, StepId, StepKind, Tier,
+};
+use lookback_cases::words;
+
 use crate::check::{Promise, Sampled};
-use crate::finding::{Blamed, Finding, Insight, Kind, Place, RecoveryPath, StepId, StepKind, Tier};
-use crate::words;
 
 /// The start of a step's `note` that says what a failure of that step means for the promise.
 const OTHERWISE: &str = "Otherwise ";

@@ -1,8 +1,8 @@
 //! The rows of the promises for a terminal, a page, JUnit and Markdown.
 
 use lookback_command::{counted, sanitised};
-use lookback_gate::junit::{Status, Test};
-use lookback_gate::lines::Lines;
+use lookback_reporting::junit::{Status, Test};
+use lookback_reporting::lines::Lines;
 use maud::{Markup, html};
 
 use super::{Answer, PROFILE, Row};

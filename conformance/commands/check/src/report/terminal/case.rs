@@ -3,13 +3,14 @@
 //!
 //! A case's [`Standing`] says whether its verdict is the one that the user's file of expectations lists.
 
-use crate::expectations::Standing;
-use crate::finding::{Finding, Kind, RecoveryPath};
-use crate::pattern::difference::shortened;
+use lookback_cases::expectations::Standing;
+use lookback_cases::finding::{Finding, Kind, RecoveryPath};
+use lookback_cases::pattern::difference::shortened;
+use lookback_cases::run::Verdict;
+use lookback_cases::words;
+use lookback_reporting::lines::Lines;
+
 use crate::report::{CaseReport, JudgedCase, links};
-use crate::run::Verdict;
-use crate::words;
-use lookback_gate::lines::Lines;
 
 /// How many differences of a case the terminal shows; the HTML and JSON reports list all.
 const DIFFERENCES_MAX: usize = 12;

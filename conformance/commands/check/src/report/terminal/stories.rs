@@ -22,12 +22,12 @@
 
 use std::collections::BTreeSet;
 
+use lookback_cases::finding::{Blamed, Finding, Kind, Tier};
 use lookback_cases::{knowledge, story};
 use lookback_command::counted;
-use lookback_gate::story::{Severity, Story, plain};
+use lookback_reporting::story::{Severity, Story, plain};
 
 use super::case::label;
-use crate::finding::{Blamed, Finding, Kind, Tier};
 use crate::report::{JudgedCase, causes};
 
 /// The maximum number of findings from other steps that a story mentions.

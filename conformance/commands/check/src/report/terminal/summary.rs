@@ -2,16 +2,16 @@
 
 use std::collections::BTreeMap;
 
+use lookback_cases::expectations::Standing;
+use lookback_cases::pattern::difference::shortened;
+use lookback_cases::run::Verdict;
+use lookback_cases::run::verdict::NOT_SHOWN;
 use lookback_command::counted;
+use lookback_reporting::lines::Lines;
 
 use super::Layout;
-use crate::expectations::Standing;
-use crate::pattern::difference::shortened;
 use crate::report::paths::Row;
 use crate::report::{Judged, JudgedCase, Outcome, causes};
-use crate::run::Verdict;
-use crate::run::verdict::NOT_SHOWN;
-use lookback_gate::lines::Lines;
 
 /// How many cases or resources a line of a short report names.
 const NAMED_MAX: usize = 2;
@@ -115,7 +115,10 @@ fn why_unsupported(report: &Judged) -> String {
     let Some((reason, count)) = counts.iter().max_by_key(|(_, count)| **count) else {
         return String::new();
     };
-    let reason = shortened(&crate::words::plain_names(reason), REASON_CHARS_MAX);
+    let reason = shortened(
+        &lookback_cases::words::plain_names(reason),
+        REASON_CHARS_MAX,
+    );
     match counts.values().sum::<usize>() {
         all if all == *count => format!("{}: {reason}", counted(all, "unsupported case")),
         all => format!("{all} unsupported cases; {count} of them: {reason}"),

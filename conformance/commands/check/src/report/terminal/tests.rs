@@ -1,14 +1,15 @@
 //! The terminal report of a catalogue of 600 cases.
 
+use lookback_cases::case::load;
+use lookback_cases::corpus::Corpus;
+use lookback_cases::expectations::Expectations;
+use lookback_cases::expectations::standing::Rules;
+use lookback_cases::pattern::Difference;
+use lookback_cases::run::{CaseRun, Failure, Verdict};
+
 use super::{Layout, of_run};
-use crate::case::load;
-use crate::corpus::Corpus;
-use crate::expectations::Expectations;
-use crate::expectations::standing::Rules;
-use crate::pattern::Difference;
 use crate::report::tests::{corpus as small_corpus, run};
 use crate::report::{Outcome, Report, RunInfo, TargetReport};
-use crate::run::{CaseRun, Failure, Verdict};
 
 const GROUPS: [&str; 6] = [
     "data-backup",

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use clap::ValueEnum;
 use lookback_cases::case::load;
-use lookback_cases::tier::Tier;
+use lookback_cases::finding::Tier;
 use lookback_command::{Shard, quote};
 
 use super::{ExploreArgs, MODEL};

@@ -7,8 +7,8 @@ use std::time::Duration;
 use lookback_cases::case::fault::Fault;
 use lookback_cases::run::{Shared, UnsupportedCapabilities};
 use lookback_command::CommandError;
-use lookback_gate::incidents::IncidentLog;
 use lookback_reference::Settings;
+use lookback_reporting::incidents::IncidentLog;
 
 use super::{ExploreArgs, Focus, MODEL};
 use crate::judge::expectations::Expectations;

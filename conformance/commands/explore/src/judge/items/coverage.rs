@@ -14,10 +14,6 @@ use serde_json::Value;
 
 use crate::run::side::Outcome;
 
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::Counted;
-
 /// The operations that the random programs call.
 pub const OPERATIONS: [&str; 21] = [
     "BatchGetItem",

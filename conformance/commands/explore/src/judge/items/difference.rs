@@ -8,8 +8,8 @@
 
 use std::collections::BTreeSet;
 
+use lookback_cases::finding::Tier;
 use lookback_cases::knowledge;
-use lookback_cases::tier::Tier;
 use lookback_protocol::wire::Operation;
 use lookback_traffic::program::{Program, ProgramStep, Reading};
 use serde::{Deserialize, Serialize};

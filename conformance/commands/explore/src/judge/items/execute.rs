@@ -12,8 +12,8 @@
 use std::collections::BTreeSet;
 
 use lookback_cases::baseline::{CheckId, Results};
-use lookback_cases::target::Unreachable;
-use lookback_gate::incidents::{Incident, IncidentKind};
+use lookback_client::Unreachable;
+use lookback_reporting::incidents::{Incident, IncidentKind};
 use lookback_traffic::program::{Program, ProgramStep};
 
 use super::coverage::Coverage;
@@ -23,10 +23,6 @@ use super::message::EquivalentMessages;
 use super::parts::{Exchange, Part, wrong_parts};
 use super::steps::{creation, is_write, read_backs};
 use crate::run::side::{Outcome, Side};
-
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::Executed;
 
 /// The responses of one step are numbered. This is the number of the step's own call.
 const OWN_CALL: usize = 0;
@@ -53,7 +49,6 @@ pub struct Difference {
 
 /// One wrong part of a response, such as a single attribute. When a changed build of the target is compared with its baseline, that is done
 /// part by part, so that a defect of both builds cannot hide a new one in the same response.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct WrongPart {
     pub(crate) difference: Difference,
@@ -79,17 +74,13 @@ pub struct ProgramResult {
     /// Set if the target has refused a connection, which ends the program. It has the reason.
     pub lost: Option<String>,
     /// Why the rest of the program was not judged, if a wait ran out.
-    #[doc(hidden)]
     pub timed_out: Option<String>,
     /// Set if that wait was for a table or an index of the target that is not merely slow, but never becomes ACTIVE.
-    #[doc(hidden)]
     pub unfinished: Option<Incident>,
     /// One for each step that was not sent, because both services could rightly have answered it differently.
-    #[doc(hidden)]
     pub left_out: Vec<Incident>,
     /// The judged responses, for comparing two builds. Each id is `STEP/READ`: the index of the step, and then 0 for the step's own
     /// call or the number of a read-back after it.
-    #[doc(hidden)]
     pub results: Results<WrongPart>,
 }
 

@@ -19,10 +19,6 @@ use serde::{Deserialize, Serialize};
 use super::difference::{Cause, Kind};
 use crate::settings::Gate;
 
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::{Judged, Known, Measured};
-
 /// The newest supported version of the format of these files.
 const FILE_VERSION: u32 = 1;
 

@@ -12,10 +12,6 @@ use serde::Deserialize;
 
 use lookback_cases::corpus::{CorpusError, Source};
 
-// Former names, kept for compatibility.
-#[allow(deprecated)]
-pub use crate::compat::Permitted;
-
 /// The newest supported format version of `exploration/messages.json`.
 const FILE_VERSION: u32 = 1;
 

@@ -64,10 +64,8 @@ pub struct CampaignResult {
     /// Whether the run was interrupted.
     pub interrupted: bool,
     /// Set if the run ended early, and without a verdict, because a wait timed out. It says what the run was waiting for.
-    #[doc(hidden)]
     pub timed_out: Option<String>,
     /// Notes on the differences that were left out of `causes` because a rerun did not reproduce them.
-    #[doc(hidden)]
     pub unconfirmed: BTreeSet<String>,
 }
 

@@ -9,9 +9,9 @@
 //! the names of attributes. `expected` and `found` are the *shapes* of the model's and the service's values there, such as `a list`, `{}`
 //! or `nothing`.
 
+use lookback_cases::finding::Tier;
 use lookback_cases::json::{Json as _, anywhere};
 use lookback_cases::knowledge::{self, Call, Deviation, Outcome, Ruling};
-use lookback_cases::tier::Tier;
 use lookback_traffic::program::{FIRST_TABLE, SECOND_TABLE};
 use serde_json::Value;
 

@@ -4,9 +4,9 @@
 //! A cause is a class of differences between the responses of the target (`found`) and of the reference service (`expected`) to the
 //! calls of an item program. For a difference in the body, `at` is its path, such as `/Table/ItemCount`.
 
+use lookback_cases::finding::Tier;
 use lookback_cases::knowledge::Outcome;
-use lookback_cases::tier::Tier;
-use lookback_gate::story::{Event, Severity, plain};
+use lookback_reporting::story::{Event, Severity, plain};
 
 use super::difference::{Cause, Kind, NUMBER_SPELLING, outcome_of_summary};
 use super::normalise::INDEX_ORDER;

@@ -11,10 +11,9 @@
 
 use std::sync::Arc;
 
-use lookback_cases::finding::{self, Blamed, RecoveryPath};
+use lookback_cases::finding::{self, Blamed, RecoveryPath, Tier};
 use lookback_cases::knowledge::rule_of_files;
 use lookback_cases::released::outline::StepDifference;
-use lookback_cases::tier::Tier;
 use lookback_cases::words;
 use lookback_machine::Origin;
 use lookback_reproduce::Failure;

@@ -11,8 +11,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use lookback_cases::finding::{self, Findings};
-use lookback_cases::tier::Tier;
+use lookback_cases::finding::{self, Findings, Tier};
 use lookback_cases::words;
 use lookback_reproduce::Failure;
 

@@ -9,10 +9,9 @@
 //! A *live table* is one that clients write to, as opposed to a recovered copy. The *cause* of a finding is the text that names its class,
 //! such as `point in time: missing items`.
 
-use lookback_cases::finding::{Blamed, Harm};
+use lookback_cases::finding::{Blamed, Harm, Tier};
 use lookback_cases::released::outline::{StepDifference, by_step};
 use lookback_cases::run::Verdict;
-use lookback_cases::tier::Tier;
 use lookback_gate::confirmation::Ruling;
 use lookback_reproduce::Failure;
 

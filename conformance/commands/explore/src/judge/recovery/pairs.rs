@@ -7,7 +7,7 @@
 //! ones. The program runs as a case, in which each operation becomes some *steps*. The *origin* of a step names its operation, in the field
 //! `Origin::step`.
 
-use lookback_cases::tier::Tier;
+use lookback_cases::finding::Tier;
 use lookback_traffic::recovery::Step;
 use lookback_traffic::recovery::situation::Pair;
 

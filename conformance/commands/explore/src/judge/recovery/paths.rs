@@ -6,9 +6,8 @@
 
 use std::collections::BTreeMap;
 
-use lookback_cases::finding::{Blamed, Findings, RecoveryPath};
+use lookback_cases::finding::{Blamed, Findings, RecoveryPath, Tier};
 use lookback_cases::program::Action;
-use lookback_cases::tier::Tier;
 use lookback_gate::evidence::Coverage;
 use lookback_machine::Origin;
 use lookback_traffic::recovery::Feature;
@@ -195,7 +194,6 @@ impl Summary {
 
     /// The rows of the report's table: the live table, then each path. The counts are `None` for a path that the service does not
     /// offer. There are no rows if nothing was counted.
-    #[doc(hidden)]
     pub fn table_of_paths(&self) -> Vec<(&'static str, Option<PathCounts>)> {
         if self.paths.is_empty() {
             return Vec::new();

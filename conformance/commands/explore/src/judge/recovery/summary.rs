@@ -12,12 +12,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use lookback_cases::case::fault::Fault;
-use lookback_cases::finding::{self, RecoveryPath};
+use lookback_cases::finding::{self, RecoveryPath, Tier};
 use lookback_cases::story;
-use lookback_cases::tier::Tier;
 use lookback_cases::verdict::trail::NotCompared;
 use lookback_gate::evidence::Coverage;
-use lookback_gate::story::Severity;
+use lookback_reporting::story::Severity;
 use lookback_reproduce::Failure;
 use lookback_reproduce::replay::{Outcome, Replayed};
 use lookback_traffic::recovery::Program;

@@ -19,7 +19,7 @@ use aws_smithy_runtime_api::client::http::{
 use aws_smithy_runtime_api::client::orchestrator::{HttpRequest, HttpResponse};
 use aws_smithy_runtime_api::client::result::ConnectorError;
 use futures::future::BoxFuture;
-use lookback_cases::target::{RawAnswer, Request, Target, Unreachable};
+use lookback_client::{RawAnswer, Request, Target, Unreachable};
 
 use super::{SdkCheck, typed};
 use crate::run::TargetFactory;

@@ -10,7 +10,7 @@
 use std::collections::BTreeSet;
 
 use lookback_cases::finding::RecoveryPath;
-use lookback_gate::story::Severity;
+use lookback_reporting::story::Severity;
 
 use crate::judge::exploration::Exploration;
 use crate::judge::items::results::CauseReport;

@@ -5,9 +5,9 @@
 
 use std::collections::BTreeMap;
 
-use lookback_cases::tier::Tier;
+use lookback_cases::finding::Tier;
 use lookback_gate::confirmation::{self, Repetition};
-use lookback_gate::incidents::{Incident, IncidentKind};
+use lookback_reporting::incidents::{Incident, IncidentKind};
 use lookback_traffic::program::Program;
 
 use crate::judge::items::Pair;

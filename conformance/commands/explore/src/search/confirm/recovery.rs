@@ -13,10 +13,9 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::finding::Harm;
+use lookback_cases::finding::{Harm, Tier};
 use lookback_cases::program::Program;
 use lookback_cases::run::{CaseResult, TargetLost};
-use lookback_cases::tier::Tier;
 use lookback_client::time_limit::GIVEN_UP;
 use lookback_gate::confirmation::{Difference, Repetition, Ruling};
 use lookback_reproduce::Failure;

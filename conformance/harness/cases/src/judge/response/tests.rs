@@ -1,3 +1,4 @@
+use lookback_client::RawAnswer;
 use serde_json::{Value, json};
 
 use super::bound;
@@ -5,7 +6,6 @@ use crate::bind::Bindings;
 use crate::case::Expectation;
 use crate::released::response_differences as differences;
 use crate::run::Answer;
-use crate::target::RawAnswer;
 
 fn answer(status: u16, body: &Value) -> Answer {
     Answer::new(RawAnswer {

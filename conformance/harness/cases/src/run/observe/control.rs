@@ -7,6 +7,7 @@
 //! none.
 
 use futures::future::BoxFuture;
+use lookback_client::{Caller, Request};
 use serde_json::{Value, json};
 
 use super::env::Env;
@@ -25,7 +26,6 @@ use crate::recording::earlier_releases::Added;
 use crate::run::Answer;
 use crate::run::observe::reads::get_item;
 use crate::run::schedule::attempt::AttemptPlan;
-use crate::target::{Caller, Request};
 use crate::transcript::bystanders::Bystander;
 use crate::transcript::control::Control;
 use crate::transcript::evidence::Evidence;

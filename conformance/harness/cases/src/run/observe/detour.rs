@@ -5,6 +5,7 @@
 use std::collections::BTreeSet;
 
 use lookback_client::body::item_writes;
+use lookback_client::{RawAnswer, Request};
 use serde_json::Value;
 
 use super::poll::{Poll, is_item_operation};
@@ -22,7 +23,6 @@ use crate::program::Action;
 use crate::recording::earlier_releases::Added;
 use crate::run::Answer;
 use crate::run::observe::reads::{delete_item, get_item, put_item};
-use crate::target::{RawAnswer, Request};
 use crate::transcript::evidence::Evidence;
 use crate::transcript::key_of;
 use crate::transcript::writes::writes_items;

@@ -2,8 +2,10 @@
 
 use std::time::Duration;
 
+use lookback_client::s3::Buckets;
 use lookback_client::time_limit::GIVEN_UP;
 use lookback_client::wait::Wait;
+use lookback_client::{RawAnswer, Request, Target, Unreachable};
 use lookback_launch::started::Instance;
 use tokio::time::Instant;
 
@@ -13,8 +15,6 @@ use crate::program::Program;
 use crate::recording::JournalWriter;
 use crate::run::schedule::slots::Slot;
 use crate::run::{Answer, Options, Shared, UnsupportedCapabilities};
-use crate::target::buckets::Buckets;
-use crate::target::{RawAnswer, Request, Target, Unreachable};
 use crate::verdict::reason::Prerequisite;
 
 /// A case releases its concurrency slot to another case during waits of at least this many seconds.

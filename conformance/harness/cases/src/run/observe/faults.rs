@@ -18,12 +18,13 @@ use futures::future::BoxFuture;
 pub use job::arn as job_arn;
 pub use restart::run_restart;
 
+use lookback_client::{Caller, RawAnswer, Request};
+
 use super::control::end_states;
 use super::session::Session;
 use crate::case::fault::Fault;
 use crate::journal::Stop;
 use crate::run::Answer;
-use crate::target::{Caller, RawAnswer, Request};
 use crate::transcript::Transcript;
 
 /// Sends the request of a step with its fault. If the service rejects it, the fault is kept for the next try of a poll.

@@ -6,13 +6,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 
 use lookback_client::capability::{self, NEEDS, capabilities_used};
+use lookback_client::{Need, Request};
 
 use super::refusals::{PartialRefusal, Refusals};
-use crate::case::{Case, Need};
+use crate::case::Case;
 use crate::program::Program;
 use crate::run::Answer;
 use crate::sync::lock;
-use crate::target::Request;
 use crate::verdict::reason::DECLARED;
 
 /// No case runs without these, so declaring one missing would only hide every result.
@@ -47,7 +47,6 @@ impl UnsupportedCapabilities {
     }
 
     /// [`Self::declare`] with the ids of the cases.
-    #[doc(hidden)]
     pub fn declare_among(names: &[String], ids: &BTreeSet<&str>) -> Result<Self, String> {
         let is_case = |name: &str| {
             ids.contains(name) || ids.iter().any(|id| id.split('/').next() == Some(name))
@@ -137,7 +136,6 @@ impl UnsupportedCapabilities {
     }
 
     /// The refusals so far of requests that the target has served for another table.
-    #[doc(hidden)]
     pub fn partial_refusals(&self) -> Vec<PartialRefusal> {
         lock(&self.usage).refusals.partial()
     }

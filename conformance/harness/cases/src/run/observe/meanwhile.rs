@@ -6,11 +6,12 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use lookback_client::{RawAnswer, Request, Unreachable};
+
 use super::cursor::Cursor;
 use super::env::Env;
 use crate::bind::Bindings;
 use crate::program::{Action, Overlap};
-use crate::target::{RawAnswer, Request, Unreachable};
 
 /// The pause before the first write. Each further one is twice as long, so a few writes meet a window of any length.
 const FIRST_PAUSE: Duration = Duration::from_micros(500);

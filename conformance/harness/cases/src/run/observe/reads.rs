@@ -1,5 +1,6 @@
 //! Requests that are repeated until their work is done: the pages of a Scan, and what a batch has left unprocessed.
 
+use lookback_client::Request;
 use lookback_client::pagination::Cursors;
 use serde_json::{Value, json};
 
@@ -10,7 +11,6 @@ use crate::finding::{Finding, Wanted};
 use crate::journal::Stop;
 use crate::json::Json;
 use crate::run::Answer;
-use crate::target::Request;
 
 /// How long a batch may go without progress, in seconds.
 const UNPROCESSED_S_MAX: f64 = 60.0;

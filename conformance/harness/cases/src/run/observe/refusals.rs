@@ -4,10 +4,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use lookback_client::Request;
 use serde_json::Value;
 
 use crate::json::body_of;
-use crate::target::Request;
 
 /// The requests of these operations are few, and name only a source and settings.
 const OPERATIONS: [&str; 7] = [

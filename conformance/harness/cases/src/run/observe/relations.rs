@@ -6,12 +6,12 @@
 use std::collections::BTreeSet;
 
 use lookback_checker::relations::{self, Exchange, Relations};
+use lookback_client::{Caller, Request};
 
 use crate::finding::{Finding, Got, Wanted};
 use crate::json::body_of;
 use crate::program::Program;
 use crate::run::Answer;
-use crate::target::{Caller, Request};
 
 /// The relations that a case judges.
 pub struct CitedRelations<'a> {

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
+use lookback_client::{Request, Target};
 use serde_json::Value;
 
 use super::reads::{get_item, put_item};
 use crate::json::Json;
 use crate::run::Answer;
-use crate::target::{Request, Target};
 
 /// After this time, a new table of the model is ACTIVE.
 const CREATION: Duration = Duration::from_secs(60);
@@ -26,7 +26,7 @@ pub async fn on_the_model(
     operation: &str,
     input: &Value,
 ) -> Option<Vec<Option<Value>>> {
-    let model = new_model()?;
+    let model = Box::new(crate::target::model::Model::new(Default::default()));
     for keyed in before {
         let mut definition = keyed.definition.clone();
         definition.set("TableName", &*keyed.table);
@@ -43,15 +43,6 @@ pub async fn on_the_model(
         after.push(answer.at("/Item").cloned());
     }
     Some(after)
-}
-
-fn new_model() -> Option<Box<dyn Target>> {
-    #[cfg(feature = "embedded")]
-    return Some(Box::new(crate::target::model::Model::new(
-        Default::default(),
-    )));
-    #[cfg(not(feature = "embedded"))]
-    None
 }
 
 /// Sends a request that was meant for the service, whose ARNs it has.

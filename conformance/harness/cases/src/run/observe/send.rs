@@ -5,6 +5,7 @@ use std::sync::Arc;
 use lookback_account::shared_bucket::needs_own_bucket;
 use lookback_client::ledger::Resource;
 use lookback_client::retry::after_lost_connection;
+use lookback_client::{RawAnswer, Request, Unreachable};
 use serde_json::Value;
 use tokio::time::Instant;
 
@@ -22,7 +23,6 @@ use crate::run::Answer;
 use crate::run::observe::cursor::Cursor;
 use crate::run::schedule::attempt::AmbiguousWrite;
 use crate::run::steps::suspend::save_before_sending;
-use crate::target::{RawAnswer, Request, Unreachable};
 use crate::transcript::requests::is_read;
 use crate::verdict::reason::{Absence, FAULTY_CASE, Prerequisite};
 

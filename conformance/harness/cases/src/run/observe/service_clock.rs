@@ -1,10 +1,10 @@
 //! Reads the target's clock.
 
 use jiff::fmt::rfc2822::DateTimeParser;
+use lookback_client::{Request, Target, Unreachable};
 use serde_json::json;
 
 use crate::run::Answer;
-use crate::target::{Request, Target, Unreachable};
 
 /// The target's time in whole seconds since the Unix epoch, from the Date header, or else from [`Target::now`].
 pub async fn service_now_s(target: &dyn Target) -> Result<f64, Unreachable> {

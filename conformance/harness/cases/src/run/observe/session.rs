@@ -1,6 +1,7 @@
 //! The state of a running case.
 
 use lookback_client::ledger::Ledger;
+use lookback_client::{Caller, Request};
 use lookback_traffic::dataset::ContentsCache;
 
 use super::assembled::{self, Assembled};
@@ -20,7 +21,6 @@ use crate::run::Answer;
 use crate::run::schedule::attempt::{AmbiguousWrite, Attempt, AttemptPlan};
 use crate::run::steps::catch_up::Timed;
 use crate::run::steps::suspend::ResumePoint;
-use crate::target::{Caller, Request};
 use crate::transcript::{State, Transcript};
 use crate::verdict::trail::Subject;
 
@@ -51,7 +51,10 @@ pub struct Session<'a> {
     /// When a fault has last closed a connection, and at which step.
     pub last_cut: Option<(std::time::Instant, StepId)>,
     /// The last request, if its response said that the service is at work, and since when it has had such responses.
-    pub awaited: Option<(std::sync::Arc<crate::target::Request>, tokio::time::Instant)>,
+    pub awaited: Option<(
+        std::sync::Arc<lookback_client::Request>,
+        tokio::time::Instant,
+    )>,
 
     pub controls: Controls,
     pub datasets: ContentsCache,

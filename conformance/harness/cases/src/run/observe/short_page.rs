@@ -1,7 +1,7 @@
 //! Fills up a short page of a listing. A service may end a page at any entry, so a case must not see where it did.
 
-use lookback_client::adapt_headers;
 use lookback_client::pagination::Cursors;
+use lookback_client::{Request, adapt_headers};
 use serde_json::{Value, json};
 
 use super::assembled::Assembled;
@@ -9,7 +9,6 @@ use super::session::Session;
 use crate::journal::Stop;
 use crate::recording::earlier_releases::Added;
 use crate::run::Answer;
-use crate::target::Request;
 
 /// A List operation: the fields with its entries, the cursor of a response, that of a request, and the limit; and the default
 /// limit.

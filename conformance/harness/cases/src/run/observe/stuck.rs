@@ -9,6 +9,7 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use lookback_client::Request;
 use lookback_client::ledger::created_table_pointer;
 use lookback_launch::unfinished::{self, Examination};
 use lookback_protocol::wire::Operation;
@@ -22,7 +23,6 @@ use crate::corpus::{Corpus, Source};
 use crate::json::{Json, body_of};
 use crate::run::{Answer, Options, judge_case};
 use crate::sync::lock;
-use crate::target::Request;
 use crate::transcript::requests::starts_job;
 
 const FIRST_WAIT_MIN: Duration = Duration::from_secs(30);

@@ -15,6 +15,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use lookback_client::pace::per_second;
+use lookback_client::{Description, Request};
 use tokio::time::Instant;
 
 use super::env::Env;
@@ -23,7 +24,6 @@ use crate::journal::Stop;
 use crate::program::Program;
 use crate::run::{Answer, Shared};
 use crate::sync::lock;
-use crate::target::{Description, Request};
 
 /// The operations with a documented rate, and the clauses that state it.
 const RATE_CLAUSES: [(&str, &str); 7] = [
@@ -61,13 +61,11 @@ pub struct Pacer(Option<PacedAnswer>);
 
 impl Shared {
     /// The number of throttles that the steps of cases did not expect.
-    #[doc(hidden)]
     pub fn throttles(&self) -> usize {
         self.throttles.load(Ordering::Relaxed)
     }
 
     /// Whether a case about a rate has passed only because other clients may have caused its throttles.
-    #[doc(hidden)]
     pub fn has_excused_throttle(&self) -> bool {
         lock(&self.throttled_cases).has_excused
     }

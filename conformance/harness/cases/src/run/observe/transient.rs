@@ -5,6 +5,7 @@
 //! Where the request itself may have ended the status, the proof is a control experiment: another [`attempt`](super::attempt) at
 //! the case, which omits the request and measures how long the status lasts.
 
+use lookback_client::Request;
 use lookback_client::ledger::created_table_pointer;
 use serde_json::{Value, json};
 
@@ -15,7 +16,6 @@ use crate::journal::Stop;
 use crate::json::{Json, body_of};
 use crate::program::{Action, flattened};
 use crate::run::Answer;
-use crate::target::Request;
 use crate::verdict::reason::{NOT_SHOWN, STATUS_MISSED};
 
 /// In a control attempt, the status has to last this many times the interval from its start to the response of the omitted request.

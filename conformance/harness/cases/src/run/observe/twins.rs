@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use lookback_client::{Caller, Request};
 use serde_json::{Value, json};
 
 use super::control::read_control;
@@ -18,7 +19,6 @@ use crate::run::steps::call::run_call;
 use crate::run::steps::pages::run_pages;
 use crate::run::steps::prepare::create_table;
 use crate::run::steps::table::wait_for_table_status;
-use crate::target::{Caller, Request};
 use crate::transcript::control::Control;
 use crate::transcript::evidence::Evidence;
 use crate::transcript::twin::{BATCH_ITEMS_MAX, Event, Recipe, Twin, names_table, renamed};

@@ -13,6 +13,8 @@
 
 use std::collections::BTreeSet;
 
+use lookback_client::Target;
+
 use super::case::run_attempt;
 use super::slots::Slot;
 use crate::finding::{Finding, Findings, Insight, Kind};
@@ -22,7 +24,6 @@ use crate::recording::JournalWriter;
 use crate::run::observe::env::Env;
 use crate::run::observe::transient::{DurationCheck, TransientStatus};
 use crate::run::{CaseResult, Options, TargetLost, Verdict};
-use crate::target::Target;
 
 /// The maximum number of attempts per case.
 const ATTEMPTS_MAX: usize = 10;

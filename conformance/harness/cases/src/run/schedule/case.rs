@@ -2,10 +2,12 @@
 
 use std::time::Instant;
 
+use lookback_client::{Need, Target};
+
 use super::attempt::{self, AttemptPlan};
 use super::health::PROCESS_ENDED;
 use super::outage::{Watch, has_own_restarts};
-use crate::case::{Case, Expectation, Need, Raw};
+use crate::case::{Case, Expectation, Raw};
 use crate::finding::StepId;
 use crate::journal::{Fact, Stop};
 use crate::program::{Action, Program};
@@ -20,7 +22,6 @@ use crate::run::steps::step::run_steps;
 use crate::run::steps::suspend;
 use crate::run::steps::teardown::clean_up;
 use crate::run::{CreatedResources, Options, TargetLost};
-use crate::target::Target;
 use crate::verdict::reason::Prerequisite;
 use crate::verdict::{CaseResult, Verdict};
 

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, Once, OnceLock};
 
 use lookback_client::ledger::created_table_pointer;
+use lookback_client::{Request, Target, Unreachable, retry};
 use lookback_launch::started::Instance;
 use serde_json::json;
 
@@ -15,7 +16,6 @@ use crate::program::Program;
 use crate::run::observe::printed::PRINTED_LINES_MAX;
 use crate::run::{CaseResult, Options, TargetLost, Verdict};
 use crate::sync::lock;
-use crate::target::{Request, Target, Unreachable, retry};
 
 /// The start of the reason that is reported for cases that get no verdict because the target is broken.
 const BROKEN_REASON_PREFIX: &str = "the service is broken";

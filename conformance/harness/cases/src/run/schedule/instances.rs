@@ -13,6 +13,7 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Once};
 
 use futures::future::try_join_all;
+use lookback_client::Target;
 use lookback_launch::started::{Instance, Launcher};
 use replacements::Replacements;
 use rounds::{Round, Rounds};
@@ -25,7 +26,6 @@ use super::rerun;
 use super::slots::{Slot, Slots};
 use crate::case::Case;
 use crate::run::{CaseResult, Options, TargetLost, Verdict};
-use crate::target::Target;
 use crate::verdict::reason::NOT_RUN;
 
 pub use rounds::PathQuestion;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use futures::TryStreamExt as _;
 use futures::stream::FuturesUnordered;
+use lookback_client::Target;
 use lookback_launch::started::Instance;
 
 use super::health::{Health, may_break_target};
@@ -19,7 +20,6 @@ use crate::run::observe::env::Env;
 use crate::run::observe::poll::estimated_idle_s;
 use crate::run::{CaseResult, Options};
 use crate::sync::lock;
-use crate::target::Target;
 
 /// The target has become unreachable. The text names the case and the step.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

@@ -9,6 +9,7 @@
 
 use std::time::Duration;
 
+use lookback_client::Target;
 use lookback_gate::confirmation::{Difference, Repetition, Ruling};
 use lookback_launch::started::{Care, Doubts, Monotonic};
 
@@ -17,7 +18,6 @@ use super::many::run_once;
 use super::slots::Slot;
 use crate::program::Program;
 use crate::run::{CaseResult, Options, TargetLost, Verdict};
-use crate::target::Target;
 
 /// Gives the second run other resource names than any attempt of the first.
 const SECOND_NUMBER: usize = 50_000;

@@ -11,13 +11,14 @@
 use std::sync::Arc;
 use std::time::Instant;
 
+use lookback_client::Target;
+
 use super::health::Health;
 use super::many::run_concurrently;
 use crate::finding::Findings;
 use crate::program::Program;
 use crate::run::{CaseResult, Options, TargetLost, Verdict};
 use crate::sync::lock;
-use crate::target::Target;
 use crate::words;
 
 /// Cases that wait longer than this many real seconds are rerun together, so that their waits overlap.
@@ -27,7 +28,6 @@ const RERUN_BUDGET_S_MIN: f64 = 120.0;
 
 impl Options {
     /// Whether the rerun policy (the field `expecting`) accepts this result; true if there is no policy.
-    #[doc(hidden)]
     pub fn expects(&self, run: &CaseResult) -> bool {
         match (&self.policy, &self.expecting) {
             (Some(policy), _) => policy.needs_no_rerun(run),

@@ -2,6 +2,7 @@
 //!
 //! HTTP 500 and success are equally wrong responses to it, so only its effect tells two such builds apart.
 
+use lookback_client::{Caller, Request};
 use serde_json::{Value, json};
 
 use crate::equality::{has, items_equal, unmatched};
@@ -15,7 +16,6 @@ use crate::run::CreatedResources;
 use crate::run::observe::faults::is_not_found;
 use crate::run::observe::reads::{delete_item, put_item};
 use crate::run::observe::session::Session;
-use crate::target::{Caller, Request};
 use crate::transcript::twin::names_table;
 use crate::transcript::writes::writes_items;
 use crate::verdict::trail::Subject;

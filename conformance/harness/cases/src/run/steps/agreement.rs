@@ -2,6 +2,7 @@
 //!
 //! This holds whichever items the table has, so it judges a copy whose items are left open.
 
+use lookback_client::Caller;
 use serde_json::Value;
 
 use super::items::compare_listed;
@@ -18,7 +19,6 @@ use crate::margins::INDEX_WITHIN_S;
 use crate::run::observe::reads::get_item;
 use crate::run::observe::session::Session;
 use crate::run::observe::twins::next_stand_in;
-use crate::target::Caller;
 use crate::transcript::State;
 
 /// How many keys are looked up, one by one.

@@ -1,5 +1,6 @@
 //! The `call` step: sends one request exactly as written, and checks, polls or records the response.
 
+use lookback_client::{Caller, Request};
 use serde_json::Value;
 
 use super::continuation::requested_backups;
@@ -7,7 +8,6 @@ use super::early_expiry::{note_early_expiries, stop_after_early_expiry};
 use super::expiry_control::judge_unmet_precondition;
 use super::generated::invalid_case;
 use super::shared_prefix::separate_export;
-
 use crate::case::step::OtherCaller;
 use crate::case::{CallStep, Expectation};
 use crate::finding::Finding;
@@ -16,7 +16,6 @@ use crate::judge::response;
 use crate::recording::earlier_releases::Added;
 use crate::run::Answer;
 use crate::run::observe::detour::past_rejected_lookup;
-
 use crate::run::observe::poll::Poll;
 use crate::run::observe::propagation::wait_for_propagation;
 use crate::run::observe::session::Session;
@@ -24,7 +23,6 @@ use crate::run::observe::short_page::fill_page;
 use crate::run::observe::transient::{
     TransientStatus, ignoring_backup_progress, run_control_attempt, verify_status_held,
 };
-use crate::target::{Caller, Request};
 use crate::verdict::reason::NOT_SHOWN;
 
 /// The default time limit of a polling step (`within_s`), in seconds.

@@ -13,6 +13,7 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use lookback_client::wait::Wait;
+use lookback_client::{Caller, Request, retry};
 use serde_json::{Value, json};
 
 use crate::journal::Stop;
@@ -25,7 +26,6 @@ use crate::run::Answer;
 use crate::run::observe::control::end_states;
 use crate::run::observe::env::Env;
 use crate::run::observe::session::Session;
-use crate::target::{Caller, Request, retry};
 use crate::verdict::reason::{CUT_SHORT, TIMER_NOT_AWAITED};
 
 /// One of the [`WINDOW_WAITS_S`] ends only when the recovery window has passed its start by so much. That is what the shortest of

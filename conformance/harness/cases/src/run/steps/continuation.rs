@@ -1,5 +1,6 @@
 //! Whether a case can go on after a step has failed, and with which values.
 
+use lookback_client::Request;
 use serde_json::Value;
 
 use super::files::into_answer;
@@ -7,7 +8,6 @@ use crate::finding::{Finding, Tier, reads_items};
 use crate::json::anywhere;
 use crate::program::Action;
 use crate::run::Answer;
-use crate::target::Request;
 
 /// Statuses that end without any further request.
 const TRANSIENT_STATUSES: [&str; 6] = [

@@ -4,13 +4,13 @@
 //! that users have saved still count on 35 days. A service is excused only if it has announced that expiry in a listing, the
 //! lifetime is a period that the case has given to that table, and the time has come.
 
+use lookback_client::Request;
 use serde_json::Value;
 
 use crate::journal::Stop;
 use crate::json::{Json, body_of};
 use crate::run::Answer;
 use crate::run::observe::session::Session;
-use crate::target::Request;
 
 const DAY_S: f64 = 86_400.0;
 const LIFETIME_DAYS_MAX: f64 = 35.0;

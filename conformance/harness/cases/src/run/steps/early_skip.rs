@@ -2,11 +2,12 @@
 //!
 //! Any other run does, because its expectations may hold what those writes show.
 
+use lookback_client::Request;
+
 use crate::case::paths::compares_data;
 use crate::journal::Stop;
 use crate::program::Action;
 use crate::run::observe::session::Session;
-use crate::target::Request;
 
 const RECOVERY_OPERATIONS: [&str; 6] = [
     "CreateBackup",

@@ -3,13 +3,14 @@
 //! A case that is about what follows an expiry is unsupported where nothing expires, since other cases report that. If an item
 //! expires in the plainest table and not in this one, the service offers time to live, and the case has found a defect.
 
+use lookback_client::Request;
+
 use crate::case::load;
 use crate::finding::{Blamed, Finding, Wanted};
 use crate::recording::JournalWriter;
 use crate::run::observe::session::Session;
 use crate::run::schedule::attempt::run_alone;
 use crate::run::{Answer, Options, Verdict};
-use crate::target::Request;
 
 const WANTED: &str =
     "no item: its time to live has passed, and expired items of other tables are deleted";

@@ -5,6 +5,8 @@
 use std::collections::BTreeSet;
 
 use lookback_client::ledger::Resource;
+use lookback_client::s3::S3Error;
+use lookback_client::{Caller, Request};
 use serde_json::{Value, json};
 
 use super::export_files::read_export;
@@ -26,8 +28,6 @@ use crate::run::observe::control::blames;
 use crate::run::observe::poll::Poll;
 use crate::run::observe::session::Session;
 use crate::story::S3File;
-use crate::target::buckets::S3Error;
-use crate::target::{Caller, Request};
 use crate::transcript::Items;
 use crate::verdict::reason::NOT_SHOWN;
 

@@ -1,5 +1,6 @@
 //! Reads the manifests and the data files of an export.
 
+use lookback_client::s3::{FetchedObject, ListedObject, S3Error};
 use serde_json::{Value, json};
 
 use super::files::s3_error;
@@ -12,7 +13,6 @@ use crate::judge::export_content::ExportContent;
 use crate::judge::export_files::Inconsistencies;
 use crate::recording::earlier_releases::Added;
 use crate::run::observe::session::Session;
-use crate::target::buckets::{FetchedObject, ListedObject, S3Error};
 
 /// The export's folder, unless it has no file manifest and the folder of `ExportManifest` has one: users look there.
 fn folder_of_manifests<'f>(

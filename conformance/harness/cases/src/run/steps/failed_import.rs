@@ -1,13 +1,12 @@
 //! A table that is missing or lacks items because its import has FAILED is explained by that import, unless it had to fail.
 
-use lookback_client::shortened;
+use lookback_client::{Caller, Request, shortened};
 use serde_json::{Value, json};
 
 use crate::finding::{Findings, Insight};
 use crate::json::Json;
 use crate::program::Action;
 use crate::run::observe::session::Session;
-use crate::target::{Caller, Request};
 
 const REASON_CHARS_MAX: usize = 400;
 

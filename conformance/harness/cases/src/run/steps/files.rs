@@ -5,7 +5,9 @@ use std::sync::Arc;
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
+use lookback_client::RawAnswer;
 use lookback_client::ledger::Resource;
+use lookback_client::s3::{FetchedObject, S3Error};
 use lookback_formats::Md5;
 use serde_json::{Value, json};
 
@@ -22,8 +24,6 @@ use crate::run::observe::assembled::Assembled;
 use crate::run::observe::session::Session;
 use crate::run::steps::generated::invalid_case;
 use crate::story::S3File;
-use crate::target::RawAnswer;
-use crate::target::buckets::{FetchedObject, S3Error};
 use crate::verdict::reason::NOT_SHOWN;
 use crate::verdict::reason::{NO_BUCKET, NO_S3};
 

@@ -1,5 +1,6 @@
 //! The `items` step: scans a whole table or index, and compares its items as a set.
 
+use lookback_client::Caller;
 use serde_json::json;
 
 use super::agreement::check_agreement;
@@ -18,7 +19,6 @@ use crate::run::observe::control::{blames, note_expected};
 use crate::run::observe::poll::Poll;
 use crate::run::observe::session::Session;
 use crate::run::observe::twins::next_stand_in;
-use crate::target::Caller;
 use crate::transcript::Items;
 
 pub async fn run_items(session: &mut Session<'_>, step: &ItemsStep) -> Result<(), Stop> {

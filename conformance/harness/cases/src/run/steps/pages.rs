@@ -1,5 +1,6 @@
 //! The `pages` step: reads every page of a paginated listing, and checks the concatenated entries.
 
+use lookback_client::Request;
 use lookback_client::pagination::Cursors;
 use serde_json::Value;
 
@@ -12,7 +13,6 @@ use crate::run::observe::propagation::wait_for_propagation;
 use crate::run::observe::session::Session;
 use crate::run::observe::transient::ignoring_backup_progress;
 use crate::run::steps::files::into_answer;
-use crate::target::Request;
 
 pub async fn run_pages(session: &mut Session<'_>, step: &PagesStep) -> Result<(), Stop> {
     let expectation = session.expectation(&step.expect).await?.unwrap_or_default();

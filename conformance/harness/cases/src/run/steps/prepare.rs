@@ -2,6 +2,7 @@
 
 use std::sync::atomic::Ordering;
 
+use lookback_client::Request;
 use serde_json::{Value, json};
 
 use super::files::prepare_buckets;
@@ -17,7 +18,6 @@ use crate::run::observe::omitted_indexes::OmittedIndexes;
 use crate::run::observe::poll::Poll;
 use crate::run::observe::reads::put_item;
 use crate::run::observe::session::Session;
-use crate::target::Request;
 
 /// How long a table may take to become ACTIVE, in seconds.
 const ACTIVE_WITHIN_S: f64 = 300.0;

@@ -6,6 +6,8 @@
 
 use std::collections::BTreeMap;
 
+use lookback_client::s3::ListedObject;
+use lookback_client::{Caller, Request};
 use serde_json::Value;
 
 use super::export::{EXPORT_WITHIN_S, wait_until_completed};
@@ -13,8 +15,6 @@ use super::files::s3_error;
 use crate::journal::Stop;
 use crate::json::{Json, body_of};
 use crate::run::observe::session::Session;
-use crate::target::buckets::ListedObject;
-use crate::target::{Caller, Request};
 
 /// Where an export writes.
 #[derive(PartialEq, Eq)]

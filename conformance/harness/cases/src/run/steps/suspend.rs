@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 
 use jiff::Timestamp;
 use lookback_client::ledger::Ledger;
+use lookback_client::{Caller, Request, Target, retry};
 use serde_json::json;
 
 use crate::journal::mismatches::Mismatches;
@@ -14,7 +15,6 @@ use crate::resume::{ResumeStore, Waiting};
 use crate::run::CreatedResources;
 use crate::run::observe::service_clock::service_now_s;
 use crate::run::observe::session::Session;
-use crate::target::{Caller, Request, Target, retry};
 use crate::verdict::{CaseResult, Verdict};
 
 /// The name of the case variable that stores the mismatches while the case is suspended. No `${name}` can refer to it.

@@ -1,5 +1,6 @@
 //! The `table` step of a case: polls DescribeTable until the table has a status, or is gone.
 
+use lookback_client::Request;
 use serde_json::json;
 
 use crate::case::TableStep;
@@ -10,7 +11,6 @@ use crate::recording::earlier_releases::Added;
 use crate::run::Answer;
 use crate::run::observe::poll::Poll;
 use crate::run::observe::session::Session;
-use crate::target::Request;
 
 /// The default time limit of the step (`within_s`), in seconds.
 pub const TABLE_WITHIN_S: f64 = 60.0;

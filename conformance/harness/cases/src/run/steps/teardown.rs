@@ -2,11 +2,11 @@
 //!
 //! A rejected deletion is reported, but never fails the case.
 
+use lookback_client::Target;
 use lookback_client::ledger::Ledger;
 use lookback_client::wait::Wait;
 
 use crate::run::{CreatedResources, Options};
-use crate::target::Target;
 
 /// Deletes what a ledger holds, and returns a message for each resource that remains.
 pub(crate) async fn clean_up(

@@ -3,9 +3,9 @@
 use serde_json::{Value, json};
 
 use crate::case::load;
+use crate::finding::Tier;
 use crate::run::{CaseRun, Options, Verdict, run_case};
 use crate::target::model::Model;
-use crate::tier::Tier;
 
 /// Exports a table of one item, runs `damage` on the files, and checks that the export lacks another item.
 async fn check_absence_after(damage: &[Value]) -> CaseRun {

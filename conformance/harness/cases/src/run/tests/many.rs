@@ -4,12 +4,12 @@ use std::pin::pin;
 use std::sync::Arc;
 
 use futures::poll;
+use lookback_client::Caller;
 
 use super::*;
 use crate::run::schedule::slots::Slots;
 use crate::run::steps::suspend::{TableState, table_state};
 use crate::run::{RerunPolicy, run_many};
-use crate::target::Caller;
 
 #[tokio::test(start_paused = true)]
 async fn a_server_error_fails_only_if_it_repeats() {

@@ -45,7 +45,7 @@ async fn a_raw_request_overrides_body_headers_method_and_path() {
         (request.target.as_deref(), request.headers),
         (Some("T"), vec![("Content-Type".to_owned(), None)])
     );
-    assert_eq!(request.caller, crate::target::Caller::OtherAccount);
+    assert_eq!(request.caller, lookback_client::Caller::OtherAccount);
 }
 
 #[tokio::test(start_paused = true)]

@@ -133,7 +133,6 @@ impl Session {
     ///
     /// # Errors
     /// The file cannot be made.
-    #[doc(hidden)]
     pub fn share_clock(
         &self,
         show_lead: impl FnMut(i64) + Send + 'static,

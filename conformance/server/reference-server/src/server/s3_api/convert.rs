@@ -7,7 +7,6 @@ use super::listing::{ListQuery, PAGE_MAX, Page};
 use crate::storage::keys::percent_encoded;
 use crate::storage::{ObjectInfo, StoreError};
 
-#[doc(hidden)]
 impl From<StoreError> for S3Error {
     fn from(error: StoreError) -> Self {
         let code = match error {

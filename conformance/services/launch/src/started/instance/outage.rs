@@ -10,7 +10,7 @@ use std::time::Duration;
 use lookback_client::fault::Shutdown;
 use lookback_client::time_limit::TimeLimit;
 use lookback_command::{CommandError, is_interrupted};
-use lookback_gate::incidents::{Incident, IncidentKind, IncidentLog};
+use lookback_reporting::incidents::{Incident, IncidentKind, IncidentLog};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 

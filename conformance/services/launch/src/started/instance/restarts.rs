@@ -40,7 +40,6 @@ impl Instance {
     }
 
     /// The hardest stop that it is to survive.
-    #[doc(hidden)]
     pub fn shutdown(&self) -> Shutdown {
         lock(&self.durability).shutdown.unwrap_or(Shutdown::Kill)
     }
@@ -51,7 +50,6 @@ impl Instance {
     }
 
     /// Whether it was restarted since the last call of [`Self::take_first_restart`].
-    #[doc(hidden)]
     pub fn was_restarted(&self) -> bool {
         lock(&self.first_restart).is_some()
     }
@@ -69,7 +67,6 @@ impl Instance {
     ///
     /// # Errors
     /// The service has outlived its command, as a container outlives its client, or it does not start.
-    #[doc(hidden)]
     pub async fn crash_and_restart(&self) -> Result<(), CommandError> {
         self.restart_by(self.shutdown()).await
     }

@@ -7,17 +7,21 @@ use std::time::Duration;
 
 use futures::FutureExt as _;
 use futures::future::join_all;
-use lookback_client::{Answer, Request, Target};
-use lookback_conformance::case::Case;
-use lookback_conformance::corpus::{self, Source};
-use lookback_conformance::explore::campaign::{self, CampaignControl, Pair, Plan};
-use lookback_conformance::explore::expectations::Gate;
-use lookback_conformance::explore::known::{KnownCauses, Matchers};
-use lookback_conformance::explore::message::EquivalentMessages;
-use lookback_conformance::explore::recovery::{self, Explorer, Summary};
-use lookback_conformance::run::{Options, Verdict, run_case};
-use lookback_conformance::target::model::Model;
-use lookback_conformance::target::{Identities, reference};
+use lookback_cases::case::Case;
+use lookback_cases::corpus::{self, Source};
+use lookback_cases::run::{Options, Verdict, run_case};
+use lookback_cases::target::model::Model;
+use lookback_cases::target::reference;
+use lookback_client::{Answer, Identities, Request, Target};
+use lookback_explore::judge::expectations::Gate;
+use lookback_explore::judge::items::Pair;
+use lookback_explore::judge::items::known::{KnownCauses, Matchers};
+use lookback_explore::judge::items::message::EquivalentMessages;
+use lookback_explore::judge::recovery::Summary;
+use lookback_explore::run::Explorer;
+use lookback_explore::search::items::explore;
+use lookback_explore::settings::Settings;
+use lookback_explore::settings::{CampaignControl, Plan};
 use lookback_reference::Settings;
 use lookback_traffic::program::Programs;
 use serde_json::{Value, json};
@@ -165,7 +169,7 @@ async fn the_cases_with_generated_data_pass() {
 }
 
 async fn assert_recovery_programs_pass(seed: u64, steps: u64) {
-    let mut settings = recovery::Settings::default();
+    let mut settings = Settings::default();
     settings.seed = seed;
     settings.steps = steps;
     settings.keeps_going = true;
@@ -198,7 +202,7 @@ async fn assert_item_programs_pass(seed: u64, steps: u64) {
         keeps_going: true,
         programs: Programs::default(),
     };
-    let campaign = campaign::explore(&pair, &plan, &CampaignControl::default()).await;
+    let campaign = explore(&pair, &plan, &CampaignControl::default()).await;
     let unknown = campaign.causes.keys().filter(|it| it.0.is_none());
     assert_eq!(Vec::from_iter(unknown.map(|it| it.1.to_string())), [""; 0]);
 }

@@ -3,20 +3,20 @@
 use std::cell::{Cell, RefCell};
 use std::sync::Arc;
 
-use crate::cli::progress::Progress;
+use lookback_cases::case::Case;
+use lookback_cases::corpus::Corpus;
+use lookback_cases::run::{Options, Shared};
 use lookback_command::{CommandError, listen};
-use lookback_gate::incidents::IncidentLog;
 use lookback_launch::started::{Instance, Launcher};
+use lookback_reporting::incidents::IncidentLog;
 use lookback_service::setup::TargetSetup;
 use tokio::sync::Semaphore;
 
-use crate::case::Case;
 use crate::check::BuildRun;
 use crate::cli::args::CheckArgs;
 use crate::cli::check::execute::Watch;
 use crate::cli::check::{Check, execute};
-use crate::corpus::Corpus;
-use crate::run::{Options, Shared};
+use crate::cli::progress::Progress;
 
 /// The change or the baseline.
 pub struct Build<'a> {

@@ -1,5 +1,6 @@
 //! Compares what a service says about its tables, backups and jobs before and after a restart.
 
+use lookback_client::Request;
 use serde_json::{Map, Value};
 
 use super::is_not_found;
@@ -9,7 +10,6 @@ use crate::json::Json;
 use crate::run::Answer;
 use crate::run::observe::overtime::work_in_progress;
 use crate::run::observe::session::Session;
-use crate::target::Request;
 
 /// The fields that DynamoDB updates by itself.
 const VOLATILE: [&str; 10] = [

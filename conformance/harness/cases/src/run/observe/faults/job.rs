@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use lookback_client::fault::Shutdown;
 use lookback_client::ledger::{Resource, created_table_pointer};
+use lookback_client::{Caller, Request};
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
@@ -19,8 +20,6 @@ use crate::run::observe::overtime::work_in_progress;
 use crate::run::observe::poll::Poll;
 use crate::run::observe::session::Session;
 use crate::run::steps::table::wait_for_table_status;
-
-use crate::target::{Caller, Request};
 
 /// The time allowed for a job, before its overtime: the rest of `--max-wait`, and four hours of a movable clock.
 pub const WITHIN_S: f64 = 60.0;

@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use lookback_client::Request;
 use lookback_client::fault::Shutdown;
 use serde_json::{Value, json};
 
@@ -22,7 +23,6 @@ use crate::margins::INDEX_WITHIN_S;
 use crate::run::Answer;
 use crate::run::observe::poll::Poll;
 use crate::run::observe::session::Session;
-use crate::target::Request;
 
 const CLIENTS: usize = 16;
 /// The service is stopped after so many responses.

@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use lookback_client::fault::Cut;
+use lookback_client::{Request, Unreachable};
 use serde_json::{Value, json};
 
 use super::{empty_answer, has_error_among, job};
@@ -14,7 +15,6 @@ use crate::run::Answer;
 use crate::run::observe::poll::Poll;
 use crate::run::observe::session::Session;
 use crate::run::steps::files::into_answer;
-use crate::target::{Request, Unreachable};
 
 /// The real time between a closed connection and the retry, so that the first copy usually comes first.
 const RETRY_PAUSE: Duration = Duration::from_millis(50);

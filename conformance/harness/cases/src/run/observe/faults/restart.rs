@@ -1,8 +1,8 @@
 //! Stops the service and starts it again. No table may be lost.
 
+use lookback_client::Caller;
 use lookback_client::fault::Shutdown;
 use lookback_client::ledger::Resource;
-
 use serde_json::json;
 
 use super::{descriptions, end_states_at_restart, is_not_found, load};
@@ -12,7 +12,6 @@ use crate::json::Json;
 use crate::program::Restart;
 use crate::run::observe::env::Env;
 use crate::run::observe::session::Session;
-use crate::target::Caller;
 use crate::verdict::reason::Prerequisite;
 
 /// The step `$restart`.

@@ -16,6 +16,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use futures::future::join_all;
+use lookback_client::Request;
 use lookback_client::pace::per_second;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -30,7 +31,6 @@ use crate::json::{Json, body_of};
 use crate::run::Answer;
 use crate::run::observe::session::Session;
 use crate::sync::lock;
-use crate::target::Request;
 use crate::verdict::reason::STATUS_MISSED;
 
 /// The operations whose rates are judged.

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use lookback_client::{Request, Target as _};
 use lookback_launch::started::{BrokenRequest, Instance};
 
 use super::Pool;
@@ -11,7 +12,6 @@ use crate::finding::{Finding, Findings, Got, Kind, Place, StepId, StepKind, Want
 use crate::pattern::difference::shortened;
 use crate::run::schedule::health::met_broken_target;
 use crate::run::{CaseResult, TargetLost, Verdict};
-use crate::target::{Request, Target as _};
 
 /// After this time, no case that waits on a real clock runs again.
 const WAITING_BUDGET: Duration = Duration::from_secs(120);

@@ -14,7 +14,6 @@ use crate::case::dimension::Dimension;
 use crate::run::CaseResult;
 
 /// The question that a run has to answer for each recovery path: does the right data come back?
-#[doc(hidden)]
 pub trait PathQuestion: Sync {
     /// The name of the path about which a case can say something, if any.
     fn path_of(&self, case: &Case) -> Option<&'static str>;

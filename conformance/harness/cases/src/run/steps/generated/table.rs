@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
+use lookback_client::Caller;
 use lookback_protocol::wire::AnswerItem;
 use lookback_traffic::dataset::{Contents, Index, Schema};
 use serde::Deserialize;
@@ -29,7 +30,6 @@ use crate::run::observe::control::{blames, note_expected};
 use crate::run::observe::session::Session;
 use crate::run::observe::twins::next_stand_in;
 use crate::run::steps::table::wait_for_table_status;
-use crate::target::Caller;
 use crate::transcript::Items;
 use crate::verdict::trail;
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use lookback_client::Request;
 use lookback_client::pagination::Cursors;
 use lookback_protocol::value::Item;
 use lookback_traffic::dataset::{Contents, Index, Key, Scalar, Schema};
@@ -18,7 +19,6 @@ use crate::run::observe::detour::send_read;
 use crate::run::observe::poll::Poll;
 use crate::run::observe::reads::get_item;
 use crate::run::observe::session::Session;
-use crate::target::Request;
 
 /// Limits the additional reads: the number of keys that are looked up, and of items that are read again in small pages.
 const SAMPLE_MAX: usize = 700;

@@ -6,6 +6,7 @@
 
 use std::collections::BTreeSet;
 
+use lookback_client::Request;
 use lookback_traffic::dataset::{Activity, Expected, Key, Kind, Schema, Write};
 use serde_json::{Value, json};
 
@@ -21,7 +22,6 @@ use crate::recording::earlier_releases::Added;
 use crate::run::observe::control::note_expected;
 use crate::run::observe::session::Session;
 use crate::run::steps::files::into_answer;
-use crate::target::Request;
 use crate::transcript::Items;
 
 pub async fn run_write(session: &mut Session<'_>, step: &program::Round) -> Result<(), Stop> {

@@ -19,9 +19,9 @@ async fn an_always_rejected_capability_fails_with_a_hint_until_it_is_declared_mi
     assert!(undeclared.shared.lacks().suggestions(1)["pitr"].ends_with("--lacks pitr"));
     // One request that is found invalid says nothing about the feature.
     let picky = options();
-    let request = crate::target::Request::of("UpdateItem", &json!({}));
+    let request = lookback_client::Request::of("UpdateItem", &json!({}));
     let body = br#"{"__type": "ValidationException", "message": "no such attribute"}"#.to_vec();
-    let answer = crate::run::Answer::new(crate::target::RawAnswer {
+    let answer = crate::run::Answer::new(lookback_client::RawAnswer {
         status: 400,
         body,
         ..Default::default()

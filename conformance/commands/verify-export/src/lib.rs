@@ -1,9 +1,0 @@
-//! The `lookback verify-export` command: [`verify()`] returns a [`Report`], and [`text::text`] formats it.
-//!
-//! Everything but [`text`] is the work of `lookback_verifier`.
-
-#[doc(hidden)]
-pub mod cli;
-pub mod text;
-
-pub use lookback_verifier::*;

@@ -1,3 +1,0 @@
-//! The certificate authorities that requests to an S3 endpoint trust.
-
-pub use lookback_client::trust::{Trusted, trust, trusted};

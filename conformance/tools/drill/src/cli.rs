@@ -1,0 +1,326 @@
+//! `lookback drill`: restores a table into a copy, compares it, and deletes the copy.
+
+pub mod args;
+mod values;
+
+use std::convert::Infallible;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use indicatif::ProgressBar;
+use lookback_account::shared_bucket::BucketLocation;
+use lookback_client::Target;
+use lookback_client::credentials::{CredentialCache, credentials};
+use lookback_command::{
+    CommandError, INTERRUPTED, discard, listen, print, print_diagnostic, quote, sanitised, write,
+};
+use lookback_gate::files::check_report_paths;
+use lookback_service::aws::args::AwsArgs;
+use lookback_service::connection::At;
+use lookback_service::setup;
+
+use crate::layout::row;
+use crate::report::{Check, Status};
+use crate::{Drill, Options, Plan, Progress, Report};
+use args::DrillArgs;
+
+/// The interval between progress lines during a step, when the output is not a terminal.
+const LOG_PERIOD: Duration = Duration::from_secs(60);
+
+/// Prints the drill's [`Plan`] (its steps and estimated cost), runs it, and returns the exit status of its verdict. With
+/// `--dry-run`, or with `--aws` but without `--i-accept-costs`, it stops after the plan and returns 0.
+///
+/// # Errors
+/// The plan cannot be made or exceeds the budget, or a report cannot be written. A missing `--i-accept-costs` is an error
+/// too if a report or a restore time limit is requested without `--dry-run`.
+pub async fn run(mut args: DrillArgs) -> Result<u8, CommandError> {
+    let mut copy_args = None;
+    let result = run_drill(&mut args, &mut copy_args).await;
+    result.map_err(|error| match args.resume.as_deref().and_then(crate::unfinished) {
+        Some((resources, name)) => CommandError(format!(
+            "{error}. The drill of --resume has not deleted {resources}; to give it up, run: {}",
+            sweep_commands(&args, copy_args.as_ref(), &name)
+        )),
+        None => error,
+    })
+}
+
+/// Sets `copy_args` if the copy is in another region or account.
+async fn run_drill(
+    args: &mut DrillArgs,
+    copy_args: &mut Option<DrillArgs>,
+) -> Result<u8, CommandError> {
+    let reports = [&args.json, &args.junit, &args.html];
+    // The shards' reports are inputs, like the file of --resume.
+    for input in args.join.iter().map(Some).chain([args.resume.as_ref()]) {
+        check_report_paths(reports.into_iter().flatten(), input)?;
+    }
+    // If this drill does not start or is killed, a CI job must not publish the verdict of an earlier one.
+    // Any other file stays as it is until a report replaces it.
+    let is_report = |path: &&PathBuf| {
+        path.is_file()
+            && std::fs::read_to_string(path).is_ok_and(|text| Report::is_written_in(&text))
+    };
+    for path in reports.into_iter().flatten().filter(is_report) {
+        discard(path).map_err(|error| {
+            CommandError(format!(
+                "cannot delete the earlier report {}: {error}",
+                path.display()
+            ))
+        })?;
+    }
+    for warning in args.warnings() {
+        print_diagnostic(&format!("warning: {warning}"));
+    }
+    if !args.join.is_empty() {
+        let joined = crate::join(&args.options(), &args.join)?;
+        print(&joined.text());
+        write_reports(args, &joined, |_| true)?;
+        return Ok(joined.verdict().exit_status());
+    }
+    args.connection
+        .resolve_defaults(args.aws, args.profile_name.as_deref())
+        .await?;
+    let [region, copy_region] = args.regions();
+    args.connection.region = region;
+    let args = &*args;
+    *copy_args = args.of_copy(copy_region)?;
+    let (target, options) = connect(args).await?;
+    let copy_target = match copy_args.as_ref() {
+        Some(copy_args) => connect(copy_args).await?.0,
+        None => target.clone(),
+    };
+    let plan = Plan::across_regions(target, copy_target, options).await?;
+    if plan.options.has_no_later_writes && !plan.is_system_backup && plan.ending.is_none() {
+        print_diagnostic("warning: --no-later-writes has no effect without a SYSTEM backup");
+    }
+    let window = plan.recovery_window;
+    if let Some(warning) = window.and_then(|it| it.short_period_warning(&plan.table)) {
+        print_diagnostic(&format!("warning: {warning}"));
+    }
+    print(&format!("{}\n", plan.text()));
+    if let Some(budget) = args.budget.filter(|budget| plan.cost() > *budget) {
+        return Err(CommandError(format!(
+            "the estimate of {} is above --budget {}; nothing was changed",
+            plan.cost(),
+            budget.0
+        )));
+    }
+    if let Some(error) = plan.doubt_about_cost().filter(|_| args.budget.is_some()) {
+        return Err(CommandError(format!(
+            "--budget cannot be kept, because the capacity of the recovery point is not known ({error}); allow \
+             backup:GetRecoveryPointRestoreMetadata, or leave out --budget. Nothing was changed"
+        )));
+    }
+    if args.dry_run {
+        print("This is only the plan: nothing was restored or checked.\n");
+        return Ok(0);
+    }
+    if args.aws && !args.i_accept_costs {
+        let message = "nothing was changed or checked; add --i-accept-costs to run the drill";
+        // A CI job that sets a time limit or asks for a report must not pass if the drill did not run.
+        if args.json.is_some()
+            || args.junit.is_some()
+            || args.html.is_some()
+            || args.send_validation
+            || args.options().restore_time_max.is_some()
+        {
+            return Err(CommandError(message.to_owned()));
+        }
+        print(&format!("This is only the plan: {message}.\n"));
+        return Ok(0);
+    }
+    let sweep = sweep_commands(args, copy_args.as_ref(), plan.name());
+    let drill = Drill::new(plan);
+    let bar = ProgressBar::new_spinner();
+    let result = tokio::select! {
+        result = execute(&drill, args, &sweep, &bar) => result,
+        never = show_progress(&drill.progress, &bar) => match never {},
+    };
+    bar.finish_and_clear();
+    let (mut report, is_interrupted) = result?;
+    if args.send_validation && (is_interrupted || !drill.send_validation(&mut report).await) {
+        print(&row(
+            "not sent",
+            "no result was sent to AWS Backup, because it would be final and the drill has none",
+        ));
+    }
+    print(&report.conclusion_text());
+    if !report.left.is_empty() {
+        print_diagnostic(&format!("to delete what is left: {sweep}"));
+    }
+    if drill.can_resume(&report) && report.checks.iter().all(|it| it.name != "clean-up") {
+        print_diagnostic(
+            "the copy and the exports are kept: run the same command again to go on with them",
+        );
+    }
+    write_reports(args, &report, |_| true)?;
+    Ok(if is_interrupted {
+        INTERRUPTED
+    } else {
+        report.verdict().exit_status()
+    })
+}
+
+fn write_reports(
+    args: &DrillArgs,
+    report: &Report,
+    is_wanted: fn(&Path) -> bool,
+) -> Result<(), CommandError> {
+    for (path, text) in [
+        (&args.json, report.json()),
+        (&args.junit, report.junit()?),
+        (&args.html, report.html()),
+    ] {
+        let mut wanted = path.iter().filter(|path| is_wanted(path));
+        wanted.try_for_each(|path| write(path, &text))?;
+    }
+    Ok(())
+}
+
+async fn connect(args: &DrillArgs) -> Result<(Arc<dyn Target>, Options), CommandError> {
+    let (connection, mut options) = (&args.connection, args.options());
+    options.s3.endpoint = connection
+        .s3_endpoint
+        .clone()
+        .or(connection.endpoint.clone());
+    options.s3.region.clone_from(&connection.region);
+    if !args.aws {
+        options.s3.credentials = Some((
+            connection.access_key.clone(),
+            connection.secret_key.clone(),
+            connection.session_token.clone(),
+        ));
+        let url = connection.endpoint.as_deref().unwrap_or_default();
+        let endpoint = connection.connect(url, "endpoint").await?;
+        return Ok((Arc::new(endpoint), options));
+    }
+    let aws = AwsArgs {
+        profile_name: args.profile_name.clone(),
+        ..AwsArgs::default()
+    };
+    let (target, _) = setup::connect_to_aws(&aws, connection, []).await?;
+    let provider = credentials(&connection.region, aws.profile_name.as_deref())
+        .await
+        .map_err(|error| CommandError(error.to_string()))?;
+    options.s3_credentials = Some(Arc::new(CredentialCache::new(provider)));
+    Ok((target, options))
+}
+
+/// Runs the drill and, unless its resources are to be kept, cleans up, even after a signal. Returns the report and whether a
+/// signal arrived. `sweep` is the command that is printed for a manual clean-up.
+async fn execute(
+    drill: &Drill,
+    args: &DrillArgs,
+    sweep: &str,
+    bar: &ProgressBar,
+) -> Result<(Report, bool), CommandError> {
+    let mut signals = listen()?;
+    bar.suspend(|| print_diagnostic(&format!("if this drill is killed, clean up with: {sweep}")));
+    let mut is_interrupted = false;
+    let interrupt = async {
+        signals.next().await;
+        is_interrupted = true;
+        if !args.keep && args.resume.is_none() {
+            bar.suspend(|| print_diagnostic("interrupted: a restore or an export has to end before it can be deleted; a second Ctrl-C stops at once"));
+        }
+    };
+    let mut report = drill.run(interrupt).await;
+    bar.suspend(|| print(&report.findings_text()));
+    if !args.keep && !drill.can_resume(&report) {
+        // A kill during the clean-up must not take the findings with it. A stream cannot be written twice, and an error
+        // recurs when the reports are written again.
+        let mut unfinished = report.clone();
+        let clean_up = Check::new("clean-up", Status::Error, "it has not ended");
+        unfinished.checks.push(clean_up);
+        let is_file = |path: &Path| !path.exists() || (path.is_file() && !path.starts_with("/dev"));
+        drop(write_reports(args, &unfinished, is_file));
+        let second_signal = async {
+            if !is_interrupted {
+                signals.next().await;
+                is_interrupted = true;
+                bar.suspend(|| {
+                    print_diagnostic("interrupted: cleaning up; a second Ctrl-C stops at once")
+                });
+            }
+            signals.next().await;
+        };
+        tokio::select! {
+            () = drill.clean_up(&mut report) => {}
+            () = second_signal => {
+                report.add_check("clean-up", Status::Error, "interrupted");
+            }
+        }
+    }
+    Ok((report, is_interrupted))
+}
+
+/// Shows a spinner on a terminal, and otherwise a line for each step and each minute.
+async fn show_progress(progress: &Progress, bar: &ProgressBar) -> Infallible {
+    let (mut logged_step, mut logged_at) = (String::new(), Instant::now());
+    loop {
+        tokio::time::sleep(Duration::from_millis(100)).await;
+        let (step, _) = progress.get();
+        let count = progress.items_text().map(|it| format!(", {it}"));
+        let count = count.unwrap_or_default();
+        let line = format!(
+            "[{}] {step}{count}",
+            indicatif::FormattedDuration(bar.elapsed())
+        );
+        if !bar.is_hidden() {
+            bar.set_message(sanitised(&line));
+            bar.tick();
+        } else if step != logged_step || logged_at.elapsed() >= LOG_PERIOD {
+            print_diagnostic(&line);
+            (logged_step, logged_at) = (step, Instant::now());
+        }
+    }
+}
+
+/// The commands that delete what this drill has left: a copy of its own in another region or account, and then its files.
+fn sweep_commands(args: &DrillArgs, copy_args: Option<&DrillArgs>, name: &str) -> String {
+    let of_copy = copy_args.filter(|_| args.restores());
+    let of_source = (of_copy.is_none() || args.options().bucket.is_some()).then_some(args);
+    let commands = of_copy
+        .into_iter()
+        .chain(of_source)
+        .map(|it| sweep_command(it, name));
+    Vec::from_iter(commands).join("; ")
+}
+
+/// The command that deletes what this drill has left in one place. It never contains a secret key.
+fn sweep_command(args: &DrillArgs, name_prefix: &str) -> String {
+    let At {
+        endpoint,
+        s3_endpoint,
+        region,
+        ..
+    } = &args.connection;
+    // A bucket that `sweep` would reject must not keep the command from deleting the copy.
+    let bucket = args
+        .options()
+        .bucket
+        .map(|it| format!("s3://{}/{}", it.name, it.prefix))
+        .filter(|it| it.parse::<BucketLocation>().is_ok());
+    let options = [
+        ("endpoint", endpoint.as_ref()),
+        ("s3-endpoint", endpoint.as_ref().and(s3_endpoint.as_ref())),
+        ("region", Some(region).filter(|it| !it.is_empty())),
+        ("bucket", bucket.as_ref()),
+        ("profile-name", args.profile_name.as_ref()),
+        ("access-key", args.connection.access_key_for_rerun()),
+    ];
+    let options: String = options
+        .iter()
+        .filter_map(|(name, value)| Some(format!(" --{name} {}", quote((*value)?))))
+        .collect();
+    format!(
+        "lookback sweep{}{options} --prefix {name_prefix} --older-than 0s",
+        if args.aws {
+            " --aws --i-accept-costs"
+        } else {
+            ""
+        }
+    )
+}

@@ -1,0 +1,100 @@
+//! Compares the runs of one invocation, the saved ones included, with `--expectations`.
+
+use std::collections::BTreeSet;
+
+use lookback_account::names::now_ms;
+use lookback_command::{CommandError, columns, print_diagnostic};
+use lookback_gate::causes::{Gate, Options};
+use lookback_gate::files::write_report;
+use lookback_gate::outcome::FAILED;
+use lookback_reporting::incidents::{IncidentLog, Incidents};
+use lookback_soak::{Expectations, Report};
+use serde_json::json;
+
+use crate::args::SoakArgs;
+
+pub struct SoakGate<'a> {
+    args: &'a SoakArgs,
+    /// The outcome of the command, and the files that it leads to.
+    pub results: Gate<'a>,
+    /// The seed of the run that the options ask for.
+    pub seed: u64,
+    /// What goes wrong with the service in any of the runs; beside a baseline, with the change.
+    pub incidents: IncidentLog,
+    expectations: Expectations,
+    /// The causes of the runs so far.
+    seen: BTreeSet<String>,
+    /// The causes by which older expectations list some of `seen`.
+    seen_formerly: BTreeSet<String>,
+}
+
+impl<'a> SoakGate<'a> {
+    /// Tries the output files, and reads the expectations.
+    pub fn open(args: &'a SoakArgs) -> Result<Self, CommandError> {
+        let options = Options {
+            command: "soak",
+            expectations: args.expectations.as_ref(),
+            update_expectations: args.update_expectations,
+            junit: args.junit.as_ref(),
+        };
+        let gate = Gate::open(options, &[&args.history, &args.json, &args.html])?;
+        let expectations = gate.file_to_read()?.map(Expectations::read).transpose()?;
+        let seed = args.seed.or(expectations.as_ref().map(|it| it.seed));
+        Ok(Self {
+            args,
+            results: gate,
+            seed: seed.unwrap_or_else(|| now_ms() % 1_000_000),
+            expectations: expectations.unwrap_or_default(),
+            incidents: IncidentLog::default(),
+            seen: BTreeSet::new(),
+            seen_formerly: BTreeSet::new(),
+        })
+    }
+
+    /// Ends an invocation whose run has no report, because of `error`. If `incidents` may be the reason, the service has failed, and
+    /// the files say so.
+    pub fn end_early(
+        &mut self,
+        error: CommandError,
+        incidents: Incidents,
+    ) -> Result<u8, CommandError> {
+        if !incidents.fail_run() {
+            return Err(error);
+        }
+        print_diagnostic(&format!("ended early: {error}"));
+        if let Some(path) = &self.args.json {
+            let report = json!({
+                "version": 1,
+                "outcome": "violation",
+                "crashed": incidents.outage_count() > 0,
+                "incidents": incidents,
+            });
+            write_report(path, &format!("{report:#}\n"))?;
+        }
+        self.results.set_incomplete("the run ended early");
+        self.results.set_last_lines(incidents.text(columns()));
+        self.results.set_incidents(incidents);
+        Ok(FAILED)
+    }
+
+    /// Takes the expected violations out of a report, and keeps its results for the last lines.
+    pub fn compare(&mut self, report: &mut Report) {
+        if self.args.expectations.is_none() {
+            return report.compare(None, &mut self.results);
+        }
+        report.judge_remaining_paths(self.args.search_steps);
+        self.seen.extend(report.causes());
+        if self.args.update_expectations {
+            self.expectations = self.expectations.updated(self.seed, &self.seen);
+            self.results
+                .set_update(self.expectations.text(), self.expectations.all().len());
+        }
+        self.seen_formerly
+            .extend(report.former_causes().into_values().flatten());
+        self.results.set_unseen(
+            self.expectations
+                .unseen(&(&self.seen | &self.seen_formerly)),
+        );
+        report.compare(Some(&self.expectations.all()), &mut self.results);
+    }
+}

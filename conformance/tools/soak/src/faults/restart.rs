@@ -1,0 +1,149 @@
+//! Restarts the target during a run.
+
+use std::process::ExitStatus;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use lookback_client::Target;
+use lookback_client::fault::Shutdown;
+use lookback_launch::serving::{START_TIMEOUT, comes_back, until_away};
+use lookback_launch::started::Instance;
+use tokio::process::Command;
+
+use crate::caller::Caller;
+
+/// How long the command may always take.
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(60);
+/// How long after its end the target may go away, if the command works in the background.
+const STOP_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// A command that kills the target and starts it again.
+#[derive(Clone, Debug)]
+pub struct Restart {
+    command: String,
+    timeout: Duration,
+    /// If set, it is restarted directly, and `command` only describes that.
+    instance: Option<Arc<Instance>>,
+}
+
+impl Restart {
+    /// `command` is run by `sh -c`.
+    pub fn new(command: &str) -> Self {
+        Self {
+            command: command.to_owned(),
+            timeout: COMMAND_TIMEOUT,
+            instance: None,
+        }
+    }
+
+    pub(crate) fn of_instance(instance: Arc<Instance>) -> Self {
+        let command = match instance.shutdown() {
+            Shutdown::Clean => "SIGTERM, then --start-cmd",
+            Shutdown::Kill => "SIGKILL, then --start-cmd",
+        };
+        Self {
+            instance: Some(instance),
+            ..Self::new(command)
+        }
+    }
+
+    /// Extends the command's time limit to `timeout_s`, if that is longer.
+    pub(crate) fn with_timeout_s(self, timeout_s: f64) -> Self {
+        let timeout = Duration::try_from_secs_f64(timeout_s).unwrap_or_default();
+        Self {
+            timeout: self.timeout.max(timeout),
+            ..self
+        }
+    }
+
+    pub(crate) fn has_met_outage(&self) -> bool {
+        self.instance.iter().any(|it| it.outage_after(0).is_some())
+    }
+
+    /// Restarts the target. The error says why that may not have happened, as a phrase that follows the command.
+    async fn run(&self, target: &dyn Target) -> Result<(), String> {
+        if let Some(instance) = &self.instance {
+            return instance
+                .crash_and_restart()
+                .await
+                .map_err(|error| format!("failed: {}", error.0));
+        }
+        let mut away = std::pin::pin!(until_away(target));
+        let mut command = std::pin::pin!(self.run_command());
+        tokio::select! {
+            () = &mut away => command.await,
+            ended = &mut command => {
+                ended?;
+                let sign = tokio::time::timeout(STOP_TIMEOUT, &mut away).await;
+                sign.map_err(|_| "has ended, but the service was never away, so no restart took place".to_owned())
+            }
+        }
+    }
+
+    async fn run_command(&self) -> Result<(), String> {
+        // No pipes: a server that the command starts in the background would keep them open.
+        let child = Command::new("sh")
+            .args(["-c", &self.command])
+            .stdin(std::process::Stdio::null())
+            .stdout(std::process::Stdio::null())
+            .stderr(std::process::Stdio::null())
+            .kill_on_drop(true)
+            .spawn();
+        let mut child = child.map_err(|error| format!("could not be started: {error}"))?;
+        match tokio::time::timeout(self.timeout, child.wait()).await {
+            Ok(Ok(status)) if status.success() => Ok(()),
+            Ok(Ok(status)) => Err(describe_exit(status)),
+            Ok(Err(error)) => Err(format!("could not be awaited: {error}")),
+            Err(_) => Err(format!(
+                "did not finish within {} s",
+                self.timeout.as_secs()
+            )),
+        }
+    }
+}
+
+fn describe_exit(status: ExitStatus) -> String {
+    match status.code() {
+        Some(code) => format!("exited with status {code}"),
+        None => format!("was ended by {status}"),
+    }
+}
+
+/// Restarts the target and waits until it responds again, or until a timeout. The history gets the fault `restart-begun`,
+/// then `restarted` or `restart-failed` when the command ends, and `unreachable` if the target stays away.
+///
+/// # Errors
+/// The command did not succeed, so the target may not have been restarted. The text says how it ended.
+pub async fn restart_and_wait(caller: &Caller, restart: &Restart) -> Result<(), String> {
+    restart_and_watch(caller, restart).await.map(drop)
+}
+
+/// Like [`restart_and_wait`]. Returns whether the target is back.
+pub(crate) async fn restart_and_watch(caller: &Caller, restart: &Restart) -> Result<bool, String> {
+    caller.away.store(true, Ordering::Relaxed);
+    let command = &restart.command;
+    // Recorded first, because calls fail from now on, and the run may be killed before the command ends.
+    caller.recorder.fault("restart-begun", None, None);
+    let result = restart.run(caller.target.as_ref()).await;
+    let result = result.map_err(|failure| format!("`{command}` {failure}"));
+    // A failed command is a fault too: it may have killed the target.
+    let (kind, note) = match &result {
+        Ok(()) => ("restarted", command),
+        Err(failure) => ("restart-failed", failure),
+    };
+    caller.recorder.fault(kind, None, Some(note.clone()));
+    let is_back = match &restart.instance {
+        Some(instance) => !instance.has_ended(),
+        None => comes_back(caller.target.as_ref()).await,
+    };
+    if !is_back {
+        let note = format!(
+            "no response within {} s of the restart",
+            START_TIMEOUT.as_secs()
+        );
+        caller.recorder.fault("unreachable", None, Some(note));
+    }
+    caller.away.store(false, Ordering::Relaxed);
+    result.map(|()| is_back)
+}

@@ -1,0 +1,124 @@
+//! Ranks what a run has found by the harm that it does to a user's data.
+
+use std::cmp::Reverse;
+
+use lookback_checker::verdict::{Rule, Violation};
+use lookback_reporting::story::{Story, plain};
+use lookback_verdict::story::{Teller, capitalised, failure, title_of};
+
+use super::Report;
+use crate::artefact::{Notes, UNLISTED_SYSTEM_BACKUP};
+
+const MISSING_SYSTEM_BACKUP_CLAUSE: &str = "SYSTEM-BACKUP-001";
+/// The clauses of the control plane whose violation loses a backup.
+const LOST_BACKUP_CLAUSES: [&str; 3] = [
+    "SURVIVAL-001",
+    MISSING_SYSTEM_BACKUP_CLAUSE,
+    "SYSTEM-BACKUP-004",
+];
+
+/// The kinds of violations in a history, the most harmful first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Harm {
+    /// Items or index entries are wrong.
+    WrongData,
+    LostBackup,
+    /// Only what the service says about its data is wrong, such as a time or a listing.
+    WrongReport,
+}
+
+impl Harm {
+    pub fn of(violation: &Violation) -> Self {
+        let concerns_items = violation.witness.facts.iter().any(|it| it.item.is_some());
+        let loses_backup = |clause: &String| LOST_BACKUP_CLAUSES.contains(&clause.as_str());
+        match violation.rule {
+            Rule::AnchorInCall | Rule::AnchorAsAsked => Self::WrongReport,
+            Rule::ItemOrder if !concerns_items => {
+                match violation.clauses.iter().any(loses_backup) {
+                    true => Self::LostBackup,
+                    false => Self::WrongReport,
+                }
+            }
+            _ => Self::WrongData,
+        }
+    }
+}
+
+impl Report {
+    /// The most harmful violation of the run in one sentence, whether or not the history shows it.
+    pub fn worst(&self) -> Option<String> {
+        if let Some(worst) = self.worst_outside_history() {
+            return Some(plain::names(&worst));
+        }
+        let story = self.teller().story(self.verdict.violations.first()?);
+        Some(capitalised(title_of(&story)))
+    }
+
+    /// The violation of the history that [`Self::worst`] is about, if it is about one.
+    pub fn worst_violation(&self) -> Option<&Violation> {
+        let first = self.verdict.violations.first();
+        first.filter(|_| self.worst_outside_history().is_none())
+    }
+
+    pub(super) fn teller(&self) -> Teller<'_> {
+        Teller::new(&self.recorded.history, &self.verdict, &self.contract)
+    }
+
+    /// The violations of the history, and the failures that the run has noticed itself, the most harmful first.
+    pub fn stories(&self) -> Vec<Story> {
+        let mut stories = self.teller().stories();
+        let mut noticed = self.failures_outside_history().into_iter();
+        // These have only a title, so all but the worst come after the stories with calls.
+        if self.worst_outside_history().is_some()
+            && let Some(worst) = noticed.next()
+        {
+            stories.insert(0, worst);
+        }
+        stories.extend(noticed);
+        for story in &mut stories {
+            story.command("repeat", &self.command);
+        }
+        stories
+    }
+
+    /// What the run has noticed itself, the most frequent first. It leaves out a missing SYSTEM backup that the history shows too.
+    fn failures_outside_history(&self) -> Vec<Story> {
+        let notes = &self.recorded.notes;
+        let mut clauses = self.verdict.violations.iter().flat_map(|it| &it.clauses);
+        let shows_missing_backup = clauses.any(|clause| clause == MISSING_SYSTEM_BACKUP_CLAUSE);
+        let mut failures = Vec::new();
+        for ((message, count), line) in notes
+            .contradictions
+            .iter()
+            .zip(Notes::lines(&notes.contradictions))
+        {
+            let causes = notes.causes.get(message);
+            let is_missing_backup = causes.is_some_and(|it| it.contains(UNLISTED_SYSTEM_BACKUP));
+            if !(is_missing_backup && shows_missing_backup) {
+                failures.push((count, failure(&plain::text(&line))));
+            }
+        }
+        failures.sort_by_key(|(count, _)| Reverse(**count));
+        failures.into_iter().map(|(_, story)| story).collect()
+    }
+
+    /// An outage or a lost table, or else the most frequent failure of a backup, restore, export or read, unless the history shows wrong
+    /// data. A failure is at least noticed.
+    pub(super) fn worst_outside_history(&self) -> Option<String> {
+        if let Some(outage) = &self.outage {
+            return Some(format!("The run ended early: {}", outage.kind));
+        }
+        if let Some(table) = self.recorded.lost.first() {
+            return Some(format!(
+                "The table {table} is gone, though it was never deleted"
+            ));
+        }
+        if self.verdict.violations.first().map(Harm::of) == Some(Harm::WrongData) {
+            return None;
+        }
+        let failures = &self.recorded.notes.contradictions;
+        let counted_lines = failures.values().zip(Notes::lines(failures));
+        let (_, line) = counted_lines.max_by_key(|it| it.0)?;
+        Some(capitalised(&line))
+    }
+}
