@@ -15,7 +15,7 @@ use lookback_check::report::{Judged, Outcome, terminal};
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
 use lookback_explore::judge::recovery::Summary;
 use lookback_explore::run::Explorer;
-use lookback_explore::settings::Settings;
+use lookback_explore::settings::Settings as ExploreSettings;
 use lookback_reference::{Choices, Settings};
 use lookback_reference_server::server::clock::ClockKind;
 use lookback_reference_server::server::{Config, Server};
@@ -217,8 +217,11 @@ async fn check_outwaits_the_slowest_service() {
     assert_none_fails(|_| true).await;
 }
 
-async fn explore_on_real_clock(choices: Choices, edit: impl FnOnce(&mut Settings)) -> Summary {
-    let mut settings = Settings::default();
+async fn explore_on_real_clock(
+    choices: Choices,
+    edit: impl FnOnce(&mut ExploreSettings),
+) -> Summary {
+    let mut settings = ExploreSettings::default();
     (settings.seed, settings.keeps_going, settings.is_guided) = (7, true, true);
     settings.programs.has_small_data = true;
     edit(&mut settings);

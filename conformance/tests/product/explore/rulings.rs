@@ -15,7 +15,7 @@ use lookback_explore::report::{Report, RunInfo};
 use lookback_explore::run::{Explorer, TargetFactory};
 use lookback_explore::save;
 use lookback_explore::search::items::explore;
-use lookback_explore::settings::Settings;
+use lookback_explore::settings::Settings as ExploreSettings;
 use lookback_explore::settings::{CampaignControl, Plan};
 use lookback_reference::{Answer, Buckets, Service, Settings};
 use lookback_traffic::program::Programs;
@@ -160,7 +160,7 @@ async fn a_scan_that_ignores_its_segments_gets_a_test() {
 }
 
 async fn probed(behaviour: Behaviour) -> Summary {
-    let mut settings = Settings::default();
+    let mut settings = ExploreSettings::default();
     // The probes run before any random program.
     settings.steps = 1;
     settings.is_guided = true;

@@ -20,7 +20,7 @@ use lookback_explore::judge::items::message::EquivalentMessages;
 use lookback_explore::judge::recovery::Summary;
 use lookback_explore::run::Explorer;
 use lookback_explore::search::items::explore;
-use lookback_explore::settings::Settings;
+use lookback_explore::settings::Settings as ExploreSettings;
 use lookback_explore::settings::{CampaignControl, Plan};
 use lookback_reference::Settings;
 use lookback_traffic::program::Programs;
@@ -169,7 +169,7 @@ async fn the_cases_with_generated_data_pass() {
 }
 
 async fn assert_recovery_programs_pass(seed: u64, steps: u64) {
-    let mut settings = Settings::default();
+    let mut settings = ExploreSettings::default();
     settings.seed = seed;
     settings.steps = steps;
     settings.keeps_going = true;
