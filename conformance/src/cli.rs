@@ -50,10 +50,12 @@ pub fn main() -> ExitCode {
 fn parse_and_run() -> Result<ExitCode, clap::Error> {
     let mut parser = Cli::parser();
     let words = Vec::from_iter(std::env::args_os().map(|it| it.to_string_lossy().into_owned()));
-    let mut matches = parser
-        .try_get_matches_from_mut(std::env::args_os())
-        .map_err(|error| remedy::with_remedy(error, &parser, &words))?;
-    if let Err(error) = lookback_command::modes::check(modes::MODES, &parser, &matches) {
+    let parsed = parser.try_get_matches_from_mut(std::env::args_os());
+    let begun = lookback_command::begin_run(&parser, parsed.as_ref());
+    let mut matches = parsed.map_err(|error| remedy::with_remedy(error, &parser, &words))?;
+    if let Err(error) =
+        begun.and_then(|()| lookback_command::modes::check(modes::MODES, &parser, &matches))
+    {
         return Ok(report_error(&error));
     }
     let options = matches
@@ -63,7 +65,7 @@ fn parse_and_run() -> Result<ExitCode, clap::Error> {
         && let Some(warning) =
             regions.find_map(|it| connection::region_warning("--region", it.to_str()?))
     {
-        print_diagnostic(&format!("warning: {warning}"));
+        lookback_command::warn(&warning);
     }
     if let Ok(Some(true)) = options.try_get_one::<bool>("verbose") {
         log_verbosely();

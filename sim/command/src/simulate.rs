@@ -64,13 +64,16 @@ enum Command {
 pub fn main() -> ExitCode {
     let mut parser = with_short_help(Cli::command());
     let parsed = parser.try_get_matches_from_mut(std::env::args_os());
+    let begun = lookback_command::begin_run(&parser, parsed.as_ref());
     let parsed =
         parsed.and_then(|matches| Cli::from_arg_matches(&matches).map(|cli| (cli, matches)));
     let (cli, matches) = match parsed {
         Ok(parsed) => parsed,
         Err(error) => return report_usage_error(&error),
     };
-    if let Err(error) = lookback_command::modes::check(modes::MODES, &parser, &matches) {
+    if let Err(error) =
+        begun.and_then(|()| lookback_command::modes::check(modes::MODES, &parser, &matches))
+    {
         return report_error(&error);
     }
     // Tokio only handles signals here. Simulations run on madsim.

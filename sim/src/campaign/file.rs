@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU64;
 
+use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 
 use super::{Campaign, Interrupted, Kind, SeedResult, VERSION};
@@ -103,6 +104,7 @@ impl ResultFile {
             seeds: campaign.seeds,
             reached: campaign.reached,
             coverage: campaign.coverage,
+            _warnings: IgnoredAny,
         };
         // Serialising these types cannot fail.
         serde_json::to_string_pretty(&stored).unwrap_or_default() + "\n"
@@ -138,6 +140,9 @@ pub(super) struct Stored {
     seeds: BTreeMap<u64, SeedResult>,
     reached: BTreeMap<String, u64>,
     coverage: BTreeMap<String, u64>,
+    /// The program adds them to a report, and repeats them when it reads one.
+    #[serde(default, rename = "warnings", skip_serializing)]
+    _warnings: IgnoredAny,
 }
 
 impl From<Stored> for Campaign {

@@ -3,37 +3,46 @@
 //! - Errors: [`CommandError`], [`report_error`].
 //! - Terminal output that is safe for untrusted text: [`print()`], [`print_diagnostic`], [`log()`].
 //! - Numbers with their noun: [`counted`].
-//! - Files: [`read`], and the atomic [`write()`].
+//! - Files: [`read`]; [`begin_run`] and [`write()`] for what a run produces; [`update`] for what the user keeps.
+//! - What every report has or lacks: [`warn`], [`hide_secrets`].
 //! - Interrupts: [`listen`].
 
 mod bar;
 mod error;
 mod help;
+mod lock;
 mod log;
 pub mod modes;
 mod output;
+mod outputs;
 mod plural;
 mod process_group;
 mod replace;
 mod sanitise;
+mod secrets;
 mod shard;
 mod shell;
 mod signals;
 mod stack;
+mod warnings;
 
 pub use bar::Bar;
 pub use error::{CommandError, EXIT_ERROR, INTERRUPTED, chain, report_error, report_usage_error};
 pub use help::with_short_help;
+pub use lock::Lock;
 pub use log::{log, log_verbosely};
 pub use output::columns;
-pub use output::{print, print_verbatim, read, replace_section, write};
+pub use output::{print, print_verbatim, read, replace_section};
+pub use outputs::{begin_run, create, is_standard_output, write};
 pub use plural::counted;
 pub use process_group::{GroupSignal, ProcessGroup};
-pub use replace::{discard, replace};
+pub use replace::{discard, ensure_updatable, replace, update};
 pub use sanitise::{print_diagnostic, sanitised};
+pub use secrets::hide_secrets;
 pub use shard::Shard;
 pub use shell::{IS_OPTIMISED, note_if_unoptimised};
 pub use shell::{program, quote, relative};
 pub use signals::is_interrupted;
 pub use signals::{Signals, listen};
 pub use stack::on_large_stack;
+pub use warnings::{json_with_warnings, warn, warnings};

@@ -59,12 +59,17 @@ where
         mut writer: Writer<'_>,
         event: &Event<'_>,
     ) -> fmt::Result {
-        let mut line = String::from(match *event.metadata().level() {
-            Level::ERROR => "error: ",
-            Level::WARN => "warning: ",
-            _ => "note: ",
-        });
-        context.format_fields(Writer::new(&mut line), event)?;
+        let mut text = String::new();
+        context.format_fields(Writer::new(&mut text), event)?;
+        let label = match *event.metadata().level() {
+            Level::ERROR => "error",
+            Level::WARN => "warning",
+            _ => "note",
+        };
+        if *event.metadata().level() <= Level::WARN {
+            crate::warnings::keep(&text);
+        }
+        let line = format!("{label}: {}", crate::hide_secrets(&text));
         writeln!(writer, "{}", crate::sanitised(&line))
     }
 }

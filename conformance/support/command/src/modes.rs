@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Command};
 
-use crate::{CommandError, print_diagnostic};
+use crate::{CommandError, warn};
 
 /// A way to run a command. Its lists have the long names of options, without dashes and separated by spaces.
 #[derive(Clone, Copy, Debug)]
@@ -157,7 +157,7 @@ pub fn warnings(
 /// A mode refuses an option.
 pub fn check(modes: &[Mode], program: &Command, matches: &ArgMatches) -> Result<(), CommandError> {
     for warning in warnings(modes, program, matches)? {
-        print_diagnostic(&format!("warning: {warning}"));
+        warn(&warning);
     }
     Ok(())
 }

@@ -4,8 +4,6 @@ use std::fs;
 use std::io::{self, IsTerminal as _, Write as _};
 use std::path::Path;
 
-use crate::CommandError;
-
 /// The line width in CI logs.
 const LOG_COLUMNS: usize = 120;
 
@@ -24,6 +22,7 @@ pub fn print(text: &str) {
 /// Prints text unsanitised, so that this program's own CI commands, such as GitHub's `::error::`, take effect. The caller
 /// must sanitise any untrusted parts.
 pub fn print_verbatim(text: &str) {
+    let text = crate::hide_secrets(text);
     let mut out = std::io::stdout().lock();
     let _ = out.write_all(text.as_bytes()).and_then(|()| out.flush());
 }
@@ -43,20 +42,6 @@ pub fn read(path: &Path) -> io::Result<String> {
         return Err(io::Error::new(io::ErrorKind::InvalidData, why));
     }
     lookback_files::text(bytes).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
-}
-
-/// Writes a file, with the folders it needs. A failure or a kill leaves the old content: see [`replace`](crate::replace).
-///
-/// # Errors
-/// It cannot be written.
-pub fn write(path: &Path, text: &str) -> Result<(), CommandError> {
-    let folder = path
-        .parent()
-        .filter(|folder| !folder.as_os_str().is_empty());
-    folder
-        .map_or(Ok(()), fs::create_dir_all)
-        .and_then(|()| crate::replace(path, text.as_bytes()).map(drop))
-        .map_err(|error| CommandError::unwritable(path, error))
 }
 
 /// Replaces the part of `text` between two markers; `None` if they are missing.

@@ -1,34 +1,67 @@
-//! Replaces a file in one step, so that a kill or a full disk leaves the old content.
+//! Replaces a file in one step, so that a kill, a full disk or another run takes nothing from it.
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
 
+use crate::{CommandError, Lock};
+
 /// The limit on symbolic links in a chain, as on Linux.
 const LINKS_MAX: usize = 40;
 
-/// Writes a file beside `path` and renames it. Returns the open file, to which more can be appended.
-///
-/// Symbolic links and permissions are kept. A file that cannot be replaced is written in place: a
-/// pipe, a device, a bind-mounted file, or a file in a read-only folder.
+/// Changes a file that the user keeps, such as expectations. `new_text` must read the file again, because another run may have changed
+/// it since this one began. No other run changes it between that and the write.
 ///
 /// # Errors
-/// The file cannot be written.
+/// `new_text` fails, or the file cannot be written. It is then unchanged.
+pub fn update(
+    path: &Path,
+    new_text: impl FnOnce() -> Result<String, CommandError>,
+) -> Result<(), CommandError> {
+    let unwritable = |error| CommandError::unwritable(path, error);
+    let _lock = Lock::wait_for(path).map_err(unwritable)?;
+    let written = replace(path, new_text()?.as_bytes());
+    written.map(drop).map_err(unwritable)
+}
+
+/// Checks before the work that [`update`] can write a file.
+///
+/// # Errors
+/// It is no regular file, or it or its folder is protected.
+pub fn ensure_updatable(path: &Path) -> Result<(), CommandError> {
+    let checked = Lock::wait_for(path).and_then(|_lock| metadata_if_writable(path));
+    checked
+        .map(drop)
+        .map_err(|error| CommandError::unwritable(path, error))
+}
+
+/// Writes a file beside `path` and renames it, with the folders it needs. Symbolic links and permissions are kept. Returns the open
+/// file.
+///
+/// # Errors
+/// It is no regular file, or cannot be written.
 pub fn replace(path: &Path, bytes: &[u8]) -> io::Result<File> {
-    if let Some(target) = regular_target(path) {
-        match rename_over(&target, bytes) {
-            Err(error)
-                if matches!(
-                    error.kind(),
-                    ErrorKind::PermissionDenied
-                        | ErrorKind::ResourceBusy
-                        | ErrorKind::ReadOnlyFilesystem
-                ) => {}
-            result => return result,
+    let path = replaceable(path)?;
+    let folder = folder_of(&path);
+    fs::create_dir_all(folder)?;
+    let new = tempfile::Builder::new()
+        .prefix(".lookback-")
+        .make_in(folder, |path| File::create_new(path))?;
+    let mut file = new.as_file();
+    if let Some(old) = metadata_if_writable(&path)? {
+        // Only root may give a file away, and some file systems have no permissions.
+        #[cfg(unix)]
+        {
+            use std::os::unix::fs::{MetadataExt as _, fchown};
+            let _ = fchown(file, Some(old.uid()), Some(old.gid()));
         }
+        let _ = file.set_permissions(old.permissions());
     }
-    let mut file = File::create(path)?;
     file.write_all(bytes)?;
+    file.sync_all()?;
+    let file = new.persist(&path)?;
+    // Makes the rename durable, on systems that can open a folder.
+    let _ = File::open(folder).and_then(|folder| folder.sync_all());
     Ok(file)
 }
 
@@ -38,14 +71,31 @@ pub fn replace(path: &Path, bytes: &[u8]) -> io::Result<File> {
 /// The file exists, and can be neither deleted nor emptied.
 pub fn discard(path: &Path) -> io::Result<()> {
     match regular_target(path).filter(|target| target.exists()) {
-        // A file that is mounted into a container cannot be deleted.
-        Some(target) => std::fs::remove_file(&target).or_else(|_| File::create(&target).map(drop)),
+        // A report that is mounted into a container cannot be deleted.
+        Some(target) => fs::remove_file(&target).or_else(|_| File::create(&target).map(drop)),
         None => Ok(()),
     }
 }
 
+/// A rename alone would also replace a write-protected file.
+fn metadata_if_writable(path: &Path) -> io::Result<Option<fs::Metadata>> {
+    match File::options().append(true).open(path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+        file => file?.metadata().map(Some),
+    }
+}
+
+pub(crate) fn folder_of(path: &Path) -> &Path {
+    let folder = path.parent().filter(|it| !it.as_os_str().is_empty());
+    folder.unwrap_or(Path::new("."))
+}
+
+pub(crate) fn replaceable(path: &Path) -> io::Result<PathBuf> {
+    regular_target(path).ok_or_else(|| io::Error::other("it is not a regular file"))
+}
+
 /// Follows symbolic links. Returns the target if it is a regular file or does not exist.
-fn regular_target(path: &Path) -> Option<PathBuf> {
+pub(crate) fn regular_target(path: &Path) -> Option<PathBuf> {
     let mut path = path.to_owned();
     for _ in 0..LINKS_MAX {
         // /dev/stdout may lead to a regular file that the shell holds open.
@@ -60,33 +110,26 @@ fn regular_target(path: &Path) -> Option<PathBuf> {
     None
 }
 
-fn rename_over(path: &Path, bytes: &[u8]) -> io::Result<File> {
-    // A rename alone would also replace a write-protected file.
-    let old = match File::options().append(true).open(path) {
-        Err(error) if error.kind() == ErrorKind::NotFound => None,
-        old => Some(old?.metadata()?),
-    };
-    let folder = path
-        .parent()
-        .filter(|folder| !folder.as_os_str().is_empty())
-        .unwrap_or(Path::new("."));
-    let new = tempfile::Builder::new()
-        .prefix(".lookback-")
-        .make_in(folder, |path| File::create_new(path))?;
-    let mut file = new.as_file();
-    if let Some(old) = old {
-        // Copy the owner and the permissions on a best-effort basis.
-        #[cfg(unix)]
-        {
-            use std::os::unix::fs::{MetadataExt as _, fchown};
-            let _ = fchown(file, Some(old.uid()), Some(old.gid()));
-        }
-        let _ = file.set_permissions(old.permissions());
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn concurrent_updates_lose_nothing_and_leave_nothing() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("kept");
+        let append = || {
+            update(&path, || {
+                Ok(fs::read_to_string(&path).unwrap_or_default() + "x")
+            })
+        };
+        std::thread::scope(|scope| {
+            for _ in 0..8 {
+                scope.spawn(|| (0..5).for_each(|_| append().unwrap()));
+            }
+        });
+        update(&path, || Err(CommandError(String::new()))).unwrap_err();
+        assert_eq!(fs::read_to_string(&path).unwrap().len(), 40);
+        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
     }
-    file.write_all(bytes)?;
-    file.sync_all()?;
-    let file = new.persist(path)?;
-    // Makes the rename durable, on systems that can open a folder.
-    let _ = File::open(folder).and_then(|folder| folder.sync_all());
-    Ok(file)
 }

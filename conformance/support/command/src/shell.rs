@@ -3,8 +3,12 @@
 use std::env;
 use std::path::{Path, PathBuf};
 
-/// Quotes text as one shell argument.
+/// Quotes text as one shell argument. A secret becomes a variable, such as `"$TOKEN"`.
 pub fn quote(text: &str) -> String {
+    crate::secrets::quote_with_variables(text, quote_plain)
+}
+
+pub(crate) fn quote_plain(text: &str) -> String {
     let is_safe =
         |character: char| character.is_ascii_alphanumeric() || "-_./:=,@%+".contains(character);
     if !text.is_empty() && text.chars().all(is_safe) {

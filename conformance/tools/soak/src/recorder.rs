@@ -57,10 +57,10 @@ impl Recorder {
     /// # Errors
     /// The file cannot be created.
     pub fn begin(time: Arc<Time>, header: Header, file: Option<&Path>) -> io::Result<Self> {
-        let mut line = Vec::new();
-        append_line(&Entry::History(header.clone()), &mut line);
         let file = file
-            .map(|path| lookback_command::replace(path, &line))
+            .map(|path| {
+                lookback_command::create(path, line_of(&Entry::History(header.clone())).as_bytes())
+            })
             .transpose()?;
         let inner = Inner {
             history: History {
@@ -206,12 +206,17 @@ impl Inner {
             return;
         }
         if let Some(file) = self.file.as_mut().filter(|_| self.write_error.is_none()) {
-            let mut line = Vec::new();
-            append_line(&entry, &mut line);
-            self.write_error = file.write_all(&line).err();
+            self.write_error = file.write_all(line_of(&entry).as_bytes()).err();
         }
         self.history.entries.push(entry);
     }
+}
+
+/// An entry as the file has it. The reason of a failure may quote the address of the service.
+fn line_of(entry: &Entry) -> String {
+    let mut line = Vec::new();
+    append_line(entry, &mut line);
+    lookback_command::hide_secrets(&String::from_utf8_lossy(&line)).into_owned()
 }
 
 /// Wraps a request or response body as raw JSON, without reformatting it. `None` if it is not JSON.

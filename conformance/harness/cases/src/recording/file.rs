@@ -84,8 +84,10 @@ pub struct Recorder {
 
 /// Encodes one JSON line. For a `.gz` file the line is a complete gzip member, so that the file is valid after each append.
 fn encode_line(path: &Path, value: &impl Serialize) -> io::Result<Vec<u8>> {
-    let mut line = serde_json::to_vec(value)?;
-    line.push(b'\n');
+    let line = serde_json::to_string(value)? + "\n";
+    let line = lookback_command::hide_secrets(&line)
+        .into_owned()
+        .into_bytes();
     if path.extension().is_none_or(|it| it != "gz") {
         return Ok(line);
     }
@@ -101,7 +103,7 @@ impl Recorder {
         caller_arn: &str,
     ) -> Result<Arc<Self>, CommandError> {
         let file =
-            encode_line(path, &header).and_then(|line| lookback_command::replace(path, &line));
+            encode_line(path, &header).and_then(|line| lookback_command::create(path, &line));
         let file = file.map_err(|error| CommandError::unwritable(path, error))?;
         Ok(Arc::new(Self {
             path: path.to_owned(),
