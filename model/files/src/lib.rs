@@ -1,12 +1,15 @@
-//! Text encoding and format versions of user-supplied files.
+//! What the readers of users' files share, without any I/O: [`limits`], format versions, and [`json`] as text.
 //!
-//! [`text`] decodes a whole file, and [`text_begin`] checks the start of a streamed one. [`read`] parses a versioned JSON file,
-//! and [`describe`] adds the version to its schema. docs/reference/compatibility.md lists the guarantees.
+//! [`read`] parses a versioned JSON file, and [`describe`] adds the version to its schema.
 
 mod encoding;
 mod hidden;
+pub mod json;
+pub mod limits;
+mod number;
 mod version;
 
 pub use encoding::{EncodingError, text, text_begin};
 pub use hidden::is_hidden;
+pub use number::grouped;
 pub use version::{describe, read};

@@ -7,6 +7,8 @@ use serde::de::{DeserializeOwned, DeserializeSeed, Error as _, IgnoredAny, MapAc
 use serde::{Deserialize, Deserializer, forward_to_deserialize_any};
 use serde_json::{Map, Value, json};
 
+use crate::json::naming_the_limit;
+
 /// The JSON member that holds the version.
 const VERSION_MEMBER: &str = "version";
 
@@ -20,7 +22,8 @@ pub fn read<T: DeserializeOwned>(text: &str, newest: u32) -> Result<T, serde_jso
         check_version(version, newest)?;
     }
     let mut deserializer = serde_json::Deserializer::from_str(text);
-    let value = T::deserialize(VersionedFile(&mut deserializer))?;
+    let value = T::deserialize(VersionedFile(&mut deserializer))
+        .map_err(|error| naming_the_limit(text.as_bytes(), error))?;
     deserializer.end()?;
     Ok(value)
 }

@@ -4,6 +4,7 @@ use std::io::{self, BufRead, BufReader, Read, Write};
 
 use flate2::bufread::MultiGzDecoder;
 use flate2::{Compression, GzBuilder};
+use lookback_files::limits::{EXPORT_LINE, Exceeded};
 use lookback_protocol::export::ExportRecord;
 
 use crate::error::FormatError;
@@ -11,8 +12,6 @@ use crate::format::{Format, write_records};
 
 /// The gzip header's code for an unknown operating system, which DynamoDB writes.
 const UNKNOWN_OS: u8 = 255;
-/// The line length limit. It allows an item's old and new image of 400 KB each, with every character escaped.
-const LINE_MIB_MAX: u64 = 16;
 
 /// Writes a data file and returns its record count.
 pub(crate) fn write_data_file(
@@ -53,7 +52,7 @@ impl<R: BufRead> RecordReader<R> {
 
     fn read_line(&mut self) -> Result<Option<ExportRecord>, FormatError> {
         self.line.clear();
-        let mut limited = self.lines.by_ref().take(LINE_MIB_MAX << 20);
+        let mut limited = self.lines.by_ref().take(EXPORT_LINE.max as u64 + 1);
         if limited.read_until(b'\n', &mut self.line)? == 0 {
             return Ok(None);
         }
@@ -63,9 +62,7 @@ impl<R: BufRead> RecordReader<R> {
             what: reason,
         };
         if limited.limit() == 0 {
-            return Err(line_error(format!(
-                "the line is longer than the limit of {LINE_MIB_MAX} MiB"
-            )));
+            return Err(line_error(Exceeded::Limit(EXPORT_LINE).to_string()));
         }
         let line = self
             .line

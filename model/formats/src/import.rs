@@ -15,7 +15,6 @@ use std::io::{self, BufRead, BufReader, Cursor, Read};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use lookback_files::text_begin;
 use lookback_protocol::error::ServiceError;
 use lookback_protocol::number::{Number, NumberError};
 use lookback_protocol::value::Item;
@@ -31,6 +30,8 @@ use values::Syntax;
 
 /// The length limit of error messages. They quote names and values, which a damaged object can make megabytes long.
 const MESSAGE_BYTES_MAX: usize = 1024;
+
+const UTF8_BOM: &[u8] = b"\xef\xbb\xbf";
 
 /// How the objects of an import are read.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -88,11 +89,14 @@ impl ImportSource {
             });
             let mut first_bytes = Vec::new();
             input.by_ref().take(4).read_to_end(&mut first_bytes)?;
-            // Detect UTF-16 here, because the parsers would report it as a confusing syntax error.
-            let bom_bytes = text_begin(&first_bytes).map_err(io::Error::other)?;
-            if let SourceFormat::Csv(_) = self.format {
-                // Spreadsheet programs write a byte-order mark.
-                first_bytes.drain(..bom_bytes);
+            // DynamoDB takes only UTF-8. The parsers would report the wide encodings as a confusing syntax error.
+            if let [0xff, 0xfe, ..] | [0xfe, 0xff, ..] | [0, ..] | [_, 0, ..] = first_bytes[..] {
+                let why = "this file is in UTF-16 or UTF-32; save it as UTF-8";
+                return Err(io::Error::other(why));
+            }
+            // Spreadsheet programs write a byte-order mark.
+            if matches!(self.format, SourceFormat::Csv(_)) && first_bytes.starts_with(UTF8_BOM) {
+                first_bytes.drain(..UTF8_BOM.len());
             }
             Ok(Cursor::new(first_bytes).chain(input))
         });

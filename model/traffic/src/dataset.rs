@@ -20,6 +20,7 @@ pub mod values;
 
 use std::collections::BTreeSet;
 
+use lookback_files::limits::{DATASET, DATASET_LARGE, DATASET_MANY, Limit};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
@@ -68,13 +69,13 @@ impl Kind {
     }
 
     /// The default and the maximum of a dataset's `count`, in that order.
-    fn count_bounds(self) -> (usize, usize) {
+    fn count_bounds(self) -> (usize, Limit) {
         match self {
-            Self::Numbers | Self::Text | Self::Bytes | Self::Documents => (12, 100_000),
-            Self::Large => (4, 1_000),
-            Self::Many => (10_243, 1_000_000),
-            Self::History => (35, 100_000),
-            Self::Mixed => (300, 100_000),
+            Self::Numbers | Self::Text | Self::Bytes | Self::Documents => (12, DATASET),
+            Self::Large => (4, DATASET_LARGE),
+            Self::Many => (10_243, DATASET_MANY),
+            Self::History => (35, DATASET),
+            Self::Mixed => (300, DATASET),
         }
     }
 }
@@ -245,8 +246,8 @@ impl Dataset {
     /// Why the dataset cannot be generated, or `None` if its parameters are valid.
     pub fn problem(&self) -> Option<String> {
         let (_, limit) = self.kind.count_bounds();
-        if self.count() > limit {
-            Some(format!("`count` is at most {limit} for this kind"))
+        if let Err(exceeded) = limit.check(self.count()) {
+            Some(exceeded.to_string())
         } else if self.flat && self.kind == Kind::Bytes {
             Some("binary keys cannot be flat".to_owned())
         } else if self.flat && self.kind == Kind::Mixed {

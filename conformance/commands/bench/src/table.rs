@@ -299,15 +299,7 @@ fn format_ratio(ratio: f64) -> String {
 
 /// Formats a whole number with thousands separators.
 fn format_thousands(number: f64) -> String {
-    let digits = format!("{number:.0}");
-    let mut text = String::new();
-    for (index, digit) in digits.chars().enumerate() {
-        if index > 0 && (digits.len() - index).is_multiple_of(3) {
-            text.push(',');
-        }
-        text.push(digit);
-    }
-    text
+    lookback_files::grouped(number.round_ties_even() as usize)
 }
 
 /// A row that begins with its labels.

@@ -9,21 +9,21 @@
 
 pub mod compute;
 pub mod records;
+mod substitution;
 pub mod text;
 
 use std::collections::BTreeMap;
 
-use crate::json::anywhere;
+use crate::json::{anywhere, repetition};
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use lookback_files::limits::{CASE_DATA, CASE_VALUE, Exceeded};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use substitution::{Substitution, size_bytes};
 use text::{Piece, pieces};
-
-/// The longest text that `${repeat:x:n}` makes, in bytes: above DynamoDB's request limit of 16 MB.
-const REPEAT_BYTES_MAX: usize = 40 << 20;
 
 const UNIQUE: &str = "unique:";
 
@@ -36,6 +36,9 @@ pub enum BindError {
     /// A function of a `let` got an invalid argument.
     #[error("{0}")]
     Compute(String),
+    /// A value would be too large or too deep.
+    #[error(transparent)]
+    Limit(#[from] Exceeded),
 }
 
 /// The variables of a case.
@@ -54,6 +57,11 @@ impl Bindings {
     /// Binds a name, replacing any earlier value.
     pub fn set(&mut self, name: impl Into<String>, value: impl Into<Value>) {
         self.values.insert(name.into(), value.into());
+    }
+
+    /// Refuses variables that have grown too large together.
+    pub(crate) fn check_size(&self) -> Result<(), Exceeded> {
+        CASE_DATA.check(self.values.values().map(size_bytes).sum())
     }
 
     pub(crate) fn values(&self) -> &BTreeMap<String, Value> {
@@ -79,14 +87,8 @@ impl Bindings {
                 None => unique.split(':').next().into(),
             });
         }
-        if let Some((text, count)) = name
-            .strip_prefix("repeat:")
-            .and_then(|rest| rest.rsplit_once(':'))
-        {
-            let count = count
-                .parse::<usize>()
-                .ok()
-                .filter(|count| count.saturating_mul(text.len()) <= REPEAT_BYTES_MAX)?;
+        if let Some((text, count)) = repetition(name) {
+            CASE_VALUE.check(count.saturating_mul(text.len())).ok()?;
             return Some(Value::String(text.repeat(count)));
         }
         if let Some(text) = name.strip_prefix("base64:") {
@@ -100,24 +102,7 @@ impl Bindings {
     /// # Errors
     /// A name is not bound.
     pub fn text(&self, text: &str) -> Result<Value, BindError> {
-        let parts = pieces(text);
-        if let [Piece::Name(name)] = parts.as_slice() {
-            return self
-                .get(name)
-                .ok_or_else(|| BindError::Unknown((*name).to_owned()));
-        }
-        let mut result = String::with_capacity(text.len());
-        for part in parts {
-            match part {
-                Piece::Text(text) => result.push_str(text),
-                Piece::Name(name) => match self.get(name) {
-                    Some(Value::String(text)) => result.push_str(&text),
-                    Some(other) => result.push_str(&other.to_string()),
-                    None => return Err(BindError::Unknown(name.to_owned())),
-                },
-            }
-        }
-        Ok(Value::String(result))
+        Substitution::new(self).text(text)
     }
 
     /// Like [`Bindings::text`], but formats a result that is not a string as JSON text.
@@ -125,10 +110,7 @@ impl Bindings {
     /// # Errors
     /// A name is not bound.
     pub fn string(&self, text: &str) -> Result<String, BindError> {
-        self.text(text).map(|value| match value {
-            Value::String(text) => text,
-            other => other.to_string(),
-        })
+        Substitution::new(self).string(text)
     }
 
     /// Substitutes names in every string of a value, including object keys.
@@ -136,13 +118,7 @@ impl Bindings {
     /// # Errors
     /// A name is not bound.
     pub fn value(&self, value: &Value) -> Result<Value, BindError> {
-        let field = |(name, value): (&String, _)| Ok((self.string(name)?, self.value(value)?));
-        match value {
-            Value::String(text) => self.text(text),
-            Value::Array(values) => values.iter().map(|it| self.value(it)).collect(),
-            Value::Object(fields) => fields.iter().map(field).collect(),
-            other => Ok(other.clone()),
-        }
+        Substitution::new(self).value(value)
     }
 }
 
@@ -235,6 +211,28 @@ mod tests {
     fn repeat_placeholder_rejects_a_length_that_overflows() {
         let placeholder = format!("${{repeat:xy:{}}}", usize::MAX / 2 + 1);
         bindings().text(&placeholder).unwrap_err();
+    }
+
+    #[test]
+    fn values_that_grow_with_each_step_end_at_a_limit() {
+        use lookback_files::limits::{CASE_VALUE, Exceeded, NESTING};
+
+        for (next, limit) in [
+            (json!("${a}${a}"), CASE_VALUE),
+            (json!({ "x": "${a}", "y": "${a}" }), CASE_VALUE),
+            (json!({ "$replace": ["${a}", "x", "${a}"] }), CASE_VALUE),
+            (json!(["${a}"]), NESTING),
+        ] {
+            let mut bindings = Bindings::new();
+            bindings.set("a", "x".repeat(100_000));
+            let error = loop {
+                match super::compute::value(&bindings, &next) {
+                    Ok(value) => bindings.set("a", value),
+                    Err(error) => break error,
+                }
+            };
+            assert_eq!(error, Exceeded::Limit(limit).into(), "{next}");
+        }
     }
 
     #[test]

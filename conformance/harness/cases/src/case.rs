@@ -24,6 +24,7 @@ pub mod operations;
 pub mod paths;
 mod programs;
 pub mod schema;
+mod size;
 pub mod step;
 pub mod table;
 pub(crate) mod typed;

@@ -1,24 +1,21 @@
 //! Decompresses the objects of exports and imports, within a limit.
 
-use std::io::Read as _;
+use std::io::{self, Read as _};
 
 use flate2::read::MultiGzDecoder;
+use lookback_files::limits::{Exceeded, OBJECT};
 
-/// The largest object after decompression, in MiB.
-const DECOMPRESSED_MIB_MAX: u64 = 256;
-
-/// Decompresses gzip; returns other bytes unchanged.
-pub fn decompress(bytes: &[u8]) -> std::io::Result<Vec<u8>> {
+/// Decompresses gzip; returns other bytes unchanged. The inner error is damage of the object, and the outer one says nothing
+/// about whoever wrote it.
+pub fn decompress(bytes: &[u8]) -> Result<io::Result<Vec<u8>>, Exceeded> {
     if !bytes.starts_with(&[0x1f, 0x8b]) {
-        return Ok(bytes.to_vec());
+        return Ok(Ok(bytes.to_vec()));
     }
     let mut decompressed = Vec::new();
-    let mut decoder = MultiGzDecoder::new(bytes).take((DECOMPRESSED_MIB_MAX << 20) + 1);
-    decoder.read_to_end(&mut decompressed)?;
-    if decoder.limit() == 0 {
-        return Err(std::io::Error::other(format!(
-            "it decompresses to more than the limit of {DECOMPRESSED_MIB_MAX} MiB"
-        )));
+    let mut decoder = MultiGzDecoder::new(bytes).take(OBJECT.max as u64 + 1);
+    match decoder.read_to_end(&mut decompressed) {
+        Ok(length) => OBJECT.check(length).map(|()| Ok(decompressed)),
+        Err(error) if error.kind() == io::ErrorKind::OutOfMemory => Err(Exceeded::Memory(OBJECT)),
+        Err(error) => Ok(Err(error)),
     }
-    Ok(decompressed)
 }

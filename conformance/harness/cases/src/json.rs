@@ -3,6 +3,7 @@
 use std::borrow::BorrowMut;
 
 use lookback_client::{Answer, Request};
+use lookback_files::json::{segment, unescaped};
 use serde_json::Value;
 
 /// Each `path` is the name of a field, or a JSON pointer, of which the empty one is the whole value.
@@ -99,14 +100,9 @@ pub fn anywhere(value: &Value, test: &impl Fn(&Value) -> bool) -> bool {
         }
 }
 
-/// The name that a segment of a JSON pointer stands for.
-pub fn unescaped(segment: &str) -> String {
-    segment.replace("~1", "/").replace("~0", "~")
-}
-
 /// The pointer to the field or element `name` of the value at `pointer`.
 pub fn child(pointer: &str, name: &str) -> String {
-    format!("{pointer}/{}", name.replace('~', "~0").replace('/', "~1"))
+    format!("{pointer}/{}", segment(name))
 }
 
 /// The field of an object that has only one, such as an operator or a typed value.

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use lookback_cases::case::files::{Compress, FLUSH};
 use lookback_cases::case::{PutStep, ion_line};
+use lookback_files::json::escape_non_ascii;
 use serde_json::{Value, json};
 
 use crate::Item;
@@ -185,7 +186,7 @@ impl Object {
             Format::Csv => self.csv_rows(),
             Format::Ion => items.map(|it| ion_line(&json!(it)).into()).collect(),
             Format::Json if self.layout.escapes_all => items
-                .map(|item| ascii_json(&json!({ "Item": item })).into())
+                .map(|item| escape_non_ascii(&json!({ "Item": item }).to_string()).into())
                 .collect(),
             Format::Json => items.map(|item| json!({ "Item": item })).collect(),
         }
@@ -278,13 +279,4 @@ fn text_of_line(line: &Value) -> String {
         Value::String(text) => text.clone(),
         json => json.to_string(),
     }
-}
-
-/// JSON in which every character beyond ASCII is escaped.
-fn ascii_json(value: &Value) -> String {
-    let escaped = |unit: u16| match u8::try_from(unit) {
-        Ok(byte) if byte.is_ascii() => char::from(byte).to_string(),
-        _ => format!("\\u{unit:04x}"),
-    };
-    value.to_string().encode_utf16().map(escaped).collect()
 }

@@ -10,6 +10,7 @@
 
 pub use lookback_cases::case::files::FLUSH;
 use lookback_cases::case::ion_line;
+use lookback_files::json::escape_non_ascii;
 use lookback_formats::Format;
 use lookback_protocol::export::ExportRecord;
 use lookback_protocol::wire::AnswerItem;
@@ -136,7 +137,9 @@ pub fn encoded(step: &Step) -> Step {
     let lines = match step.marks.format.as_deref() {
         Some("CSV") => csv_lines(step),
         Some("ION") => encoded_lines(step, |item, _| ion_line(item).into()),
-        Some(_dynamodb_json) => encoded_lines(step, |_, line| ascii_line(line)),
+        Some(_dynamodb_json) => {
+            encoded_lines(step, |_, line| escape_non_ascii(&line.to_string()).into())
+        }
         // `has_open_end` says that the file's last line has no line feed. These lines need no encoding, but have to be joined below.
         None if step.marks.has_open_end => step.sent().to_vec(),
         None => return encoded,
@@ -192,16 +195,4 @@ fn csv_row<'c>(cells: impl Iterator<Item = &'c str>) -> Value {
         }
     });
     Vec::from_iter(quoted).join(",").into()
-}
-
-/// JSON as text, with an escape for each character beyond ASCII.
-fn ascii_line(line: &Value) -> Value {
-    let mut text = String::new();
-    for unit in line.to_string().encode_utf16() {
-        match u8::try_from(unit).ok().filter(u8::is_ascii) {
-            Some(byte) => text.push(byte.into()),
-            None => text += &format!("\\u{unit:04x}"),
-        }
-    }
-    text.into()
 }

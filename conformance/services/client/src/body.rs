@@ -72,7 +72,7 @@ pub fn entry_lists(body: &Value) -> Vec<EntryList<'_>> {
     ];
     if let Some(Value::Object(tables)) = body.get("RequestItems") {
         for table in tables.keys() {
-            let segment = table.replace('~', "~0").replace('/', "~1");
+            let segment = lookback_files::json::segment(table);
             let pointer = format!("/RequestItems/{segment}");
             places.push((format!("{pointer}/Keys"), ListKind::BatchKeys));
             places.push((pointer, ListKind::BatchWrites { table }));

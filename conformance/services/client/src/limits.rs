@@ -4,8 +4,8 @@
 pub const CONNECT_S_MAX: u64 = 5;
 /// Response timeout, in seconds. A streamed S3 object may take longer, as long as it never stalls for this long.
 pub const ANSWER_S_MAX: u64 = 30;
-/// The largest response that is read into memory. DynamoDB's largest response holds 16 MB of items.
-pub const BODY_BYTES_MAX: usize = 64 << 20;
+/// The largest response that is read into memory.
+pub const BODY_BYTES_MAX: usize = lookback_files::limits::RESPONSE.max;
 /// The slowest expected upload. It extends the response timeout of large uploads.
 pub(crate) const UPLOAD_BYTES_PER_S_MIN: u64 = 50_000;
 pub(crate) const LISTING_PAGES_MAX: usize = 10_000;

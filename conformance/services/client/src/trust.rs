@@ -30,7 +30,8 @@ pub struct Trusted {
 /// # Errors
 /// The file cannot be read, or holds no valid CA certificate.
 pub fn trust(path: &Path) -> Result<(), String> {
-    let pem = std::fs::read(path).map_err(|error| error.to_string())?;
+    let pem = lookback_command::read(path).map_err(|error| error.to_string())?;
+    let pem = pem.into_bytes();
     let mut roots = RootCertStore::empty();
     for certificate in CertificateDer::pem_slice_iter(&pem) {
         let certificate = certificate.map_err(|error| error.to_string())?;

@@ -4,14 +4,13 @@ use std::io::{self, BufRead, BufReader, Read, Write};
 use std::mem;
 
 use flate2::bufread::MultiGzDecoder;
+use lookback_files::limits::EXPORT_LINE;
 use lookback_formats::{Md5, Md5Writer};
 
 /// About how much is decompressed at a time, in bytes.
 const BATCH_BYTES: usize = 256 * 1024;
 /// How much is read at a time, in bytes.
 const READ_BYTES: usize = 64 * 1024;
-/// The line length limit. It allows two images of 400 KB with every character escaped.
-const LINE_BYTES_MAX: usize = 16 * 1024 * 1024;
 
 /// Whole lines of a data file.
 #[derive(Debug)]
@@ -156,7 +155,7 @@ impl<R: Read> Inflater<R> {
     /// Reads the next batch of lines, or the totals at the end of the file. Also returns the reader, until the file ends.
     ///
     /// # Errors
-    /// An I/O error, which does not imply that the file is damaged.
+    /// An I/O error or a line beyond the limit. Neither says that the file differs from what was exported.
     pub fn step(mut self) -> io::Result<(Option<Self>, Step)> {
         while !self.is_at_end {
             self.inflate()?;
@@ -169,9 +168,9 @@ impl<R: Read> Inflater<R> {
                 let batch = self.take_batch(complete_bytes);
                 return Ok((Some(self), Step::Piece(batch)));
             }
-            if self.pending.len() > LINE_BYTES_MAX {
-                self.record_damage("the line is longer than any record can be", false);
-                self.pending = Vec::new();
+            if let Err(exceeded) = EXPORT_LINE.check(self.pending.len()) {
+                let why = format!("line {}: {exceeded}", self.lines + 1);
+                return Err(io::Error::new(io::ErrorKind::FileTooLarge, why));
             }
         }
         let mut stored = self.source.into_inner();
@@ -366,17 +365,10 @@ mod tests {
 
     #[test]
     fn an_endless_line_does_not_exhaust_memory() {
-        let stored = gzipped(&vec![b'x'; 3 * LINE_BYTES_MAX]);
-        let (batches, totals) = read_all(&stored);
-        assert!(batches.is_empty());
-        assert!(
-            totals
-                .damage
-                .unwrap()
-                .what
-                .contains("longer than any record")
-        );
-        assert_eq!(totals.md5, Md5::of(&stored));
+        let endless = b"{}\n".chain(io::repeat(b'x'));
+        let (inflater, _first_line) = Inflater::new(endless).step().unwrap();
+        let error = inflater.unwrap().step().unwrap_err().to_string();
+        assert_eq!(error, format!("line 2: it exceeds {EXPORT_LINE}"));
     }
 
     #[test]

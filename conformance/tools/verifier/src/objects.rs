@@ -7,6 +7,7 @@ use std::io::{self, Read};
 use bytes::{Buf, Bytes};
 use futures::{StreamExt, TryStreamExt};
 use lookback_client::s3::without_xml;
+use lookback_files::limits::FILE;
 use object_store::path::Path;
 use object_store::{Error, GetResultPayload, ListResult, ObjectStoreExt};
 use tokio::runtime::Handle;
@@ -16,8 +17,6 @@ use super::place::ExportLocation;
 use lookback_command::CommandError;
 use lookback_command::chain;
 
-/// The largest manifest, in MiB: it lists about a million data files.
-const MANIFEST_MIB_MAX: u64 = 256;
 /// How many chunks of a download are prefetched.
 const PREFETCH_CHUNKS: usize = 16;
 
@@ -68,22 +67,19 @@ impl Objects {
     /// Reads a manifest or a checksum file into memory. Returns `None` if it does not exist.
     ///
     /// # Errors
-    /// The read fails, or the object exceeds 256 MiB.
+    /// The read fails, or the object exceeds [`FILE`].
     pub fn read_manifest(&self, path: &str) -> Result<Option<Bytes>, CommandError> {
         let location = self.path(path)?;
         let read = async {
             let object = self.place.store.get(&location).await?;
-            if object.meta.size > MANIFEST_MIB_MAX << 20 {
-                let source = format!("larger than the limit of {MANIFEST_MIB_MAX} MiB").into();
-                return Err(Error::Generic {
-                    store: "manifest",
-                    source,
-                });
+            match FILE.check(usize::try_from(object.meta.size).unwrap_or(usize::MAX)) {
+                Ok(()) => object.bytes().await.map(Ok),
+                Err(exceeded) => Ok(Err(exceeded)),
             }
-            object.bytes().await
         };
         match self.runtime.block_on(read) {
-            Ok(bytes) => Ok(Some(bytes)),
+            Ok(Ok(bytes)) => Ok(Some(bytes)),
+            Ok(Err(exceeded)) => Err(CommandError(format!("{}: {exceeded}", self.shown(path)))),
             Err(Error::NotFound { .. }) => Ok(None),
             Err(error) => Err(self.read_error(path, &error)),
         }

@@ -4,6 +4,7 @@ mod error;
 mod ids;
 mod order;
 
+use lookback_files::limits::{Exceeded, FIRST_LINE, LINE, Limit, NESTING, too_deep_at};
 use memchr::{memchr, memrchr};
 
 pub use error::{HistoryError, Location, Problem, Truncation};
@@ -70,8 +71,8 @@ impl Reader {
         if !self.partial_line.is_empty()
             && let Some((line_end, remaining)) = split_first_line(chunk)
         {
+            self.extend_line(line_end)?;
             let mut line = std::mem::take(&mut self.partial_line);
-            line.extend_from_slice(line_end);
             self.parse_line(&line, &mut emit)?;
             line.clear();
             self.partial_line = line;
@@ -83,8 +84,19 @@ impl Reader {
             self.parse_line(line, &mut emit)?;
             lines = remaining;
         }
-        self.partial_line.extend_from_slice(partial_line);
-        Ok(())
+        self.extend_line(partial_line)
+    }
+
+    fn line_limit(&self) -> Limit {
+        match self.validator.has_header() {
+            true => LINE,
+            false => FIRST_LINE,
+        }
+    }
+
+    fn extend_line(&mut self, more: &[u8]) -> Result<(), HistoryError> {
+        let appended = self.line_limit().append(&mut self.partial_line, more);
+        appended.map_err(|error| self.error_at(1, error.into()))
     }
 
     /// Ends the input. Returns the truncation point if the last line is incomplete.
@@ -115,18 +127,20 @@ impl Reader {
     /// Parses one line without its newline. Blank lines are skipped.
     fn parse_line(
         &mut self,
-        raw_line: &[u8],
+        line: &[u8],
         emit: &mut impl FnMut(Entry),
     ) -> Result<(), HistoryError> {
-        // Skips a byte order mark at the start of the file.
-        let text_start = match self.offset {
-            0 => lookback_files::text_begin(raw_line).map_err(|error| {
-                let reason = error.to_string();
-                self.error_at(1, Problem::NoHistory { reason })
-            })?,
-            _ => 0,
-        };
-        let line = raw_line.get(text_start..).unwrap_or_default();
+        let checked = self.line_limit().check(line.len());
+        checked.map_err(|error| self.error_at(1, error.into()))?;
+        // Requests, responses and items stay text here, so the parser does not see their depth.
+        if let Some(offset) = too_deep_at(line) {
+            return Err(self.error_at(offset as u64 + 1, Exceeded::Limit(NESTING).into()));
+        }
+        let raw_line = line;
+        let line = line
+            .strip_prefix("\u{feff}".as_bytes())
+            .filter(|_| self.offset == 0)
+            .unwrap_or(line);
         let is_blank = || line.iter().all(u8::is_ascii_whitespace);
         match serde_json::from_slice::<Entry>(line) {
             Ok(entry) => {

@@ -126,7 +126,8 @@ impl Builder {
             name_id,
             items,
             call: artefact.call,
-            is_complete: true,
+            // Any key that seems to be missing may be that of an unreadable item.
+            is_complete: unreadable == 0,
             read_us: BTreeMap::new(),
             is_restored_after_deletion: false,
             restored_table: None,
@@ -144,6 +145,7 @@ impl Builder {
                 indexes: artefact
                     .indexes
                     .iter()
+                    .filter(|_| unreadable == 0)
                     .map(|index| TracedIndex::new(index, table_key, &parsed_items))
                     .collect(),
                 unreadable,

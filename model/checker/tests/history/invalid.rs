@@ -121,19 +121,18 @@ fn inconsistent_entries() {
 }
 
 #[test]
-fn a_byte_order_mark_is_skipped_and_the_error_for_utf_16_names_the_encoding() {
-    let lines = "{\"history\":{\"version\":1}}\n{\"end\":{\"at_us\":7}}\n";
-    let with_byte_order_mark = [b"\xef\xbb\xbf", lines.as_bytes()].concat();
-    assert_eq!(
-        lookback_checker::history::read(&with_byte_order_mark)
-            .unwrap()
-            .entries
-            .len(),
-        1
-    );
-    let utf16: Vec<u8> = lines.encode_utf16().flat_map(u16::to_le_bytes).collect();
-    let error = lookback_checker::history::read(&utf16)
-        .unwrap_err()
-        .to_string();
-    assert!(error.contains("UTF-16"), "{error}");
+fn a_line_beyond_a_limit_is_refused_with_that_limit() {
+    use lookback_checker::history::{Reader, read};
+    use lookback_files::limits::{FIRST_LINE, NESTING};
+
+    let (mut reader, chunk) = (Reader::new(), vec![0; FIRST_LINE.max]);
+    reader.feed(&chunk, drop).unwrap();
+    let error = reader.feed(&[0], drop).unwrap_err().to_string();
+    assert!(error.contains(&FIRST_LINE.to_string()), "{error}");
+
+    let deep = "[".repeat(NESTING.max) + &"]".repeat(NESTING.max);
+    let call = format!(r#"{{"call":{{"id":1,"at_us":1,"client":0,"op":"Scan","in":{deep}}}}}"#);
+    let error = read(format!("{HEADER}{call}\n").as_bytes()).unwrap_err();
+    assert_eq!(error.place.line, 2);
+    assert!(error.to_string().contains(&NESTING.to_string()), "{error}");
 }

@@ -5,16 +5,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use flate2::bufread::MultiGzDecoder;
+use lookback_files::limits::{IMPORT_EXPANSION, IMPORT_OBJECT};
 use ruzstd::decoding::{FrameDecoder, StreamingDecoder};
 
 use super::CountingReader;
-
-/// An object may decompress to this size, however small it is.
-const ALWAYS_ALLOWED_BYTES: u64 = 256 * 1024 * 1024;
-
-/// The highest ratio of decompressed to compressed size beyond [`ALWAYS_ALLOWED_BYTES`]. Tables are held in memory, and a
-/// few kilobytes of Zstandard can describe gigabytes of legal items.
-const EXPANSION_FACTOR_MAX: u64 = 200;
 
 /// How the objects of an import are compressed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -76,11 +70,12 @@ impl<R: Read> Read for ExpansionLimit<R> {
         let count = self.decoder.read(buffer)?;
         self.output_bytes += count as u64;
         let compressed_bytes = self.compressed_bytes.load(Ordering::Relaxed);
-        let allowed_bytes = compressed_bytes.saturating_mul(EXPANSION_FACTOR_MAX);
-        if self.output_bytes > allowed_bytes.max(ALWAYS_ALLOWED_BYTES) {
+        let allowed_bytes = compressed_bytes.saturating_mul(IMPORT_EXPANSION.max as u64);
+        if self.output_bytes > allowed_bytes.max(IMPORT_OBJECT.max as u64) {
             return Err(io::Error::other(format!(
-                "it expands beyond {} MiB and {EXPANSION_FACTOR_MAX} times its size; split it or upload it uncompressed",
-                ALWAYS_ALLOWED_BYTES >> 20
+                "it expands beyond {} and {} its size; split it or upload it uncompressed",
+                IMPORT_OBJECT.amount(),
+                IMPORT_EXPANSION.amount()
             )));
         }
         Ok(count)
@@ -160,9 +155,13 @@ mod tests {
     #[test]
     fn decompression_fails_only_if_both_size_and_ratio_exceed_their_limits() {
         for (compressed_bytes, output_bytes, accepted) in [
-            (1, ALWAYS_ALLOWED_BYTES, true),
-            (53_000, ALWAYS_ALLOWED_BYTES + 1, false),
-            (ALWAYS_ALLOWED_BYTES / 100, ALWAYS_ALLOWED_BYTES + 1, true),
+            (1, IMPORT_OBJECT.max as u64, true),
+            (53_000, IMPORT_OBJECT.max as u64 + 1, false),
+            (
+                IMPORT_OBJECT.max as u64 / 100,
+                IMPORT_OBJECT.max as u64 + 1,
+                true,
+            ),
         ] {
             let mut bounded = ExpansionLimit {
                 decoder: io::repeat(b'x'),

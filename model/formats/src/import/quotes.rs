@@ -2,8 +2,7 @@
 
 use std::io::{self, Read};
 
-/// The longest row. A legal item that consists of double quotes takes 800 KB.
-const ROW_BYTES_MAX: usize = 4 * 1024 * 1024;
+use lookback_files::limits::IMPORT_ROW;
 
 /// Passes CSV through up to its first defect, where reading fails.
 #[derive(Debug)]
@@ -37,7 +36,7 @@ enum Defect {
     Unescaped,
     #[error("a quoted cell is never closed")]
     Unclosed,
-    #[error("it is longer than {} MiB, but an item has at most 400 KB; check for a missing quote", ROW_BYTES_MAX >> 20)]
+    #[error("it is longer than {}, but an item has at most 400 KB; check for a missing quote", IMPORT_ROW.amount())]
     TooLong,
 }
 
@@ -58,7 +57,7 @@ impl<R> StrictCsv<R> {
         self.line += u64::from(byte == b'\n');
         self.row_bytes += 1;
         self.state = match (self.state, byte) {
-            _ if self.row_bytes > ROW_BYTES_MAX => return Err(Defect::TooLong),
+            _ if self.row_bytes > IMPORT_ROW.max => return Err(Defect::TooLong),
             (CellState::Quoted, b'"') => CellState::AfterQuote,
             (CellState::Start | CellState::AfterQuote, b'"') | (CellState::Quoted, _) => {
                 CellState::Quoted

@@ -5,17 +5,11 @@
 
 use std::io::BufRead;
 
+use lookback_files::limits::{IMPORT_ELEMENTS, IMPORT_VALUE};
 use lookback_protocol::error::ServiceError;
 use lookback_protocol::wire::WireItem;
 
 use super::{ParsedItem, unreadable_object_error};
-
-/// The longest text of one value. The longest legal item, a list of numbers with 130 decimal places, takes about 20 MB.
-const VALUE_BYTES_MAX: usize = 32 * 1024 * 1024;
-
-/// The limit on commas, and on opening brackets, in one value. A legal item has fewer of each than it has bytes; parsed
-/// elements take far more memory than their text.
-const ELEMENTS_MAX: usize = 500_000;
 
 /// Ion has comments, blobs and single quotes in addition to the syntax of JSON.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -103,10 +97,10 @@ impl Scanner {
         }
     }
 
-    /// Reads to the end of the value, to the end of the input, or just beyond [`VALUE_BYTES_MAX`].
+    /// Reads to the end of the value, to the end of the input, or just beyond [`IMPORT_VALUE`].
     fn read(&mut self, input: &mut impl BufRead) -> std::io::Result<Vec<u8>> {
         let mut text = Vec::new();
-        while self.state != State::End && text.len() <= VALUE_BYTES_MAX {
+        while self.state != State::End && text.len() <= IMPORT_VALUE.max {
             let buffer = input.fill_buf()?;
             if buffer.is_empty() {
                 break;
@@ -126,19 +120,20 @@ impl Scanner {
     /// Rejects a value that exceeds a limit or begins with a byte-order mark.
     fn check(&self, text: &[u8]) -> Result<(), String> {
         let advice = "an item has at most 400 KB; check for a missing bracket or quote";
-        if text.len() > VALUE_BYTES_MAX {
+        if text.len() > IMPORT_VALUE.max {
             return Err(format!(
                 "it is longer than {} MiB, but {advice}",
-                VALUE_BYTES_MAX >> 20
+                IMPORT_VALUE.max >> 20
             ));
         }
-        if self.brackets.max(self.commas) > ELEMENTS_MAX {
+        if self.brackets.max(self.commas) > IMPORT_ELEMENTS.max {
             return Err(format!(
-                "it has more than {ELEMENTS_MAX} elements, but {advice}"
+                "it has more than {} elements, but {advice}",
+                IMPORT_ELEMENTS.max
             ));
         }
         // It is unknown whether DynamoDB accepts a byte-order mark here.
-        if text.trim_ascii_start().starts_with(b"\xef\xbb\xbf") {
+        if text.trim_ascii_start().starts_with(super::UTF8_BOM) {
             return Err(
                 "it begins with a byte-order mark; save the file as UTF-8 without one".to_owned(),
             );

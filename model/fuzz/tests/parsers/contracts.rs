@@ -9,7 +9,7 @@ use crate::histories::check_and_render;
 const HISTORY: &[u8] = include_bytes!("../../../checker/tests/history/golden.jsonl");
 
 pub fn check(input: &[u8]) {
-    let Ok(text) = lookback_files::text(input.to_vec()) else {
+    let Ok(text) = String::from_utf8(input.to_vec()) else {
         return;
     };
     let Ok(contract) = with_allocation_limit(text.len(), || Contract::from_json(&text)) else {

@@ -1,5 +1,6 @@
 //! Corrupts a whole request, as a broken client would.
 
+use lookback_files::json::{segment, unescaped};
 use serde_json::{Value, json};
 
 use super::generator::Generator;
@@ -79,8 +80,7 @@ pub(super) fn collect_json_pointers(
     match value {
         Value::Object(members) => {
             for (name, inner) in members {
-                let name = name.replace('~', "~0").replace('/', "~1");
-                let pointer = format!("{prefix}/{name}");
+                let pointer = format!("{prefix}/{}", segment(name));
                 pointers_found.push(pointer.clone());
                 collect_json_pointers(inner, pointer, pointers_found);
             }
@@ -103,7 +103,7 @@ pub(super) fn remove(value: &mut Value, pointer: &str) {
     };
     match value.pointer_mut(parent) {
         Some(Value::Object(members)) => {
-            members.remove(&name.replace("~1", "/").replace("~0", "~"));
+            members.remove(&unescaped(name));
         }
         Some(Value::Array(elements)) => {
             if let Some(position) = name

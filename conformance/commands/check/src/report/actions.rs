@@ -169,7 +169,7 @@ fn details(case: &JudgedCase) -> String {
 }
 
 fn escape_html(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;")
+    maud::html! { (text) }.into_string()
 }
 
 #[cfg(test)]

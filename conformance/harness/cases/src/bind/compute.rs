@@ -2,6 +2,7 @@
 
 use serde_json::{Map, Number, Value};
 
+use super::substitution::Substitution;
 use super::{BindError, Bindings, records};
 use crate::json::{check_each, elements};
 
@@ -30,18 +31,23 @@ pub fn check(value: &Value) -> Result<(), (String, String)> {
 /// # Errors
 /// A name is not bound, or an argument is invalid.
 pub fn value(bindings: &Bindings, expression: &Value) -> Result<Value, BindError> {
+    evaluate(&mut Substitution::new(bindings), expression)
+}
+
+fn evaluate(making: &mut Substitution<'_>, expression: &Value) -> Result<Value, BindError> {
     match expression {
-        Value::Array(values) => values.iter().map(|it| value(bindings, it)).collect(),
+        Value::Array(values) => values.iter().map(|it| evaluate(making, it)).collect(),
         Value::Object(fields) => match as_function_call(fields) {
-            Some((name, arguments)) => apply(name, &value(bindings, arguments)?),
-            None => {
-                let inner = fields
-                    .iter()
-                    .map(|(name, inner)| Ok((bindings.string(name)?, value(bindings, inner)?)));
-                Ok(Value::Object(inner.collect::<Result<_, BindError>>()?))
+            Some((name, arguments)) => {
+                let arguments = evaluate(making, arguments)?;
+                apply(making, name, &arguments)
             }
+            None => fields
+                .iter()
+                .map(|(name, inner)| Ok((making.string(name)?, evaluate(making, inner)?)))
+                .collect(),
         },
-        other => bindings.value(other),
+        other => making.value(other),
     }
 }
 
@@ -51,7 +57,7 @@ fn as_function_call(fields: &Map<String, Value>) -> Option<(&str, &Value)> {
     name.starts_with('$').then_some((name.as_str(), arguments))
 }
 
-fn apply(name: &str, arguments: &Value) -> Result<Value, BindError> {
+fn apply(making: &mut Substitution<'_>, name: &str, arguments: &Value) -> Result<Value, BindError> {
     let text = |value| string_argument(name, value);
     match (name, elements(arguments)) {
         ("$add", [left, right]) => add(left, right),
@@ -62,7 +68,11 @@ fn apply(name: &str, arguments: &Value) -> Result<Value, BindError> {
         ("$compose", [Value::Array(first), Value::Array(second)]) => {
             Ok(records::compose(first, second))
         }
-        ("$replace", [input, old, new]) => Ok(text(input)?.replace(text(old)?, text(new)?).into()),
+        ("$replace", [input, old, new]) => {
+            let (input, old, new) = (text(input)?, text(old)?, text(new)?);
+            making.count(input.matches(old).count().saturating_mul(new.len()))?;
+            Ok(input.replace(old, new).into())
+        }
         ("$last" | "$first", [input, separator]) => {
             let (input, separator) = (text(input)?, text(separator)?);
             let part = match name {

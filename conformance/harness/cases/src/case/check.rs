@@ -29,6 +29,7 @@ pub fn problems(case: &Case) -> Vec<Problem> {
     }
     root.at("steps").steps(&case.program().steps);
     problems.extend(names::unbound(case));
+    problems.extend(super::size::check(&case.source).err());
     problems
 }
 

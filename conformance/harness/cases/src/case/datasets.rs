@@ -222,7 +222,7 @@ mod tests {
                 r#"[{"kind": "many", "count": 1000001}]"#,
                 WRITE,
                 2,
-                "at most 1000000",
+                "limit of 1,000,000 items",
             ),
             (r#"[{"kind": "text"}, {"kind": "text"}]"#, WRITE, 2, "twice"),
             (

@@ -1,9 +1,15 @@
 //! An error located in a case file: the file, the line and the column, and what to do.
 
+use lookback_files::limits::Exceeded;
 use miette::{Diagnostic, LabeledSpan, NamedSource, SourceCode};
 
 use super::locate::JsonSpans;
 use super::walk::Problem;
+
+/// Longer lines are not shown: they would fill the screen, and beyond column 65,535 the renderer panics.
+const SHOWN_LINE_BYTES_MAX: usize = 1_000;
+/// A message may quote a value of any length.
+const MESSAGE_CHARS_MAX: usize = 1_000;
 
 /// An invalid case file.
 #[derive(Debug, thiserror::Error)]
@@ -19,7 +25,7 @@ pub struct CaseError {
     pub message: String,
     /// How to fix it.
     pub help: String,
-    source_code: NamedSource<String>,
+    source_code: Option<NamedSource<String>>,
     offset: usize,
     length: usize,
 }
@@ -45,17 +51,31 @@ impl CaseError {
         Self::at_offset(file, text, offset, 1, &problem)
     }
 
+    pub(super) fn beyond_limit(file: &str, text: &str, offset: usize, why: Exceeded) -> Self {
+        let problem = Problem::new("", why.to_string(), super::size::HELP);
+        Self::at_offset(file, text, offset, 1, &problem)
+    }
+
     fn at_offset(file: &str, text: &str, offset: usize, length: usize, problem: &Problem) -> Self {
-        let before = text.get(..offset).unwrap_or_default();
+        let offset = text.floor_char_boundary(offset);
+        let length = text.ceil_char_boundary(offset + length) - offset;
+        let (before, rest) = text.split_at(offset);
         let line = before.matches('\n').count() + 1;
         let column = before.chars().rev().take_while(|it| *it != '\n').count() + 1;
+        // The renderer shows the marked lines and their neighbours.
+        let marked_lines = rest.get(..length).unwrap_or_default().split('\n').count();
+        let mut shown = text
+            .split('\n')
+            .skip(line.saturating_sub(2))
+            .take(marked_lines + 2);
+        let is_shown = !text.is_empty() && shown.all(|it| it.len() <= SHOWN_LINE_BYTES_MAX);
         Self {
             file: file.to_owned(),
             line,
             column,
-            message: problem.message.clone(),
+            message: lookback_client::shortened(&problem.message, MESSAGE_CHARS_MAX),
             help: problem.help.clone(),
-            source_code: NamedSource::new(file, text.to_owned()),
+            source_code: is_shown.then(|| NamedSource::new(file, text.to_owned())),
             offset,
             length,
         }
@@ -68,7 +88,7 @@ impl Diagnostic for CaseError {
     }
 
     fn source_code(&self) -> Option<&dyn SourceCode> {
-        Some(&self.source_code)
+        Some(self.source_code.as_ref()?)
     }
 
     fn labels(&self) -> Option<Box<dyn Iterator<Item = LabeledSpan> + '_>> {

@@ -1,5 +1,6 @@
 //! Parses and validates case files.
 
+use lookback_files::limits::{CASE_FILE, Exceeded, NESTING, too_deep_at};
 use serde_json::Value;
 use serde_json::error::Category;
 
@@ -54,9 +55,16 @@ pub(crate) fn read(
     is_wanted: &dyn Fn(&str) -> bool,
 ) -> Result<Vec<Case>, Box<CaseError>> {
     let to_case_error = |problem: Problem| Box::new(CaseError::at_pointer(file, text, &problem));
+    if let Err(exceeded) = CASE_FILE.check(text.len()) {
+        return Err(Box::new(CaseError::beyond_limit(file, "", 0, exceeded)));
+    }
     let mut value: Value =
         lookback_files::read(text, VERSION).map_err(|error| match error.classify() {
-            // Any JSON fits `Value`, so a data error can only concern the version.
+            Category::Data if let Some(offset) = too_deep_at(text.as_bytes()) => {
+                let exceeded = Exceeded::Limit(NESTING);
+                Box::new(CaseError::beyond_limit(file, text, offset, exceeded))
+            }
+            // Any JSON fits `Value`, so another data error can only concern the version.
             Category::Data => to_case_error(Problem::new(
                 "/version",
                 error.to_string(),

@@ -36,7 +36,7 @@ impl JsonSpans {
         let Children(children) = serde_json::from_str(value).unwrap_or_default();
         let mut names = BTreeSet::new();
         for (name, child) in children {
-            let child_pointer = format!("{pointer}/{}", name.replace('~', "~0").replace('/', "~1"));
+            let child_pointer = crate::json::child(&pointer, &name);
             if !names.insert(name) {
                 self.duplicates.push(child_pointer.clone());
             }

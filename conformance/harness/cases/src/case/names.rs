@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::Case;
 use super::walk::Problem;
 use crate::bind::text::{Piece, pieces};
-use crate::json::Json;
+use crate::json::{Json, repetition};
 
 /// The variables that every case can use without binding them.
 pub const ALWAYS: [&str; 7] = [
@@ -103,8 +103,7 @@ impl BindingChecker {
             Value::Object(fields) => {
                 for (name, value) in fields {
                     self.visit_text(pointer, name);
-                    let name =
-                        fmt::from_fn(|f| f.write_str(&name.replace('~', "~0").replace('/', "~1")));
+                    let name = fmt::from_fn(|f| f.write_str(&lookback_files::json::segment(name)));
                     self.visit_value(format_args!("{pointer}/{name}"), value);
                 }
             }
@@ -118,9 +117,10 @@ impl BindingChecker {
         }
         for piece in pieces(text) {
             let Piece::Name(name) = piece else { continue };
-            let computed = ["repeat:", "base64:", "unique:"]
-                .iter()
-                .any(|form| name.starts_with(form));
+            let computed = repetition(name).is_some()
+                || ["base64:", "unique:"]
+                    .iter()
+                    .any(|form| name.starts_with(form));
             if computed || self.bound.contains(name) {
                 continue;
             }

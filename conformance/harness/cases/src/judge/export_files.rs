@@ -1,6 +1,7 @@
 //! Checks the files of an export against its manifests, and against what was asked for.
 
 use lookback_client::s3::FetchedObject;
+use lookback_files::limits::Exceeded;
 use lookback_formats::{Format, Md5};
 use serde_json::{Value, json};
 
@@ -49,14 +50,14 @@ impl Inconsistencies {
         object: Option<FetchedObject>,
         expected: Option<&Value>,
         content: &mut ExportContent,
-    ) -> Option<Value> {
+    ) -> Result<Option<Value>, Exceeded> {
         let Some(object) = object else {
             self.lines.push(format!("{key}: there is no such object"));
-            return None;
+            return Ok(None);
         };
         let md5 = Md5::of(&object.bytes).to_base64();
         let mut count = 0_u64;
-        match decompress(&object.bytes).map(String::from_utf8) {
+        match decompress(&object.bytes)?.map(String::from_utf8) {
             Ok(Ok(text)) => {
                 for line in text.split_inclusive('\n') {
                     count += 1;
@@ -81,9 +82,9 @@ impl Inconsistencies {
             }
         }
         let gzip = object.bytes.starts_with(&[0x1f, 0x8b]);
-        Some(
+        Ok(Some(
             json!({ "key": key, "items": count, "md5": md5, "etag": object.etag, "size": object.bytes.len(), "gzip": gzip }),
-        )
+        ))
     }
 }
 

@@ -4,6 +4,7 @@ use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
 use lookback_client::Request;
+use lookback_files::json::escape_non_ascii;
 use lookback_protocol::value::{AttributeValue, Item, differing_names};
 use lookback_protocol::wire::AnswerItem;
 use lookback_reporting::story::plain;
@@ -245,18 +246,6 @@ pub fn format_brief(value: &Value) -> String {
     }
     // The plain form shortens each long string or number by itself, so that a long partition key does not hide the sort key.
     shortened(&plain::value(value), PLAIN_CHARS_MAX)
-}
-
-/// JSON text with every character beyond ASCII as an escape.
-pub fn escape_non_ascii(json: &str) -> String {
-    let mut escaped = String::with_capacity(json.len());
-    for unit in json.encode_utf16() {
-        match u8::try_from(unit) {
-            Ok(byte) if byte < 0x7f => escaped.push(char::from(byte)),
-            _ => escaped.push_str(&format!("\\u{unit:04x}")),
-        }
-    }
-    escaped
 }
 
 /// The path of the first attribute that differs, and its expected and actual values.

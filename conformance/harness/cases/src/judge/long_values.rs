@@ -1,9 +1,11 @@
 //! Shows an attribute's value beside the one that it differs from. A long one is given by its size and by the part that differs.
 
-use lookback_reporting::story::plain::{self, grouped};
+use lookback_files::grouped;
+use lookback_files::json::escape_non_ascii;
+use lookback_reporting::story::plain;
 use serde_json::Value;
 
-use super::generated::{DISPLAYED_CHARS_MAX, escape_non_ascii, format_brief};
+use super::generated::{DISPLAYED_CHARS_MAX, format_brief};
 use crate::json::{elements, only_field};
 
 /// How much of a long string or of its base64 is shown. It is a multiple of `BASE64_GROUP_CHARS`.

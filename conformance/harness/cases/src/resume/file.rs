@@ -16,8 +16,7 @@ use super::state::State;
 
 /// The format version. It increases when a field is removed or changes its meaning.
 pub const VERSION: u64 = 3;
-/// The first bytes of every state file.
-const HEADER: &[u8] = b"{\n  \"format\": \"lookback-resume\",\n";
+const FORMAT: &str = "lookback-resume";
 
 /// A state file that is locked until this value is dropped.
 #[derive(Debug)]
@@ -88,8 +87,8 @@ impl StateFile {
     /// # Errors
     /// The file is unreadable, damaged, not a state file, or of a newer version.
     pub fn read(&self) -> Result<Option<State>, ResumeError> {
-        match fs::read(&self.path) {
-            Ok(bytes) => parse(&self.path, &bytes).map(Some),
+        match lookback_command::read(&self.path) {
+            Ok(text) => parse(&self.path, text.as_bytes()).map(Some),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
             Err(error) => Err(self.io_error(&error)),
         }
@@ -145,7 +144,7 @@ fn with_suffix(path: &Path, ending: &str) -> PathBuf {
 
 fn text(state: &State) -> Result<String, serde_json::Error> {
     serde_json::to_string_pretty(&Envelope {
-        format: "lookback-resume".to_owned(),
+        format: FORMAT.to_owned(),
         version: VERSION,
         tool: concat!("lookback ", env!("CARGO_PKG_VERSION")).to_owned(),
         state,
@@ -155,17 +154,19 @@ fn text(state: &State) -> Result<String, serde_json::Error> {
 /// Parses a file. The checksum of versions 1 and 2 is ignored.
 fn parse(path: &Path, bytes: &[u8]) -> Result<State, ResumeError> {
     let path = path.to_owned();
-    let bytes = lookback_files::text_begin(bytes).map_or(bytes, |begin| bytes.split_at(begin).1);
-    // A file that is truncated within the header counts as damaged.
-    if !bytes.starts_with(HEADER) && !HEADER.starts_with(bytes) {
-        return Err(ResumeError::NotOurs { path });
-    }
     let damaged = |error: serde_json::Error| ResumeError::Damaged {
         path: path.clone(),
         place: format!("{}:{}", error.line(), error.column()),
         reason: error.to_string(),
     };
-    let head: Envelope<IgnoredAny> = serde_json::from_slice(bytes).map_err(damaged)?;
+    let head = match lookback_files::json::parse::<Envelope<IgnoredAny>>(bytes) {
+        Ok(head) if head.format == FORMAT => head,
+        Err(error) if !error.is_data() && (error.is_eof() || error.line() > 1) => {
+            return Err(damaged(error));
+        }
+        // JSON of another shape, or a file that does not even begin as JSON.
+        _ => return Err(ResumeError::NotOurs { path }),
+    };
     if !(1..=VERSION).contains(&head.version) {
         return Err(ResumeError::Newer {
             path,
@@ -174,7 +175,7 @@ fn parse(path: &Path, bytes: &[u8]) -> Result<State, ResumeError> {
             known: VERSION,
         });
     }
-    let file: Envelope<State> = serde_json::from_slice(bytes).map_err(damaged)?;
+    let file: Envelope<State> = lookback_files::json::parse(bytes).map_err(damaged)?;
     Ok(file.state)
 }
 

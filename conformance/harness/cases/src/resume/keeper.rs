@@ -98,7 +98,7 @@ impl ResumeStore {
                 .map_or("lb-r", |(run_prefix, _)| run_prefix);
             return Err(ResumeError::Changed {
                 path: self.path().to_owned(),
-                id: id.replace('~', "~0").replace('/', "~1"),
+                id: lookback_files::json::segment(id),
                 what,
                 prefix: run_prefix.to_owned(),
             });

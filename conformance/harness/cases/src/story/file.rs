@@ -6,6 +6,7 @@
 use std::io::Read as _;
 
 use lookback_command::counted;
+use lookback_files::limits::OBJECT;
 use lookback_formats::Format;
 use lookback_reporting::story::{Event, plain};
 use ruzstd::decoding::StreamingDecoder;
@@ -22,8 +23,6 @@ const FEW_LINES: usize = 3;
 const PARSED_LINES_MAX: usize = 2000;
 /// A longer line is shown as its item, which can be summarised.
 const LINE_CHARS_MAX: usize = 200;
-/// The most that is read from one zstd frame.
-const DECOMPRESSED_BYTES_MAX: u64 = 256 << 20;
 const CSV_DELIMITERS: [char; 6] = [',', '\t', ':', ';', '|', ' '];
 const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
 const ZSTD_MAGIC: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
@@ -74,16 +73,13 @@ impl S3File {
     fn text(&self) -> Option<String> {
         let mut frames = self.bytes.as_slice();
         if !frames.starts_with(&ZSTD_MAGIC) {
-            return Some(String::from_utf8_lossy(&decompress(frames).ok()?).into_owned());
+            return Some(String::from_utf8_lossy(&decompress(frames).ok()?.ok()?).into_owned());
         }
         let mut bytes = Vec::new();
         // A zstd file may consist of several frames, and a decoder reads only one.
         while !frames.is_empty() {
             let frame = StreamingDecoder::new(&mut frames).ok()?;
-            frame
-                .take(DECOMPRESSED_BYTES_MAX)
-                .read_to_end(&mut bytes)
-                .ok()?;
+            frame.take(OBJECT.max as u64).read_to_end(&mut bytes).ok()?;
         }
         Some(String::from_utf8_lossy(&bytes).into_owned())
     }

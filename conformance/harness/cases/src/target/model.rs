@@ -156,7 +156,13 @@ impl Target for Model {
     fn wait(&self, time: Duration) -> BoxFuture<'_, Result<(), Unreachable>> {
         let mut state = lock(&self.state);
         let passed_us = i64::try_from(time.as_micros()).unwrap_or(i64::MAX);
-        state.now_us = state.now_us.saturating_add(passed_us);
+        let then_us = state.now_us.saturating_add(passed_us);
+        // Waits whose length is computed while a case runs can add up to any time.
+        if jiff::Timestamp::from_microsecond(then_us).is_err() {
+            let why = "the model's clock cannot go beyond the year 9999".to_owned();
+            return Box::pin(ready(Err(Unreachable::Broken(why))));
+        }
+        state.now_us = then_us;
         drop(state);
         Box::pin(self.run_due_exports_and_imports())
     }

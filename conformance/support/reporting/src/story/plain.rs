@@ -9,6 +9,7 @@
 
 use std::sync::LazyLock;
 
+use lookback_files::grouped;
 use regex::{Captures, Regex};
 use serde_json::{Map, Value};
 
@@ -205,14 +206,6 @@ fn binary(base64: &str) -> String {
     // Each character but the padding encodes six bits.
     let size = base64.trim_end_matches('=').len() * 6 / 8;
     format!("binary({} bytes)", grouped(size))
-}
-
-/// A number with a comma between its thousands.
-pub fn grouped(number: usize) -> String {
-    match number / 1000 {
-        0 => number.to_string(),
-        thousands => format!("{},{:03}", grouped(thousands), number % 1000),
-    }
 }
 
 /// The plain form of any JSON value. Attribute values lose their types: `{"N":"1"}` becomes `1`.

@@ -5,7 +5,7 @@ use lookback_check::explain;
 use serde_json::Value;
 
 pub fn check(input: &[u8]) {
-    let Ok(text) = lookback_files::text(input.to_vec()) else {
+    let Ok(text) = String::from_utf8(input.to_vec()) else {
         return;
     };
     let case = match parse("group/name", "name.json", &text) {

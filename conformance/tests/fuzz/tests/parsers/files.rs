@@ -13,7 +13,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 pub fn check(input: &[u8]) {
-    let Ok(text) = lookback_files::text(input.to_vec()) else {
+    let Ok(text) = String::from_utf8(input.to_vec()) else {
         return;
     };
     round_trip::<Expectations>(&text, 1);

@@ -40,8 +40,8 @@ pub fn connector(settings: &Settings) -> Result<MakeRustlsConnect, String> {
         Some(certificate) => {
             let file = settings.file("sslkey", ".postgresql/postgresql.key");
             let file = file.ok_or("the client certificate has no key; set sslkey (PGSSLKEY)")?;
-            let key =
-                PrivateKeyDer::from_pem_file(&file).map_err(|error| unreadable(&file, &error))?;
+            let key = PrivateKeyDer::from_pem_slice(read(&file)?.as_bytes())
+                .map_err(|error| unreadable(&file, &error))?;
             let key = provider
                 .key_provider
                 .load_private_key(key)
@@ -63,8 +63,12 @@ fn unreadable(file: &Path, error: &dyn std::fmt::Display) -> String {
     )
 }
 
+fn read(file: &Path) -> Result<String, String> {
+    lookback_command::read(file).map_err(|error| unreadable(file, &error))
+}
+
 fn read_pem<T: PemObject>(file: &Path) -> Result<Vec<T>, String> {
-    match T::pem_file_iter(file).and_then(Iterator::collect::<Result<Vec<T>, _>>) {
+    match T::pem_slice_iter(read(file)?.as_bytes()).collect::<Result<Vec<T>, _>>() {
         Ok(all) if all.is_empty() => Err(unreadable(file, &"no items found")),
         read => read.map_err(|error| unreadable(file, &error)),
     }

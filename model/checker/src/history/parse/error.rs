@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use lookback_files::limits::Exceeded;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
@@ -88,6 +89,9 @@ pub enum Problem {
         /// What was expected.
         reason: String,
     },
+    /// The line is too long, or nested too deeply.
+    #[error(transparent)]
+    Limit(#[from] Exceeded),
     /// The line is JSON, but not an entry.
     #[error(
         r#"not an entry; an entry is an object with one field that names its kind, such as {{"end":{{"at_us":7}}}}"#

@@ -14,11 +14,13 @@
 
 pub(crate) mod rounds;
 
+use lookback_files::limits::CASE_HISTORIES;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use rounds::{is_large, items_after};
 
+use crate::case::size::within;
 use crate::case::walk::{Problem, deserialize_at};
 use crate::json::{Json, anywhere};
 use crate::pattern::index::entries;
@@ -56,6 +58,11 @@ pub(in crate::case) fn expand(file: &mut Value) -> Result<(), Problem> {
     if !file.list("steps").iter().any(|it| it.is("call", HISTORY)) {
         return Ok(());
     }
+    within(
+        CASE_HISTORIES,
+        file.to_string().matches(HISTORY).count(),
+        "/steps",
+    )?;
     let is_small = anywhere(file, &|it| it.is(HISTORY, "small table"));
     substitute("", file, is_small)?;
     let mut steps = Vec::new();

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use lookback_files::limits::CASE_TIME;
 use serde_json::Value;
 
 use super::session::Session;
@@ -15,8 +16,10 @@ use crate::run::Answer;
 impl Session<'_> {
     /// The failure of a step whose values cannot be substituted or computed.
     pub fn fail_to_bind(&mut self, expected: &str, error: &BindError) -> Stop {
-        if let BindError::Unknown(name) = error {
-            self.missing_variable = Some(name.clone());
+        match error {
+            BindError::Unknown(name) => self.missing_variable = Some(name.clone()),
+            BindError::Limit(exceeded) => return self.give_up(exceeded),
+            BindError::Compute(_) => {}
         }
         self.fail_with(expected, &error.to_string())
     }
@@ -55,13 +58,17 @@ impl Session<'_> {
         self.text(text).await.map(Some)
     }
 
-    /// Resolves a number that may be given as `${name}`.
+    /// Resolves a time in seconds that may be given as `${name}`.
     pub async fn quantity(&mut self, quantity: &Option<Quantity>) -> Result<Option<f64>, Stop> {
         let Some(Quantity::Binding(text)) = quantity else {
             return Ok(quantity.as_ref().and_then(Quantity::number));
         };
         match self.value(&Value::from(text.as_str())).await? {
-            Value::Number(number) => Ok(number.as_f64()),
+            Value::Number(number) => match CASE_TIME.check(number.as_f64().unwrap_or(0.0) as usize)
+            {
+                Ok(()) => Ok(number.as_f64()),
+                Err(exceeded) => Err(self.give_up(exceeded)),
+            },
             other => Err(self.fail_with("a number", &other.to_string())),
         }
     }

@@ -81,7 +81,8 @@ pub(super) async fn read_export(
         if let Some((shadow, object)) = session.shadow.as_mut().zip(object.as_ref()) {
             shadow.note_object(bucket, &key, &object.bytes);
         }
-        data_files.extend(inconsistencies.data_file(&key, object, expected, content));
+        let file = inconsistencies.data_file(&key, object, expected, content);
+        data_files.extend(file.map_err(|why| session.give_up(format!("{key}: {why}")))?);
     }
     let normalise_key = |key: &str| key.replace(root, "").replace(id, "ID");
     let sum = |list: &[Value], field: &str| -> Value {

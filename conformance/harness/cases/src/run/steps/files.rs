@@ -8,6 +8,7 @@ use flate2::write::GzEncoder;
 use lookback_client::RawAnswer;
 use lookback_client::ledger::Resource;
 use lookback_client::s3::{FetchedObject, S3Error};
+use lookback_files::limits::{CASE_VALUE, Exceeded};
 use lookback_formats::Md5;
 use serde_json::{Value, json};
 
@@ -83,6 +84,8 @@ pub async fn run_put(session: &mut Session<'_>, step: &PutStep) -> Result<(), St
             other => bytes.extend_from_slice(other.to_string().as_bytes()),
         }
         bytes.push(b'\n');
+        let checked = CASE_VALUE.check(flushed.len() + bytes.len());
+        checked.map_err(|exceeded| session.give_up(exceeded))?;
     }
     if let Some(text) = &step.text {
         bytes.extend_from_slice(session.text(text).await?.as_bytes());
@@ -134,7 +137,8 @@ pub async fn run_object(session: &mut Session<'_>, step: &ObjectStep) -> Result<
     let bucket = session.text(&step.bucket).await?;
     let fetched = session.env.buckets()?.get(&bucket, &key).await;
     let fetched = fetched.map_err(|error| s3_error(session, error))?;
-    check_s3_data(session, properties(&fetched), &step.expect, &step.bind).await
+    let body = properties(&fetched).map_err(|why| session.give_up(format!("{key}: {why}")))?;
+    check_s3_data(session, body, &step.expect, &step.bind).await
 }
 
 /// Checks data from S3 as if it were the body of a response.
@@ -179,8 +183,8 @@ pub fn into_answer(body: Value) -> Answer {
 }
 
 /// The properties of an object that a step can check.
-fn properties(object: &FetchedObject) -> Value {
-    let decompressed = decompress(&object.bytes);
+fn properties(object: &FetchedObject) -> Result<Value, Exceeded> {
+    let decompressed = decompress(&object.bytes)?;
     let gzip = object.bytes.starts_with(&[0x1f, 0x8b]);
     let text = decompressed
         .as_ref()
@@ -188,10 +192,10 @@ fn properties(object: &FetchedObject) -> Value {
         .and_then(|it| str::from_utf8(it).ok());
     let json: Option<Value> = text.and_then(|text| serde_json::from_str(text).ok());
     let lines: Option<Vec<&str>> = text.map(|text| text.lines().collect());
-    json!({
+    Ok(json!({
         "size": object.bytes.len(), "md5": Md5::of(&object.bytes).to_base64(), "etag": object.etag,
         "gzip": gzip, "text": text, "json": json, "lines": lines,
-    })
+    }))
 }
 
 pub fn compressed(bytes: Vec<u8>, compress: Option<Compress>) -> Vec<u8> {
@@ -220,7 +224,14 @@ mod tests {
     #[test]
     fn decompression_stops_at_the_size_limit() {
         let one_mib = gzip(&vec![b' '; 1 << 20]);
-        assert_eq!(decompress(&one_mib.repeat(2)).unwrap().len(), 2 << 20);
+        assert_eq!(
+            decompress(&one_mib.repeat(2)).unwrap().unwrap().len(),
+            2 << 20
+        );
+        assert!(
+            decompress(&one_mib[..100]).unwrap().is_err(),
+            "damage is no limit"
+        );
         let error = decompress(&one_mib.repeat(257)).err().unwrap();
         assert!(error.to_string().contains("limit of 256 MiB"), "{error}");
     }

@@ -18,7 +18,11 @@ pub async fn run_let(session: &mut Session<'_>, step: &LetStep) -> Result<(), St
         let mut cycle_message = None;
         for (name, expression) in pending {
             match compute::value(&session.bindings, expression) {
-                Ok(value) => session.bindings.set(name, value),
+                Ok(value) => {
+                    session.bindings.set(name, value);
+                    let checked = session.bindings.check_size();
+                    checked.map_err(|exceeded| session.give_up(exceeded))?;
+                }
                 Err(BindError::Unknown(missing)) if step.values.contains_key(&missing) => {
                     unresolved.push((name, expression));
                     cycle_message = Some(format!("{name} and {missing} wait for each other"));

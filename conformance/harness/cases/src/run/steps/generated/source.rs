@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use lookback_files::json::escape_non_ascii;
 use lookback_formats::Format;
 use lookback_protocol::export::ExportRecord;
 use lookback_protocol::value::{AttributeValue, Item};
@@ -11,7 +12,6 @@ use serde_json::Value;
 
 use crate::case::files::Compress;
 use crate::case::generated::{self, SourceData, SourceFormat};
-use crate::judge::generated::escape_non_ascii;
 use crate::run::steps::files::compressed;
 
 /// Builds the S3 objects for the `$data` of a `put` step, each with its key suffix. Every second object uses different, legal
