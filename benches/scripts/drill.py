@@ -43,7 +43,8 @@ def turn(program: str, address: str, folder: Path, items: int) -> tuple[float, .
     with ThreadPoolExecutor(SEGMENTS) as pool:
         count = sum(pool.map(scan_segment, [address] * SEGMENTS, range(SEGMENTS)))
     scan_s = time.monotonic() - started
-    options = f"drill --endpoint http://{address} --table orders --bucket drills --segments {SEGMENTS} --json"
+    options = f"drill --endpoint http://{address} --region us-east-1 --table orders --bucket drills"
+    options += f" --segments {SEGMENTS} --json"
     command = [program, *options.split(), str(folder / "report.json")]
     _, status, usage = os.wait4(subprocess.Popen(command, stdout=subprocess.DEVNULL, env=ENVIRONMENT).pid, 0)
     report = json.loads((folder / "report.json").read_text())

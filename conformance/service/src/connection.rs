@@ -186,6 +186,21 @@ impl At {
     }
 }
 
+/// The region of the user's own tables: that of the `option`, or else the environment's. A table of the same name in a guessed
+/// region would be another table.
+///
+/// # Errors
+/// Nothing names a region.
+pub fn users_region(option: &str, environment: &Environment) -> Result<String, CommandError> {
+    let named = Some(option.to_owned()).filter(|it| !it.is_empty());
+    named.or_else(|| environment.region()).ok_or_else(|| {
+        CommandError(match environment.missing_profile() {
+            Some(name) => format!("there is no profile {name}, so the region of the tables is not known; correct its name, or give --region"),
+            None => "the region of the tables is not known; give --region, set AWS_REGION, or name one in the profile".to_owned(),
+        })
+    })
+}
+
 /// A warning if `text` is a misspelt region of AWS, which AWS would blame on the keys. An emulator may take any word.
 pub fn region_warning(option: &str, text: &str) -> Option<String> {
     let meant = text.trim().trim_matches(['"', '\'']).to_ascii_lowercase();

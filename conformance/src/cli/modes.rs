@@ -145,7 +145,7 @@ pub(super) const MODES: &[Mode] = &[
         &["verify-export"],
         |it| it.has("parts") && it.has("shard"),
         "in a job of --parts, because the last run, without --shard, compares",
-        Only("repair if-unchanged unfiltered differences"),
+        Only("repair overwrite if-unchanged unfiltered differences"),
     ),
     warns(
         &["verify-export"],
@@ -268,6 +268,12 @@ pub(super) const MODES: &[Mode] = &[
         |it| !it.has("backup"),
         "without --backup",
         Only("restore-role"),
+    ),
+    warns(
+        &["drill"],
+        |it| it.has("bucket export") && !it.has("copy"),
+        "with an export and without --copy, because no table of yours is read",
+        Only("read-rate"),
     ),
 ];
 

@@ -21,7 +21,7 @@ pub fn lookback(args: &[&str]) -> CommandOutput {
     run_to_end(program().args(args))
 }
 
-/// A `lookback` command with dummy credentials, no AWS profile, and an unreachable default endpoint. It runs outside the checkout, as
+/// A `lookback` command with dummy credentials, a region, no AWS profile, and an unreachable default endpoint. It runs outside the checkout, as
 /// a user's does, and so starts faster with its built-in corpus.
 pub fn program() -> Command {
     static FOLDER: LazyLock<TempDir> = LazyLock::new(|| tempfile::tempdir().unwrap());
@@ -33,6 +33,8 @@ pub fn program() -> Command {
         .env("AWS_CONFIG_FILE", "/nonexistent")
         .env("AWS_SHARED_CREDENTIALS_FILE", "/nonexistent")
         .env("AWS_EC2_METADATA_DISABLED", "true")
+        .env("AWS_DEFAULT_REGION", "us-east-1")
+        .env_remove("AWS_REGION")
         .env_remove("AWS_PROFILE")
         .env_remove("AWS_SESSION_TOKEN")
         .env("AWS_ENDPOINT_URL", closed_port::url())

@@ -32,6 +32,9 @@ pub(crate) fn write_record(record: &ExportRecord, line: &mut Vec<u8>) {
     line.extend_from_slice(b"}\n");
 }
 
+const ONE_RECORD_A_LINE: &str =
+    "an export has one whole record on each line, not indented and not in a list";
+
 /// An unvalidated record.
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase", deny_unknown_fields)]
@@ -45,7 +48,16 @@ struct Line {
 
 /// Parses one line of an export's data file.
 pub(crate) fn read_record(line: &[u8]) -> Result<ExportRecord, String> {
-    let line: Line = serde_json::from_slice(line).map_err(|error| error.to_string())?;
+    if !line.trim_ascii_start().starts_with(b"{") {
+        return Err(format!("the line is no JSON object; {ONE_RECORD_A_LINE}"));
+    }
+    let line: Line = serde_json::from_slice(line).map_err(|error| match error.is_eof() {
+        true => format!("the record does not end on its line; {ONE_RECORD_A_LINE}"),
+        // The caller knows the line, which the parser takes for the first.
+        false => error
+            .to_string()
+            .replace(" at line 1 column ", " at column "),
+    })?;
     let item = |wire: WireItem| item_from_wire(wire).map_err(|error| error.to_string());
     let image =
         |wire: Option<WireItem>| wire.map(item).transpose().map(|image| image.map(Arc::new));

@@ -195,3 +195,35 @@ async fn differences_are_not_tolerated_unless_most_keys_agree() {
         assert_eq!(report.verdict(), verdict, "{}", report.text());
     }
 }
+
+#[tokio::test]
+async fn the_users_tables_keep_most_of_their_read_capacity() {
+    let service = TestService::new(Choices::exact(), 3_600.0).await;
+    let capacity = json!({ "ReadCapacityUnits": 400, "WriteCapacityUnits": 1 });
+    let index = json!({ "Update": { "IndexName": "by-state", "ProvisionedThroughput": capacity } });
+    let request = json!({
+        "TableName": "orders", "BillingMode": "PROVISIONED", "ProvisionedThroughput": capacity, "GlobalSecondaryIndexUpdates": [index],
+    });
+    service.call_ok("UpdateTable", request).await;
+    service.advance_s(3_600.0).await;
+    for (shard, rate) in [("0/1", "at 100 read units"), ("0/4", "at 25 read units")] {
+        let options = Options {
+            bucket: None,
+            shard: shard.parse().unwrap(),
+            ..service.options(service.restore_point_now().await)
+        };
+        service.advance_s(600.0).await;
+        let text = Plan::new(service.target(), options).await.unwrap().text();
+        let text = Vec::from_iter(text.split_whitespace()).join(" ");
+        assert!(text.contains(rate), "{text}");
+    }
+    let at = service.restore_point_now().await;
+    service.advance_s(600.0).await;
+    let options = super::given_copy::restore(&service, "theirs", &at, 0.0).await;
+    let report = service.drill(options).await;
+    assert_eq!(report.verdict(), Status::Passed, "{}", report.text());
+    let log = service.log.lock().unwrap();
+    let scans = Vec::from_iter(log.iter().filter(|it| it.0 == "Scan").map(|it| &it.1));
+    assert!(scans.iter().any(|it| it["IndexName"] == "by-state"));
+    assert!(scans.iter().all(|it| it["Limit"].is_u64()), "{scans:?}");
+}

@@ -124,3 +124,35 @@ async fn a_drill_outlasts_outages_in_a_hundred_seeds() {
     println!("{outages} outages");
     assert!(outages >= 100);
 }
+
+#[tokio::test]
+async fn a_copy_has_disappeared_only_if_it_was_seen_and_stays_away() {
+    // The polls of the copy that do not find it. 150 of them last for more than ten minutes.
+    for (misses, problem) in [
+        (0..150, None),
+        (1..3, None),
+        (0..u32::MAX, Some("has not found")),
+        (1..u32::MAX, Some("has disappeared")),
+    ] {
+        let service = TestService::new(Choices::typical(), 3_600.0).await;
+        let (mut is_restoring, mut polls) = (false, 0..);
+        service.set_hook(move |operation, body| {
+            is_restoring |= operation == "RestoreTableToPointInTime";
+            let is_poll =
+                is_restoring && operation == "DescribeTable" && body["TableName"] != "orders";
+            match is_poll && misses.contains(&polls.next().unwrap()) {
+                true => HookAction::Reject("ResourceNotFoundException"),
+                false => HookAction::Forward,
+            }
+        });
+        let drill = service.plan_drill(service.options(Origin::Latest)).await;
+        let report = drill.run(std::future::pending()).await;
+        let (text, verdict) = (
+            report.text(),
+            problem.map_or(Status::Passed, |_| Status::Error),
+        );
+        let text = Vec::from_iter(text.split_whitespace()).join(" ");
+        assert_eq!(report.verdict(), verdict, "{text}");
+        assert!(problem.is_none_or(|it| text.contains(it)), "{text}");
+    }
+}

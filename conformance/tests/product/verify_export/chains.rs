@@ -94,6 +94,7 @@ fn shards_partition_the_repair_requests_and_a_damaged_export_yields_none() {
             "--shard",
             shard,
             "--unfiltered",
+            "--overwrite",
             "--repair",
             path,
         ]);

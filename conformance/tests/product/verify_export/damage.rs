@@ -316,13 +316,102 @@ fn an_etag_mismatch_is_reported() {
 #[test]
 fn findings_are_counted_and_the_first_ones_shown() {
     let (_bucket, export) = export(0);
-    rewrite_data_file(&export, 0, &"x\n".repeat(100), 100);
+    rewrite_data_file(&export, 0, &("x\n".repeat(100) + &item_line("a", "1")), 101);
     let mut options = options(&export);
     options.findings_max = 3;
     let report = run_verify(&options).unwrap();
     let lines: Vec<Option<u64>> = report.findings.iter().map(|finding| finding.line).collect();
     assert_eq!(lines, [Some(1), Some(2), Some(3)]);
     assert_eq!(report.finding_counts.values().sum::<u64>(), 100);
+}
+
+#[test]
+fn a_file_of_another_form_is_one_finding_in_plain_words() {
+    let record: serde_json::Value = item_line("a", "1").parse().unwrap();
+    for (text, cause) in [
+        (
+            format!("{record:#}\n{record:#}\n"),
+            "does not end on its line",
+        ),
+        (format!("[{record},{record}]\n"), "is no JSON object"),
+        (format!("{0}\n{0}\n", record["Item"]), "unknown field `pk`"),
+        ("{\"Item\":1}\n".repeat(2), "at column 9"),
+        ("{\"Item\":{\"pk\":\"a\"}}\n".repeat(2), "at column"),
+    ] {
+        let (_bucket, export) = export(0);
+        let listed_count = if text.starts_with('[') { 1 } else { 2 };
+        rewrite_data_file(&export, 0, &text, listed_count);
+        let report = run_verify(&options(&export)).unwrap();
+        assert_eq!(report.finding_counts.values().sum::<u64>(), 1, "{report:?}");
+        let what = &report.findings[0].what;
+        assert!(what.contains(cause), "{what}");
+        assert!(!what.contains("struct") && !what.contains("enum"), "{what}");
+    }
+}
+
+#[test]
+fn what_could_not_be_read_is_no_difference() {
+    let lines = |keys: &str| String::from_iter(keys.split(' ').map(|key| item_line(key, "1")));
+    // Each makes the items c and d unreadable, which are in the second file.
+    let damages: [&dyn Fn(&Path, &Path); 6] = [
+        &|_, file| fs::remove_file(file).unwrap(),
+        &|_, file| fs::write(file, &fs::read(file).unwrap()[..20]).unwrap(),
+        &|export, _| drop(rewrite_data_file(export, 1, "", 2)),
+        &|export, _| drop(rewrite_data_file(export, 1, &(lines("c") + "{\n"), 2)),
+        &|export, _| {
+            drop(rewrite_data_file(
+                export,
+                1,
+                &lines("c d").replace(',', ",\n"),
+                2,
+            ))
+        },
+        &|export, _| {
+            let manifest = export.join("manifest-files.json");
+            let mut entries = FileEntry::read_all(&fs::read(&manifest).unwrap()).unwrap();
+            entries.remove(1);
+            write_with_checksum(&manifest, &FileEntry::write_all(&entries));
+        },
+    ];
+    let (_bucket, intact) = export(0);
+    rewrite_data_file(&intact, 0, &lines("a b c d"), 4);
+    for (number, damage) in damages.into_iter().enumerate() {
+        let (_bucket, damaged) = export(0);
+        rewrite_data_file(&damaged, 0, &(lines("a") + &item_line("b", "2")), 2);
+        damage(&damaged, &rewrite_data_file(&damaged, 1, &lines("c d"), 2));
+        for (first, last) in [(&damaged, &intact), (&intact, &damaged)] {
+            let mut options = options(first);
+            options.against = Some(last.display().to_string());
+            let report = run_verify(&options).unwrap();
+            let differences = &report.comparison.as_ref().unwrap().differences;
+            let keys = Vec::from_iter(differences.iter().map(|it| &it.key["pk"]["S"]));
+            assert_eq!(keys, ["b"], "damage {number}: {}", text(&report));
+            assert!(report.notes.concat().contains("could not be compared"));
+            assert!(!report.findings.is_empty());
+        }
+    }
+}
+
+#[test]
+fn a_lost_file_of_an_incremental_export_is_no_difference() {
+    let (bucket, tables) = (tempdir().unwrap(), [table_of_size(3), table_of_size(40)]);
+    let (folder, format) = (bucket.path(), Format::DynamoDbJson);
+    let mut options = options(&full_export(folder, 1, format, 0, &tables[0]));
+    let changes = incremental_export_in_format(
+        format,
+        folder,
+        2,
+        "NEW_IMAGE",
+        (0, 24),
+        (&tables[0], &tables[1]),
+    );
+    options.incrementals = vec![changes.display().to_string()];
+    let last = full_export(folder, 3, format, 24, &tables[1]);
+    options.against = Some(last.display().to_string());
+    fs::remove_dir_all(changes.with_file_name("data")).unwrap();
+    let text = text(&run_verify(&options).unwrap());
+    assert!(text.contains("it is not known whether"), "{text}");
+    assert!(text.ends_with("not fully compared\n"), "{text}");
 }
 
 /// Damages one object of a full or incremental export in either format, and asserts that the report

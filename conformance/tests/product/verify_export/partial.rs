@@ -57,7 +57,7 @@ async fn no_repair_is_written_from_part_of_a_table() {
         tokio::task::block_in_place(|| repair(&arguments))
     };
     for (first, rest, restriction) in [
-        ("tenant", "dynamodb://orders --if-unchanged", "a filter"),
+        ("tenant", "dynamodb://orders --overwrite", "a filter"),
         ("key", "dynamodb://orders", "a filter"),
         ("keys", "dynamodb://orders --if-unchanged", "a projection"),
         ("tenant", "s3://nightly/whole", "a filter"),
@@ -84,7 +84,7 @@ async fn an_export_that_the_service_does_not_know_removes_nothing_without_the_us
     let bucket = tempdir().unwrap();
     let export = full_export(bucket.path(), 1, Format::Ion, 0, &table_of_size(2));
     let expect = |requests: Option<usize>| {
-        for form in ["", "--if-unchanged"] {
+        for form in ["", "--overwrite"] {
             let export = export.display();
             let arguments = format!("{export} --against dynamodb://orders --endpoint {url} {form}");
             let (status, text, written) = tokio::task::block_in_place(|| repair(&arguments));

@@ -1,5 +1,7 @@
 //! `verify-export --against` where either side is a live table.
 
+use std::time::{Duration, Instant};
+
 use lookback_cases::run::Answer;
 use lookback_cases::target::reference;
 use lookback_client::{Identities, Request, Target};
@@ -28,11 +30,7 @@ async fn a_table_is_compared_and_repaired() {
     orders.export(json!({ "S3Bucket": "nightly" })).await;
     let restore = json!({ "SourceTableName": "orders", "TargetTableName": "restored", "UseLatestRestorableTime": true });
     orders.call_ok("RestoreTableToPointInTime", restore).await;
-    orders
-        .target
-        .wait(std::time::Duration::from_mins(1))
-        .await
-        .unwrap();
+    orders.target.wait(Duration::from_mins(1)).await.unwrap();
     let folder = tempfile::tempdir().unwrap();
     let repair_file = folder.path().join("repair.jsonl");
     // `against_args` is the value of `--against` and any further arguments, separated by `|`.
@@ -43,6 +41,7 @@ async fn a_table_is_compared_and_repaired() {
             first,
             "--endpoint",
             &url,
+            "--overwrite",
             "--repair",
             repair_file.to_str().unwrap(),
             "--against",
@@ -160,23 +159,95 @@ async fn a_table_is_compared_and_repaired() {
         );
     }
     verify("s3://nightly", "dynamodb://absent", 2, "check its name");
-    // The shell's region has no such table, and earlier releases ignored it.
-    let mut command = program();
-    command.args([
-        "verify-export",
-        "s3://nightly",
-        "--against",
-        "dynamodb://orders",
-        "--endpoint",
-        &url,
-    ]);
-    let output = tokio::task::block_in_place(|| run_to_end(command.env("AWS_REGION", "eu-west-1")));
-    assert_eq!(output.status, Some(0), "{}", output.err);
-    assert!(output.err.contains("those of us-east-1 are read"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_conditional_repair_spares_what_was_written_since_the_comparison() {
+async fn no_table_is_read_in_a_region_that_nothing_names() {
+    let started = reference::start(Settings::default(), Identities::default());
+    let started = started.await.unwrap();
+    let url = started.running.url();
+    let orders = OrdersFixture::create_on(started.endpoint).await;
+    let buckets = orders.target.buckets().unwrap();
+    buckets.create("nightly").await.unwrap();
+    orders.export(json!({ "S3Bucket": "nightly" })).await;
+    for line in [
+        "verify-export s3://nightly --against dynamodb://orders",
+        "drill --table orders --dry-run",
+    ] {
+        for (region, status, expected) in [
+            ("us-east-1", 0, "orders"),
+            ("eu-west-1", 2, "eu-west-1"),
+            ("", 2, "give --region"),
+        ] {
+            let mut command = program();
+            command.args(line.split(' ')).args(["--endpoint", &url]);
+            command.env("AWS_DEFAULT_REGION", region);
+            let output = tokio::task::block_in_place(|| run_to_end(&mut command));
+            let text = output.out + &output.err;
+            assert!(
+                output.status == Some(status) && text.contains(expected),
+                "{line} in {region:?}: {text}"
+            );
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_provisioned_table_keeps_half_of_its_read_capacity() {
+    let started = reference::start(Settings::default(), Identities::default());
+    let started = started.await.unwrap();
+    let url = started.running.url();
+    let orders = OrdersFixture::create_on(started.endpoint).await;
+    // Each item costs a read unit.
+    for number in 0..24 {
+        let item =
+            json!({ "pk": { "S": format!("o-{number}") }, "text": { "S": "x".repeat(4_050) } });
+        let request = json!({ "TableName": "orders", "Item": item });
+        orders.call_ok("PutItem", request).await;
+    }
+    let capacity = json!({ "ReadCapacityUnits": 16, "WriteCapacityUnits": 1 });
+    let request = json!({ "TableName": "orders", "BillingMode": "PROVISIONED", "ProvisionedThroughput": capacity });
+    orders.call_ok("UpdateTable", request).await;
+    orders.target.wait(Duration::from_hours(1)).await.unwrap();
+    let buckets = orders.target.buckets().unwrap();
+    buckets.create("nightly").await.unwrap();
+    orders.export(json!({ "S3Bucket": "nightly" })).await;
+    let verify = |options: &str| {
+        let line = format!(
+            "verify-export s3://nightly --against dynamodb://orders --endpoint {url} {options}"
+        );
+        let (arguments, begun) = (Vec::from_iter(line.split_whitespace()), Instant::now());
+        let output = tokio::task::block_in_place(|| lookback(&arguments));
+        assert_eq!(output.status, Some(0), "{}{}", output.out, output.err);
+        (output.err.contains("keeps half"), begun.elapsed())
+    };
+    // No pause follows the last page, which has up to a second's worth of units. A slow machine only takes longer.
+    let (is_spared, elapsed) = verify("--segments 1");
+    assert!(
+        is_spared && elapsed.as_secs() >= (24 - 8) / 8,
+        "{elapsed:?}"
+    );
+    let (is_spared, elapsed) = verify("--segments 1 --shard 0/2");
+    assert!(
+        is_spared && elapsed.as_secs() >= (24 - 4) / 4,
+        "{elapsed:?}"
+    );
+    assert!(!verify("--read-rate 100000").0);
+    // The jobs of --parts have another rate than the last run, and still agree with it on the segments.
+    let folder = tempfile::tempdir().unwrap();
+    for shard in ["--shard 0/2", "--shard 1/2", ""] {
+        verify(&format!("--parts {} {shard}", folder.path().display()));
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_repair_spares_what_was_written_since_the_comparison() {
+    repair_around_later_writes("dynamodb://orders").await;
+    repair_around_later_writes("s3://damaged").await;
+}
+
+/// `against` is the table, or an export of it.
+async fn repair_around_later_writes(against: &str) {
     let started = reference::start(Settings::default(), Identities::default());
     let started = started.await.unwrap();
     let url = started.running.url();
@@ -197,6 +268,11 @@ async fn a_conditional_repair_spares_what_was_written_since_the_comparison() {
     let with_note = |item: &Value| {
         let mut item = item.clone();
         item["note"] = json!({ "S": "new" });
+        Some(item)
+    };
+    let with_usual_attribute = |item: &Value| {
+        let mut item = item.clone();
+        item["a.b c"] = json!({ "S": "new" });
         Some(item)
     };
     let wide = |count| {
@@ -227,6 +303,15 @@ async fn a_conditional_repair_spares_what_was_written_since_the_comparison() {
             "extra, written",
             [&None, &bad_item, &later_item, &later_item],
         ),
+        (
+            "extra, extended",
+            [
+                &None,
+                &bad_item,
+                &with_usual_attribute(&bad),
+                &with_usual_attribute(&bad),
+            ],
+        ),
         ("widest", [&wide(131), &wide(0), &wide(0), &wide(131)]),
         ("too wide", [&wide(132), &wide(0), &wide(0), &wide(0)]),
     ];
@@ -236,11 +321,7 @@ async fn a_conditional_repair_spares_what_was_written_since_the_comparison() {
         }
     };
     write_all(0).await;
-    orders
-        .target
-        .wait(std::time::Duration::from_hours(1))
-        .await
-        .unwrap();
+    orders.target.wait(Duration::from_hours(1)).await.unwrap();
     orders
         .target
         .buckets()
@@ -250,18 +331,18 @@ async fn a_conditional_repair_spares_what_was_written_since_the_comparison() {
         .unwrap();
     orders.export(json!({ "S3Bucket": "nightly" })).await;
     write_all(1).await;
+    orders.target.wait(Duration::from_hours(1)).await.unwrap();
+    let buckets = orders.target.buckets().unwrap();
+    buckets.create("damaged").await.unwrap();
+    orders.export(json!({ "S3Bucket": "damaged" })).await;
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("repair.jsonl");
-    let verify = |against: &str| {
-        let line = format!(
-            "verify-export s3://nightly --against {against} --endpoint {url} --key pk --if-unchanged --repair"
-        );
-        let arguments = Vec::from_iter(line.split(' ').chain(file.to_str()));
-        tokio::task::block_in_place(|| lookback(&arguments))
-    };
-    assert!(verify("s3://nightly").err.contains("needs the table"));
-    let out = verify("dynamodb://orders").out;
-    let note = "2 to put, 5 to update, 2 to delete; NONE for 1 item with more than 132 attributes";
+    let line = format!(
+        "verify-export s3://nightly --against {against} --endpoint {url} --key pk --repair"
+    );
+    let arguments = Vec::from_iter(line.split(' ').chain(file.to_str()));
+    let out = tokio::task::block_in_place(|| lookback(&arguments)).out;
+    let note = "2 to put, 5 to update, 3 to delete; NONE for 1 item with more than 132 attributes";
     assert!(out.contains(note), "{out}");
     write_all(2).await;
     for line in std::fs::read_to_string(&file).unwrap().lines() {

@@ -16,7 +16,7 @@ use lookback_verifier::place::{ExportLocation, S3};
 use lookback_verifier::scan::Scan;
 use lookback_verifier::spill::{PLAIN_BYTES, Spill};
 use lookback_verifier::table::TableScan;
-use lookback_verifier::{Extras, manifests, pool, verify_with};
+use lookback_verifier::{Extras, manifests, verify_with};
 use tempfile::tempdir;
 use tokio::runtime::Runtime;
 
@@ -49,7 +49,7 @@ fn a_data_file_that_vanishes_after_the_listing_is_an_error() {
 
     let (spill, bar) = (Spill::<PLAIN_BYTES>::new(None), ProgressBar::hidden());
     let scan = Scan::new(&exports, None, &spill, &findings, &bar);
-    let error = pool::run(&scan, scan.files(), 1).unwrap_err();
+    let error = scan.run(1).unwrap_err();
     assert!(error.0.contains("was listed, but is gone"), "{error}");
 }
 

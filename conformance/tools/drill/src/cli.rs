@@ -12,12 +12,13 @@ use indicatif::ProgressBar;
 use lookback_account::shared_bucket::BucketLocation;
 use lookback_client::Target;
 use lookback_client::credentials::{CredentialCache, credentials};
+use lookback_client::environment::Environment;
 use lookback_command::{
     CommandError, INTERRUPTED, discard, listen, print, print_diagnostic, quote, sanitised, write,
 };
 use lookback_gate::files::check_report_paths;
 use lookback_service::aws::args::AwsArgs;
-use lookback_service::connection::At;
+use lookback_service::connection::{At, users_region};
 use lookback_service::setup;
 
 use crate::layout::row;
@@ -79,6 +80,8 @@ async fn run_drill(
         write_reports(args, &joined, |_| true)?;
         return Ok(joined.verdict().exit_status());
     }
+    let environment = Environment::of(args.profile_name.as_deref()).await;
+    args.connection.region = users_region(&args.connection.region, &environment)?;
     args.connection
         .resolve_defaults(args.aws, args.profile_name.as_deref())
         .await?;

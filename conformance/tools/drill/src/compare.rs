@@ -16,7 +16,7 @@ use lookback_command::CommandError;
 use lookback_verifier::table::TableScan;
 
 use crate::json::JsonPointerExt;
-use crate::plan::{Point, SettingsThen};
+use crate::plan::{Point, SettingsThen, capacity};
 use crate::record::{Check, Report, Status};
 use crate::restore::{Restored, Work};
 use indexes::{Checksum, ExpectedIndexes, scan_checksum};
@@ -57,7 +57,8 @@ pub async fn content(
         report.not_proved.extend(limitations);
     }
     let target = plan.copy_service.target.clone();
-    let scan = TableScan::of(target, plan.copy_name(), copy, plan.options.segments)?;
+    let mut scan = TableScan::of(target, plan.copy_name(), copy, plan.options.segments)?;
+    scan.units_per_s = capacity::copy_read_rate(plan, None);
     let source_items = plan.source_description.count("/ItemCount");
     scan.items_estimate
         .fetch_max(source_items, Ordering::Relaxed);

@@ -15,7 +15,6 @@ mod resume;
 mod source;
 mod text;
 
-use std::num::NonZero;
 use std::sync::Arc;
 
 use lookback_client::Target;
@@ -41,8 +40,6 @@ pub(crate) use resume::Ending;
 pub(crate) use source::RecoveryWindow;
 use source::{Obstacle, choose_instant_us, describe_backup};
 
-const READ_UNITS_PER_S_DEFAULT: u64 = 500;
-
 /// What the copy is compared with.
 pub(crate) enum ComparedWith {
     /// An export of the restored instant, which the drill writes to this bucket.
@@ -50,7 +47,7 @@ pub(crate) enum ComparedWith {
     /// The existing export at this location.
     GivenExport(String),
     /// The live table, read at this many read units per second.
-    Live(NonZero<u32>),
+    Live(f64),
     /// No comparison is possible: the source table is gone and no export was given.
     Nothing,
 }
@@ -183,9 +180,7 @@ impl Plan {
         self.compared_with = match (&options.bucket, &options.export, live) {
             (Some(bucket), ..) => ComparedWith::NewExport(bucket.clone()),
             (None, Some(export), _) => ComparedWith::GivenExport(export.clone()),
-            (None, None, Some(live)) => {
-                ComparedWith::Live(options.read_units_per_s.unwrap_or(default_read_rate(live)))
-            }
+            (None, None, Some(live)) => ComparedWith::Live(capacity::live_read_rate(options, live)),
             (None, None, None) => ComparedWith::Nothing,
         };
         if let Some(live) = live.as_ref().filter(|_| self.given_copy.is_none()) {
@@ -414,14 +409,4 @@ impl Plan {
                 .sum(),
         )
     }
-}
-
-/// The default read units per second on the live table: at most a quarter of its capacity.
-fn default_read_rate(live: &Value) -> NonZero<u32> {
-    let limits = [capacity::READ_UNITS, capacity::READ_UNITS_MAX].map(|limit| live.count(limit));
-    let rate = limits
-        .into_iter()
-        .filter(|limit| *limit > 0)
-        .fold(READ_UNITS_PER_S_DEFAULT, |rate, limit| rate.min(limit / 4));
-    NonZero::new(rate as u32).unwrap_or(NonZero::<u32>::MIN)
 }

@@ -16,7 +16,7 @@ use crate::jobs;
 use crate::json::{JsonPointerExt, seconds, with_member};
 use crate::plan::{ComparedWith, Plan};
 use crate::record::Report;
-use crate::service::{VISIBILITY_DELAY_S_MAX, is_over_quota, require_success, unless_over_quota};
+use crate::service::{Sightings, is_over_quota, require_success, unless_over_quota};
 pub use work::{Progress, Work};
 
 /// A copy that can be read.
@@ -208,10 +208,8 @@ fn is_backup_in_use(answer: &Answer) -> bool {
 /// Waits until a copy that something else has restored can be read, and returns its description.
 async fn wait_for_given_copy(work: &Work) -> Result<Value, CommandError> {
     let (service, name) = (&work.plan.copy_service, work.plan.copy_name());
-    let look = async || match service.table(name).await? {
-        Some(copy) => Ok(Some(copy).filter(is_readable)),
-        None => Err(CommandError(format!("the table {name} has been deleted"))),
-    };
+    let mut sightings = Sightings::new(true);
+    let look = async || Ok(sightings.look(service, name).await?.filter(is_readable));
     service.poll("the copy and its indexes", look).await
 }
 
@@ -224,6 +222,7 @@ async fn wait(work: &Work, report: &mut Report) -> Result<Value, CommandError> {
     // If the drill was killed before the response arrived, the restore had at least begun when this invocation was planned.
     let accepted_s = *timing.accepted_s.get_or_insert(plan.planned_at_s);
     let deadline_s = limit_s.map(|it| accepted_s + it);
+    let mut sightings = Sightings::new(timing.active_s.is_some());
     let copy = service
         .poll_around(deadline_s, "the restore", async || {
             let asked_s = service.now().await?;
@@ -235,17 +234,10 @@ async fn wait(work: &Work, report: &mut Report) -> Result<Value, CommandError> {
                 plan.checkpoint.save(|state| state.timing = timing)?;
                 return Ok(None);
             }
-            let copy = service.table(plan.name()).await?;
-            let now_s = service.now().await?;
-            let Some(copy) = copy else {
-                return match asked_s - accepted_s > VISIBILITY_DELAY_S_MAX {
-                    true => Err(CommandError(
-                        "the copy has disappeared: the restore failed, or the copy was deleted"
-                            .to_owned(),
-                    )),
-                    false => Ok(None),
-                };
+            let Some(copy) = sightings.look(service, plan.name()).await? else {
+                return Ok(None);
             };
+            let now_s = service.now().await?;
             if copy.text("/TableStatus") == "ACTIVE" && timing.active_s.is_none() {
                 timing.active_s = Some(now_s);
                 work.progress.set("waiting for the indexes");

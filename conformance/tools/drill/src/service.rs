@@ -27,6 +27,48 @@ const SHORT_PAUSES: u32 = 24;
 /// DescribeTable may briefly fail to find a new table (TABLE-002). A copy or a job that is missing for this long counts as gone.
 pub const VISIBILITY_DELAY_S_MAX: f64 = 120.0;
 
+/// How long a copy that DescribeTable has never shown is awaited. DynamoDB documents no bound for that delay.
+const FIRST_SIGHT_S_MAX: f64 = 1_800.0;
+
+/// Tells a table that is gone from one that DescribeTable does not know yet, or has missed for a moment.
+pub struct Sightings {
+    is_seen: bool,
+    missing_since_s: Option<f64>,
+}
+
+impl Sightings {
+    pub fn new(is_seen: bool) -> Self {
+        Self {
+            is_seen,
+            missing_since_s: None,
+        }
+    }
+
+    /// The table's description, or `None` while it may yet show.
+    pub async fn look(
+        &mut self,
+        service: &Service,
+        name: &str,
+    ) -> Result<Option<Value>, CommandError> {
+        if let Some(table) = service.table(name).await? {
+            *self = Self::new(true);
+            return Ok(Some(table));
+        }
+        let now_s = service.now().await?;
+        let missing_s = now_s - *self.missing_since_s.get_or_insert(now_s);
+        match self.is_seen {
+            true if missing_s > VISIBILITY_DELAY_S_MAX => Err(CommandError(format!(
+                "the copy {name} has disappeared: its restore failed, or it has been deleted"
+            ))),
+            false if missing_s > FIRST_SIGHT_S_MAX => Err(CommandError(format!(
+                "the restore was accepted, but DescribeTable has not found {name} in {} minutes; run the drill again",
+                FIRST_SIGHT_S_MAX / 60.0
+            ))),
+            _ => Ok(None),
+        }
+    }
+}
+
 /// A client for one drill. It refuses to send a request that would change something that the drill did not create.
 #[derive(Clone)]
 pub struct Service {

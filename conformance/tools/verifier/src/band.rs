@@ -26,7 +26,7 @@ use crate::lookup::{self, Difference};
 use crate::scan::Scan;
 use crate::spill::RecordDigests;
 use crate::tally::{Expiry, Tally};
-use crate::{Extras, Options, Verified, pool};
+use crate::{Extras, Options, Verified};
 
 /// The index of the first incremental export among the compared inputs. The full export is 0 and the table is 1.
 const FIRST_INCREMENTAL: u16 = 2;
@@ -170,7 +170,7 @@ impl Verified {
         let mut scan = Scan::new(&exports, key, differing, &findings, &bar)
             .for_comparison(FIRST_INCREMENTAL, extras);
         scan.stores_write_times = true;
-        pool::run(&scan, scan.files(), options.threads.get())?;
+        scan.run(options.threads.get())?;
         let remarks = findings.take_remarks();
         if let Some(finding) = findings.finish().1.first() {
             return Err(CommandError(format!(

@@ -15,7 +15,7 @@ use lookback_formats::laws::Mismatch;
 use lookback_formats::manifest::ExportKind;
 use lookback_formats::verify::Digest;
 
-use super::finding::{Check, Finding, Findings};
+use super::finding::{Check, Finding, Findings, Unread};
 use super::manifests::Export;
 use super::overlap::{self, Continuity};
 use super::spill::{
@@ -86,6 +86,7 @@ pub(crate) fn compare_inputs<const N: usize>(
         entries_max: SORTED_BYTES_MAX / N as u64 / threads.get() as u64,
         differences_max,
         findings,
+        unread: findings.unread(),
         differences: Mutex::default(),
     };
     let next_partition = AtomicUsize::new(0);
@@ -126,6 +127,7 @@ struct Comparison<'c> {
     entries_max: u64,
     differences_max: usize,
     findings: &'c Findings,
+    unread: Unread,
     differences: Mutex<Differences>,
 }
 
@@ -189,13 +191,33 @@ impl Comparison<'_> {
                 _ => records.push(entry),
             }
         }
-        if let Some(disagreement) = self.agreement.as_ref().and_then(|it| it.check(&records)) {
+        if let Some(disagreement) = self.agreement.as_ref().and_then(|it| it.check(&records))
+            && self.is_fully_read(&records, |_| true)
+        {
             self.report_disagreement(&disagreement);
         }
-        records.retain(|entry| {
-            self.continuities.get(usize::from(entry.spot.export)) != Some(&Continuity::Redundant)
-        });
+        records.retain(|entry| self.is_applied(usize::from(entry.spot.export)));
         self.check_relation(&records);
+    }
+
+    /// False for an export whose period others cover.
+    fn is_applied(&self, input_index: usize) -> bool {
+        self.continuities.get(input_index) != Some(&Continuity::Redundant)
+    }
+
+    /// Whether what each relevant input holds for a key is known. An export that was not read in full says so only by a record
+    /// from an undamaged file.
+    fn is_fully_read(
+        &self,
+        records: &[RecordDigests],
+        is_relevant: impl Fn(usize) -> bool,
+    ) -> bool {
+        let mut unread = self.unread.iter().filter(|(input, _)| is_relevant(**input));
+        unread.all(|(input, garbled_files)| {
+            let mut positions = records.iter().map(|it| it.spot);
+            positions
+                .any(|it| usize::from(it.export) == *input && !garbled_files.contains(&it.file))
+        })
     }
 
     /// Whether only the first and the last input have a record of this key, and their items are equal. This is the usual case.
@@ -256,6 +278,10 @@ impl Comparison<'_> {
                     && !matches!(mismatch, Mismatch::OldImage { .. })
                 {
                     continue;
+                }
+                if !self.is_fully_read(records, |input| self.is_applied(input)) {
+                    self.differences().unread += 1;
+                    return;
                 }
                 let is_undecided = overlap::may_explain(&self.continuities, &mismatch, has_record);
                 self.record_difference(first.key, mismatch, is_undecided);

@@ -1,6 +1,6 @@
 //! The inputs of a comparison, numbered in order: exports, with a table before or after them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{BufReader, BufWriter, Seek, SeekFrom, Write};
 use std::path::Path;
@@ -105,6 +105,25 @@ impl ComparedInputs {
     }
 }
 
+/// The first distinct names of the attributes of some items.
+#[derive(Default)]
+pub struct AttributeNames(pub BTreeSet<String>);
+
+impl AttributeNames {
+    /// More than a condition can name. It bounds the memory for a table that uses names as data.
+    const COUNT_MAX: usize = 1_000;
+
+    pub fn add(&mut self, name: &str) {
+        if self.0.len() < Self::COUNT_MAX && !self.0.contains(name) {
+            self.0.insert(name.to_owned());
+        }
+    }
+
+    pub fn merge(&mut self, other: &Self) {
+        other.0.iter().for_each(|name| self.add(name));
+    }
+}
+
 /// A live table in a comparison. Its keys go to one temporary file for each segment, so that differing items can be fetched
 /// without a second Scan. In the [`RecordPosition`] of an item, `file` is the segment and `line` is the key's byte offset in
 /// that segment's file.
@@ -112,6 +131,7 @@ pub struct LiveTable {
     pub scan: TableScan,
     runtime: Handle,
     key_files: Mutex<BTreeMap<u32, File>>,
+    attribute_names: Mutex<AttributeNames>,
 }
 
 impl LiveTable {
@@ -120,6 +140,7 @@ impl LiveTable {
             scan,
             runtime: runtime.clone(),
             key_files: Mutex::default(),
+            attribute_names: Mutex::default(),
         }
     }
 
@@ -144,7 +165,11 @@ impl LiveTable {
                     file: segment.number,
                     line: 0,
                 };
+                let mut names = AttributeNames::default();
                 segment.for_each(|item| {
+                    if extras.repair.is_some() {
+                        item.attributes().iter().for_each(|it| names.add(&it.name));
+                    }
                     let (key, _) = item.key(&self.scan.key).ok_or_else(|| {
                         CommandError(format!(
                             "the table {} returns an item without a valid key",
@@ -166,9 +191,16 @@ impl LiveTable {
                     .into_inner()
                     .map_err(|error| SpillError::from(error.into_error()))?;
                 self.key_files().insert(segment.number, file);
+                self.attribute_names().merge(&names);
                 Ok(writer.finish()?)
             },
         )
+    }
+
+    /// The names that the Scan has met, if a repair is written.
+    pub fn attribute_names(&self) -> MutexGuard<'_, AttributeNames> {
+        let names = self.attribute_names.lock();
+        names.unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The temporary files of keys, by Scan segment.
@@ -197,7 +229,7 @@ impl LiveTable {
             let units = item.as_ref().map_or(1, |item| {
                 lookback_protocol::value::item_size_bytes(item).div_ceil(4096)
             });
-            std::thread::sleep(std::time::Duration::from_secs(units as u64) / rate.get());
+            std::thread::sleep(std::time::Duration::from_secs_f64(units as f64 / rate));
         }
         Ok(item)
     }

@@ -78,7 +78,20 @@ impl Finding {
             what,
         }
     }
+
+    /// Cuts a long message short.
+    pub(crate) fn shortened(mut self) -> Self {
+        if let Some((end, _)) = self.what.char_indices().nth(MESSAGE_CHARACTERS_MAX) {
+            self.what.truncate(end);
+            self.what.push('…');
+        }
+        self
+    }
 }
+
+/// The exports that could not be read in full, by their indexes. Each has the indexes of its data files whose compression is
+/// damaged, and whose records may therefore be garbled.
+pub(crate) type Unread = BTreeMap<usize, BTreeSet<u32>>;
 
 /// The longest text of a finding, in characters: a damaged line may be long.
 const MESSAGE_CHARACTERS_MAX: usize = 400;
@@ -86,7 +99,7 @@ const MESSAGE_CHARACTERS_MAX: usize = 400;
 /// Collects findings from several threads. It counts all of them and keeps the first ones in report order.
 #[derive(Debug)]
 pub struct Findings {
-    kept_max: usize,
+    pub(crate) kept_max: usize,
     inner: Mutex<Inner>,
 }
 
@@ -95,6 +108,7 @@ struct Inner {
     counts: BTreeMap<Check, u64>,
     kept: BTreeSet<Finding>,
     remarks: Remarks,
+    unread: Unread,
 }
 
 /// Observations that are not defects.
@@ -119,11 +133,8 @@ impl Findings {
     }
 
     /// Adds a finding, truncating a long message.
-    pub fn add(&self, mut finding: Finding) {
-        if let Some((end, _)) = finding.what.char_indices().nth(MESSAGE_CHARACTERS_MAX) {
-            finding.what.truncate(end);
-            finding.what.push('…');
-        }
+    pub fn add(&self, finding: Finding) {
+        let finding = finding.shortened();
         let mut inner = self.inner();
         *inner.counts.entry(finding.check).or_default() += 1;
         inner.kept.insert(finding);
@@ -143,6 +154,16 @@ impl Findings {
         self.inner().remarks.is_incomplete = true;
     }
 
+    /// Records that records of an export could not be read, so that their absence proves nothing.
+    pub(crate) fn mark_unread(&self, export: usize, garbled_file: Option<u32>) {
+        let mut inner = self.inner();
+        inner.unread.entry(export).or_default().extend(garbled_file);
+    }
+
+    pub(crate) fn unread(&self) -> Unread {
+        self.inner().unread.clone()
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
         self.inner().counts.is_empty()
     }
@@ -150,9 +171,13 @@ impl Findings {
     /// Changes the export indexes of the findings so far. `new_indexes` maps an old index to the new one.
     pub(crate) fn renumber_exports(&self, new_indexes: &BTreeMap<usize, usize>) {
         let mut inner = self.inner();
+        let new_index = |old| *new_indexes.get(&old).unwrap_or(&old);
         for mut finding in std::mem::take(&mut inner.kept) {
-            finding.export = *new_indexes.get(&finding.export).unwrap_or(&finding.export);
+            finding.export = new_index(finding.export);
             inner.kept.insert(finding);
+        }
+        for (export, files) in std::mem::take(&mut inner.unread) {
+            inner.unread.insert(new_index(export), files);
         }
     }
 

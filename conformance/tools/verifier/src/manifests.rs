@@ -317,11 +317,7 @@ impl ManifestLoader<'_> {
         let mut counts = files.iter().map(|file| file.entry.item_count);
         let are_known = summary.item_count != UNKNOWN_COUNT && counts.all(|it| it != UNKNOWN_COUNT);
         if are_known && items != u128::from(summary.item_count) {
-            let message = format!(
-                "itemCount is {}, and those of {FILES} are {items} together",
-                summary.item_count
-            );
-            self.add_finding(SUMMARY_MANIFEST, None, Check::Count, message);
+            self.report_total(items, summary.item_count);
         }
         if !kind.is_incremental() {
             self.check_unlisted_files(&files);
@@ -356,8 +352,18 @@ impl ManifestLoader<'_> {
         join_path(usual, name)
     }
 
+    /// Reports that the data files have `listed` items together, and the summary another number.
+    fn report_total(&self, listed: u128, stated: u64) {
+        if listed < u128::from(stated) {
+            self.findings.mark_unread(self.number, None);
+        }
+        let message = format!("itemCount is {stated}, and those of {FILES} are {listed} together");
+        self.add_finding(SUMMARY_MANIFEST, None, Check::Count, message);
+    }
+
     /// Reports a missing data file. `order` is its 1-based position in manifest-files.json.
     fn report_missing(&self, order: usize, location: &str) {
+        self.findings.mark_unread(self.number, None);
         let what = format!("is missing, and {FILES} lists it");
         self.findings.add(Finding::of_layout(
             self.number,
@@ -402,6 +408,7 @@ impl ManifestLoader<'_> {
                     .iter()
                     .any(|end| name.ends_with(end))
             {
+                self.findings.mark_unread(self.number, None);
                 let message = format!("is not listed in {FILES}");
                 self.add_finding(name, None, Check::Layout, message);
             } else if listed.size > 0 {

@@ -82,7 +82,7 @@ impl<const N: usize> ShardResults<'_, N> {
         let exports = Vec::from_iter(self.inputs.exports.iter().map(|it| &it.summary.export_arn));
         let scans = self.inputs.tables().map(|(index, it)| (index, &it.scan));
         let tables =
-            Vec::from_iter(scans.map(|(index, it)| (index, &it.name, &it.id, it.segments_used())));
+            Vec::from_iter(scans.map(|(index, it)| (index, &it.name, &it.id, it.segments)));
         let key = self.key.map(|key| Vec::from_iter(key.iter()));
         serde_json::json!([VERSION, N, exports, tables, key]).to_string()
     }

@@ -3,6 +3,7 @@
 mod admission;
 mod conditional;
 mod losses;
+mod side;
 
 use std::collections::BTreeMap;
 use std::io::{BufWriter, Write};
@@ -10,20 +11,23 @@ use std::path::Path;
 
 use lookback_command::{CommandError, counted};
 use lookback_formats::laws::KeyNames;
-use lookback_formats::verify::Digest;
 use lookback_protocol::value::Item;
 use serde_json::{Value, json};
 use tempfile::NamedTempFile;
 
-use crate::compared_inputs::{ComparedInputs, LiveTable};
+use crate::compared_inputs::ComparedInputs;
 use crate::line_set::LineSet;
 use crate::lookup;
 use crate::spill::{IMAGES_BYTES, RecordDigests, RecordPosition, Spill};
 pub use admission::admit;
 use losses::Losses;
+pub use side::RepairedSide;
 
 /// How many keys wait in memory for their expected items. Each such batch reads the data files again.
 const PENDING_KEYS_MAX: usize = 500_000;
+
+/// A key that differs: where its expected item is, and what the repaired side has.
+type Difference = (Option<RecordPosition>, Option<RecordDigests>);
 
 /// The output file of `--repair`. It is written as a temporary file and renamed when complete. It holds table data, so only
 /// its owner can read it.
@@ -127,46 +131,27 @@ impl<'p> RepairFile<'p> {
         self.finish(inputs, note)
     }
 
-    /// Like [`Self::write`], but each line is an action of TransactWriteItems on the last table, with a condition.
+    /// Like [`Self::write`], but each line is an action of TransactWriteItems, with a condition.
     pub fn write_conditional(
         mut self,
-        inputs: &ComparedInputs,
-        key: &KeyNames,
+        mut side: RepairedSide<'_>,
         differing: &Spill<IMAGES_BYTES>,
     ) -> Result<String, CommandError> {
-        let repaired_input = inputs.kinds().len().saturating_sub(1) as u16;
-        let table = inputs.table(repaired_input);
-        let table = table.ok_or_else(|| cannot_write(self.path, "--against is no table"))?;
-        let mut pending = BTreeMap::new();
-        let flush = |this: &mut Self, pending: BTreeMap<RecordPosition, Option<RecordDigests>>| {
-            let mut lines = LineSet::default();
-            pending.keys().for_each(|position| lines.insert(*position));
-            lines.read(inputs, |position, record| {
-                let found = pending.get(&position).and_then(Option::as_ref);
-                this.repair_if_unchanged(table, key, lookup::new_image(&record), found)
-            })
-        };
+        let mut pending = Vec::new();
         differing.for_each_key(&mut |records| {
-            let found = records.iter().find(|it| it.spot.export == repaired_input);
-            let expected = records.iter().find(|it| it.spot.export != repaired_input);
-            let Some(position) = expected.map(|it| it.spot) else {
-                return self.repair_if_unchanged(table, key, None, found);
-            };
-            if let Some(source) = inputs.table(position.export) {
-                let item = source.item(position)?;
-                return self.repair_if_unchanged(table, key, item.as_ref(), found);
-            }
-            pending.insert(position, found.copied());
+            let found = records.iter().find(|it| it.spot.export == side.input_index);
+            let expected = records.iter().find(|it| it.spot.export != side.input_index);
+            pending.push((expected.map(|it| it.spot), found.copied()));
             match pending.len() < PENDING_KEYS_MAX {
                 true => Ok(()),
-                false => flush(&mut self, std::mem::take(&mut pending)),
+                false => self.repair_batch(&mut side, std::mem::take(&mut pending)),
             }
         })?;
-        flush(&mut self, pending)?;
+        self.repair_batch(&mut side, pending)?;
         let mut note = format!(
             "{} has the conditional requests that repair {}: {} to put, {} to update, {} to delete",
             self.path.display(),
-            table.scan.name,
+            side.table_name,
             self.puts,
             self.updates,
             self.deletes
@@ -180,27 +165,54 @@ impl<'p> RepairFile<'p> {
                 note += &format!("; NONE for {} with {reason}", counted(count, "item"));
             }
         }
-        self.finish(inputs, note)
+        self.finish(side.inputs, note)
     }
 
-    /// Writes the conditional request for one key. `found` is what the Scan of the table has seen there.
+    /// Writes the conditional requests for some keys, and reads each data file once for them.
+    fn repair_batch(
+        &mut self,
+        side: &mut RepairedSide<'_>,
+        batch: Vec<Difference>,
+    ) -> Result<(), CommandError> {
+        side.prepare(
+            batch
+                .iter()
+                .filter_map(|(_, found)| Some(found.as_ref()?.spot)),
+        )?;
+        let (mut lines, mut found_by_expected) = (LineSet::default(), BTreeMap::new());
+        for (expected, found) in batch {
+            let Some(position) = expected else {
+                self.repair_if_unchanged(side, None, found.as_ref())?;
+                continue;
+            };
+            if let Some(source) = side.inputs.table(position.export) {
+                let item = source.item(position)?;
+                self.repair_if_unchanged(side, item.as_ref(), found.as_ref())?;
+            } else {
+                lines.insert(position);
+                found_by_expected.insert(position, found);
+            }
+        }
+        lines.read(side.inputs, |position, record| {
+            let found = found_by_expected.get(&position).and_then(Option::as_ref);
+            self.repair_if_unchanged(side, lookup::new_image(&record), found)
+        })
+    }
+
+    /// Writes the conditional request for one key. `found` is what the comparison has seen on the repaired side.
     fn repair_if_unchanged(
         &mut self,
-        table: &LiveTable,
-        key: &KeyNames,
+        side: &RepairedSide<'_>,
         expected: Option<&Item>,
         found: Option<&RecordDigests>,
     ) -> Result<(), CommandError> {
-        let name = &table.scan.name;
         let Some(found) = found else {
             self.puts += u64::from(expected.is_some());
             return expected.map_or(Ok(()), |it| {
-                self.write_line(&conditional::put(name, key, it))
+                self.write_line(&conditional::put(side.table_name, side.key, it))
             });
         };
-        // The Scan has kept only a digest, and the condition needs the values.
-        let item = table.item(found.spot)?;
-        let Some(item) = item.filter(|it| Some(Digest::of(it)) == found.new) else {
+        let Some(item) = side.item(found)? else {
             self.overtaken += 1;
             return Ok(());
         };
@@ -208,8 +220,8 @@ impl<'p> RepairFile<'p> {
         if expected == Some(&item) {
             return Ok(());
         }
-        let Some(request) = conditional::change(name, &table.key(found.spot)?, expected, &item)
-        else {
+        let key = lookup::json(&side.key.of_item(&item).map_err(CommandError)?);
+        let Some(request) = conditional::change(side, &key, expected, &item) else {
             self.too_wide += 1;
             return Ok(());
         };

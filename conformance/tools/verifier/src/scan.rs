@@ -1,7 +1,11 @@
 //! Validates data files: checksums, item counts and every record.
 
+mod invalid_lines;
+
+use std::collections::BTreeMap;
 use std::io::Read;
 use std::sync::atomic::{AtomicU8, AtomicU64, Ordering};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use indicatif::ProgressBar;
 use lookback_formats::Md5;
@@ -14,9 +18,10 @@ use super::finding::{Check, Finding, Findings};
 use super::inflate::{FileTotals, LineBatch, is_uncompressed};
 use super::manifests::{DataFile, Export};
 use super::objects::Object;
-use super::pool::FileProcessor;
+use super::pool::{self, FileProcessor};
 use super::spill::{IMAGES_BYTES, RecordDigests, RecordPosition, Spill, SpillError, Writer};
 use crate::{Cancel, Extras};
+use invalid_lines::InvalidLines;
 use lookback_command::{CommandError, Shard};
 use lookback_protocol::export::ExportRecord;
 
@@ -39,6 +44,8 @@ pub struct Scan<'s, const N: usize> {
     shard: Shard,
     cancel: Cancel,
     totals: Vec<Totals>,
+    /// By the index into `files`.
+    invalid_lines: Mutex<BTreeMap<usize, InvalidLines>>,
     spill: &'s Spill<N>,
     findings: &'s Findings,
     progress_bar: &'s ProgressBar,
@@ -88,6 +95,7 @@ impl<'s, const N: usize> Scan<'s, N> {
             files,
             rules: rules.collect(),
             totals: exports.iter().map(|_| Totals::default()).collect(),
+            invalid_lines: Mutex::default(),
             projected: Vec::new(),
             stores_write_times: false,
             first_input_index: 0,
@@ -111,9 +119,21 @@ impl<'s, const N: usize> Scan<'s, N> {
         }
     }
 
-    /// How many files there are to read.
-    pub fn files(&self) -> usize {
-        self.files.len()
+    /// Reads all files on so many threads.
+    ///
+    /// # Errors
+    /// A file cannot be fetched, or the digests cannot be stored.
+    pub fn run(&self, threads: usize) -> Result<(), CommandError> {
+        pool::run(self, self.files.len(), threads)?;
+        for lines in std::mem::take(&mut *self.invalid_lines()).into_values() {
+            lines.report(self.findings);
+        }
+        Ok(())
+    }
+
+    fn invalid_lines(&self) -> MutexGuard<'_, BTreeMap<usize, InvalidLines>> {
+        let lines = self.invalid_lines.lock();
+        lines.unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The totals of each export.
@@ -128,26 +148,29 @@ impl<'s, const N: usize> Scan<'s, N> {
         Some((export_index, file, export, export.files.get(file)?))
     }
 
-    fn add_finding(
-        &self,
-        file: usize,
-        check: Check,
-        line: Option<u64>,
-        offset: Option<u64>,
-        message: String,
-    ) {
-        let Some((export_index, file, _, data_file)) = self.file_at(file) else {
-            return;
-        };
-        self.findings.add(Finding {
-            export: export_index + usize::from(self.first_input_index),
+    /// The index of an export among all inputs of the comparison.
+    fn input_index(&self, export_index: usize) -> usize {
+        export_index + usize::from(self.first_input_index)
+    }
+
+    /// A finding about a whole file.
+    fn finding(&self, file: usize, check: Check, message: String) -> Option<Finding> {
+        let (export_index, file, _, data_file) = self.file_at(file)?;
+        Some(Finding {
+            export: self.input_index(export_index),
             order: file + 1,
-            line,
-            offset,
+            line: None,
+            offset: None,
             check,
             object: data_file.shown.clone(),
             what: message,
-        });
+        })
+    }
+
+    fn add_finding(&self, file: usize, check: Check, message: String) {
+        if let Some(finding) = self.finding(file, check, message) {
+            self.findings.add(finding);
+        }
     }
 
     /// Checks a file's MD5 and ETag against the manifest. With KMS encryption, ETags are not derived from the MD5.
@@ -162,7 +185,7 @@ impl<'s, const N: usize> Scan<'s, N> {
                 md5.to_base64(),
                 entry.md5_checksum
             );
-            self.add_finding(file, Check::Checksum, None, None, message);
+            self.add_finding(file, Check::Checksum, message);
         } else if export.summary.s3_sse_algorithm == "AES256"
             && ETag::fits(&entry.etag, md5) == Some(false)
         {
@@ -170,7 +193,7 @@ impl<'s, const N: usize> Scan<'s, N> {
                 "the listed etag {} does not follow from the bytes",
                 entry.etag
             );
-            self.add_finding(file, Check::Etag, None, None, message);
+            self.add_finding(file, Check::Etag, message);
         }
     }
 
@@ -301,7 +324,13 @@ impl<'s, const N: usize> FileProcessor for Scan<'s, N> {
                     .to_bytes(),
                 )?,
                 Err(message) => {
-                    self.add_finding(file, Check::Record, Some(line), Some(offset), message)
+                    if let Some(mut finding) = self.finding(file, Check::Record, message) {
+                        (finding.line, finding.offset) = (Some(line), Some(offset));
+                        self.findings.mark_unread(finding.export, None);
+                        let mut invalid_lines = self.invalid_lines();
+                        let of_file = invalid_lines.entry(file).or_default();
+                        of_file.add(finding, self.findings);
+                    }
                 }
             }
             offset += bytes.len() as u64;
@@ -310,7 +339,7 @@ impl<'s, const N: usize> FileProcessor for Scan<'s, N> {
     }
 
     fn ended(&self, file: usize, file_totals: FileTotals) {
-        let Some((export_index, _, export, data_file)) = self.file_at(file) else {
+        let Some((export_index, file_index, export, data_file)) = self.file_at(file) else {
             return;
         };
         if let Some(totals) = self.totals.get(export_index) {
@@ -325,7 +354,7 @@ impl<'s, const N: usize> FileProcessor for Scan<'s, N> {
             self.check_digests(file, file_totals.md5);
         } else if Md5::from_base64(&data_file.entry.md5_checksum) == Some(file_totals.md5) {
             let message = "was exported without gzip".to_owned();
-            self.add_finding(file, Check::Compression, None, None, message);
+            self.add_finding(file, Check::Compression, message);
         } else if !export.is_bare() {
             self.findings.unverified(&format!(
                 "data files of {} were decompressed, and their MD5s are those of the gzip files. Records and counts were \
@@ -334,18 +363,29 @@ impl<'s, const N: usize> FileProcessor for Scan<'s, N> {
             ));
         }
         let is_empty_text = is_decompressed && file_totals.stored_bytes == 0;
+        let (input_index, listed_count) =
+            (self.input_index(export_index), data_file.entry.item_count);
+        let mut miscount = None;
         if let Some(damage) = file_totals.damage.filter(|_| !is_empty_text) {
-            let line = Some(damage.line);
-            self.add_finding(file, Check::Compression, line, damage.offset, damage.what);
-        } else if file_totals.lines != data_file.entry.item_count
-            && data_file.entry.item_count != UNKNOWN_COUNT
-        {
+            self.findings
+                .mark_unread(input_index, Some(file_index as u32));
+            if let Some(mut finding) = self.finding(file, Check::Compression, damage.what) {
+                (finding.line, finding.offset) = (Some(damage.line), damage.offset);
+                self.findings.add(finding);
+            }
+        } else if file_totals.lines != listed_count && listed_count != UNKNOWN_COUNT {
+            if file_totals.lines < listed_count {
+                self.findings.mark_unread(input_index, None);
+            }
             let message = format!(
-                "there are {} lines, and the listed itemCount is {}",
-                file_totals.lines, data_file.entry.item_count
+                "there are {} lines, and the listed itemCount is {listed_count}",
+                file_totals.lines
             );
-            self.add_finding(file, Check::Count, None, None, message);
+            miscount = self.finding(file, Check::Count, message);
         }
+        let mut invalid_lines = self.invalid_lines();
+        let of_file = invalid_lines.entry(file).or_default();
+        (of_file.file_lines, of_file.miscount) = (file_totals.lines, miscount);
     }
 
     fn broken(&self, file: usize, error: &std::io::Error) -> CommandError {

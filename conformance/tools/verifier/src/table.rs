@@ -22,7 +22,7 @@ use crate::cancel::Cancel;
 /// The prefix of a location that names a live table.
 pub const SCHEME: &str = "dynamodb://";
 /// The read units per second that one segment is expected to reach.
-const SEGMENT_UNITS_PER_S: u32 = 1_000;
+const SEGMENT_UNITS_PER_S: f64 = 1_000.0;
 /// The size of a strongly consistent read unit.
 const READ_UNIT_BYTES: f64 = 4096.0;
 /// How long a request is repeated while the service fails or throttles it. A table with little capacity needs minutes to
@@ -50,7 +50,9 @@ pub struct TableScan {
     /// How many segments are read at once.
     pub segments: NonZero<u32>,
     /// The limit of read units per second, for all segments together.
-    pub units_per_s: Option<NonZero<u32>>,
+    pub units_per_s: Option<f64>,
+    /// The table's [`read_capacity`].
+    pub read_capacity: Option<u64>,
     /// Called for every item.
     pub observer: Option<ItemObserver>,
     /// How many items have been read, for progress reports.
@@ -96,6 +98,22 @@ pub fn key_of(description: &Value) -> Option<KeyNames> {
         hash: name("HASH")?,
         range: name("RANGE"),
     })
+}
+
+/// The read units per second that a table or a global index has: its provisioned capacity, or its maximum on demand.
+pub fn read_capacity(description: &Value) -> Option<u64> {
+    let pointers = [
+        "/ProvisionedThroughput/ReadCapacityUnits",
+        "/OnDemandThroughput/MaxReadRequestUnits",
+    ];
+    let units = pointers.map(|it| description.pointer(it).and_then(Value::as_u64));
+    units.into_iter().flatten().filter(|it| *it > 0).min()
+}
+
+/// The read rate that leaves a table half of its capacity, even if all shards read at once.
+pub fn sparing_rate(read_capacity: u64, shard: Shard) -> f64 {
+    // The floor keeps the pause after a page within what a clock can express.
+    (read_capacity as f64 / 2.0 / shard.count() as f64).max(1e-6)
 }
 
 /// Sends an idempotent request, retrying on throttles, server errors and broken connections for up to ten minutes. Unlike
@@ -195,6 +213,7 @@ impl TableScan {
             index: None,
             segments,
             units_per_s: None,
+            read_capacity: read_capacity(description),
             observer: None,
             items_read: Arc::default(),
             items_estimate: Arc::new(AtomicU64::new(item_count.unwrap_or(0))),
@@ -233,12 +252,11 @@ impl TableScan {
         })
     }
 
-    /// The number of segments to scan: `segments`, or fewer if the rate limit is too low to keep them busy.
-    pub(crate) fn segments_used(&self) -> u32 {
-        self.segments.get().min(
-            self.units_per_s
-                .map_or(u32::MAX, |rate| rate.get().div_ceil(SEGMENT_UNITS_PER_S)),
-        )
+    /// Limits the read units per second, and drops the segments that such a rate cannot keep busy.
+    pub fn limit_rate(&mut self, units_per_s: f64) {
+        let busy = NonZero::new((units_per_s / SEGMENT_UNITS_PER_S).ceil() as u32);
+        self.segments = self.segments.min(busy.unwrap_or(NonZero::<u32>::MIN));
+        self.units_per_s = Some(units_per_s);
     }
 
     /// Calls `read` for each segment of a shard, on a thread of its own.
@@ -249,7 +267,7 @@ impl TableScan {
         cancel: &Cancel,
         read: impl Fn(Segment<'_>) -> Result<(), CommandError> + Sync,
     ) -> Result<(), CommandError> {
-        let total_segments = self.segments_used() * shard.count() as u32;
+        let total_segments = self.segments.get() * shard.count() as u32;
         let next_read_at = &Mutex::new(Instant::now());
         cancel.in_parallel(
             (0..total_segments).filter(|number| shard.contains(u64::from(*number))),
@@ -305,7 +323,7 @@ impl Segment<'_> {
                 .advance(next)
                 .map_err(|error| invalid_response(name, &error.to_string()))?;
             if let Some(rate) = scan.units_per_s {
-                limit = Some(self.pace(f64::from(rate.get()), &page, body.len())?);
+                limit = Some(self.pace(rate, &page, body.len())?);
             }
             cursor = page.last_evaluated_key;
         }
@@ -358,10 +376,9 @@ impl Segment<'_> {
             tokio::time::sleep_until(until.into()).await
         })?;
         let items = page.items as f64;
+        // Even the smallest page costs a unit.
+        let page_units = (rate / f64::from(self.scan.segments.get())).max(1.0);
         // The Limit grows by at most a factor of 8 per page.
-        Ok(
-            (items * (rate / f64::from(self.scan.segments_used()) / units_by_size).min(8.0))
-                .max(1.0) as u32,
-        )
+        Ok((items * (page_units / units_by_size).min(8.0)).max(1.0) as u32)
     }
 }

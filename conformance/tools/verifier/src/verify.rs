@@ -77,8 +77,8 @@ pub struct Extras {
     pub end_min: Option<ManifestTime>,
     /// With `end_min`: exports that end after this instant are dated in the future.
     pub end_max: Option<ManifestTime>,
-    /// Whether each request of `repair` holds only while its item is as it was compared.
-    pub is_repair_conditional: bool,
+    /// Whether the requests of `repair` have no conditions. Otherwise each holds only while its item is as it was compared.
+    pub repair_overwrites: bool,
     /// The service that describes the exports before a repair, if no table is compared.
     pub export_service: Option<Arc<dyn Target>>,
     /// Whether the user vouches that the exports have no filter and no projection.
@@ -213,11 +213,6 @@ pub fn verify_with(
                 || inputs.ends_with_incremental_export)
         {
             return Err(CommandError("--repair needs a table or a full export as --against, and the key: between full exports, give --key".to_owned()));
-        }
-        if !has_gap && extras.is_repair_conditional && inputs.last_table.is_none() {
-            return Err(CommandError(
-                "--if-unchanged needs the table that is to be repaired: give --against dynamodb://TABLE".to_owned(),
-            ));
         }
         // Fails now rather than after the comparison.
         RepairFile::create(path, None)?;

@@ -13,11 +13,11 @@ use lookback_client::environment::Environment;
 use lookback_command::{CommandError, Shard, counted, print, print_diagnostic};
 use lookback_formats::laws::KeyNames;
 use lookback_formats::manifest::ManifestTime;
-use lookback_service::connection::{REGION, trust_ca_bundle};
+use lookback_service::connection::{REGION, trust_ca_bundle, users_region};
 use lookback_verifier::access::{bucket_region, s3_credentials, table_client};
 use lookback_verifier::place::S3;
 use lookback_verifier::progress::items_text;
-use lookback_verifier::table::{SCHEME, TableScan};
+use lookback_verifier::table::{SCHEME, TableScan, sparing_rate};
 use lookback_verifier::{Extras, Options, verify_with};
 use tokio::runtime::Handle;
 
@@ -38,7 +38,7 @@ Examples:
     --against TUESDAY
   lookback verify-export s3://backups/orders --max-age 26h    a nightly chain
   lookback verify-export MONDAY --against dynamodb://orders \\
-    --repair repair.jsonl --if-unchanged
+    --repair repair.jsonl
 
 Exit status: 0 intact (`sound`), 1 something is wrong, 2 it could not be verified.";
 
@@ -52,7 +52,7 @@ Examples:
     --against TUESDAY
   lookback verify-export s3://backups/orders --max-age 26h    a nightly chain
   lookback verify-export MONDAY --against dynamodb://orders \\
-    --repair repair.jsonl --if-unchanged
+    --repair repair.jsonl
   lookback verify-export dynamodb://restored --against dynamodb://orders \\
     --read-rate 500
   lookback verify-export IN_JSON --against IN_ION --key id --differences 100
@@ -94,16 +94,19 @@ pub struct VerifyExportArgs {
     /// Do not give it if the export's projection leaves out the key. Two such exports must then hold each item equally often.
     #[arg(long, value_name = "HASH[,RANGE]", value_parser = str::parse::<KeyNames>)]
     pub key: Option<KeyNames>,
-    /// Write the differing items as the put and delete requests that would repair the side of --against
-    #[arg(long, value_name = "FILE", requires = "against")]
-    repair: Option<PathBuf>,
-    /// With --repair: write conditional requests, which hold only while the item is as it was compared
+    /// Write the requests that would repair the side of --against; each holds only while its item is as it was compared
     ///
     /// Each line is an action of TransactWriteItems: a Put for a missing item, an Update for one that differs, and a Delete for
-    /// an extra one. No condition can notice an attribute with a new name, which Update keeps and Delete removes with the item.
-    /// An item gets no line if it was written between the Scan and the writing of the file, or if it needs a condition on more
-    /// than 132 attributes. The report counts those.
-    #[arg(long, requires = "repair")]
+    /// an extra one. A condition can name 132 attributes: the item's own, and then those of other items. It cannot notice a new
+    /// attribute of another name, which Update keeps and Delete removes with the item. An item gets no line if it was written
+    /// between the Scan and the writing of the file, or if it has too many attributes. The report counts those.
+    #[arg(long, value_name = "FILE", requires = "against")]
+    repair: Option<PathBuf>,
+    /// With --repair: write WriteRequests of BatchWriteItem, which overwrite and delete whatever the table then holds
+    #[arg(long, requires = "repair", overrides_with = "if_unchanged")]
+    overwrite: bool,
+    /// With --repair: write conditional requests, which is the default; it undoes an earlier --overwrite
+    #[arg(long, requires = "repair", overrides_with = "overwrite")]
     if_unchanged: bool,
     /// With --repair: confirm that the exports have no filter and no projection, where DescribeExport cannot tell
     #[arg(long, requires = "repair")]
@@ -124,7 +127,8 @@ pub struct VerifyExportArgs {
     /// The DynamoDB endpoint, where it is not that of AWS; also the default for S3 [default: AWS_ENDPOINT_URL]
     #[arg(long, value_name = "URL", value_parser = lookback_service::values::url, help_heading = TABLES_HEADING)]
     endpoint: Option<String>,
-    /// Read units per second on each table [default: no limit]
+    /// Read units per second on each table [default: half of its provisioned capacity or of its maximum on demand, divided among
+    /// the shards]
     #[arg(long, value_name = "UNITS", help_heading = TABLES_HEADING)]
     read_rate: Option<NonZero<u32>>,
     /// Segments of a parallel Scan
@@ -142,7 +146,7 @@ pub struct VerifyExportArgs {
     /// The certificate authorities to trust instead of the system's, a PEM file [default: AWS_CA_BUNDLE]
     #[arg(long, value_name = "FILE", help_heading = S3_HEADING)]
     pub ca_bundle: Option<PathBuf>,
-    /// The region of the bucket and the tables [default: AWS_REGION, that of the profile, or us-east-1]
+    /// The region of the bucket and the tables [default: AWS_REGION, or that of the profile]
     #[arg(long, value_name = "NAME", default_value = "", hide_default_value = true, help_heading = S3_HEADING)]
     pub region: String,
     /// A profile of ~/.aws/config
@@ -205,14 +209,13 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
     }
     let in_s3 = args.first_bucket().is_some();
     let environment = Environment::of(args.profile_name.as_deref()).await;
-    if let Some(name) = environment.missing_profile()
-        && (args.region.is_empty() && environment.region().is_none())
-        && !args.table_names().is_empty()
-    {
-        return Err(CommandError(format!(
-            "there is no profile {name}, so the region of the tables is not known; correct its name, or give --region"
-        )));
-    }
+    let region = match users_region(&args.region, &environment) {
+        Ok(region) => region,
+        // S3 tells the region of a bucket at the endpoint of any other.
+        Err(_) if args.table_names().is_empty() => REGION.to_owned(),
+        Err(error) => return Err(error),
+    };
+    let region = region.as_str();
     let s3_endpoint = args.s3_endpoint.clone().or(args.endpoint.clone());
     let table_endpoint = args.endpoint.clone().or_else(|| environment.endpoint());
     let s3_endpoint = s3_endpoint.or_else(|| environment.s3_endpoint());
@@ -229,16 +232,8 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
     if uses_tls {
         environment.adopt_route();
     }
-    let shell_region = environment
-        .region()
-        .filter(|it| args.region.is_empty() && it != REGION);
-    let region = match (&shell_region, args.region.as_str()) {
-        (Some(region), _) => region,
-        (None, "") => REGION,
-        (None, region) => region,
-    };
     // The shell's region need not be the bucket's.
-    let found_region = match args.first_bucket().filter(|_| shell_region.is_some()) {
+    let found_region = match args.first_bucket().filter(|_| args.region.is_empty()) {
         Some(bucket) => bucket_region(bucket, region, s3_endpoint.as_deref()).await,
         None => None,
     };
@@ -265,7 +260,7 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
             region: found_region.unwrap_or_else(|| region.to_owned()),
         },
     };
-    let (tables, region_note) = open_tables(args, region, table_endpoint.as_deref()).await?;
+    let tables = open_tables(args, region, table_endpoint.as_deref()).await?;
     let export_service = if describes_without_table {
         let (profile, endpoint) = (args.profile_name.as_deref(), table_endpoint.as_deref());
         let found = table_client(&options.s3.region, profile, endpoint).await;
@@ -283,7 +278,7 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
         shard: args.shard.unwrap_or_default(),
         parts: args.parts.clone(),
         repair: args.repair.clone(),
-        is_repair_conditional: args.if_unchanged,
+        repair_overwrites: args.overwrite,
         export_service,
         is_unfiltered: args.unfiltered,
         end_min: args.max_age.map(|age| {
@@ -314,7 +309,6 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
         let note = "both sides are the same export, so their comparison proves nothing; give --against another one";
         report.notes.push(note.to_owned());
     }
-    report.notes.extend(region_note);
     let shard = args
         .shard
         .filter(|it| *it != Shard::default() && !only_saves_shard_result);
@@ -351,15 +345,15 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
     })
 }
 
-/// Opens the tables that the arguments name. The note is for the report, if they are not of `region`.
+/// Opens the tables that the arguments name.
 async fn open_tables(
     args: &VerifyExportArgs,
     region: &str,
     endpoint: Option<&str>,
-) -> Result<(Vec<TableScan>, Option<String>), CommandError> {
+) -> Result<Vec<TableScan>, CommandError> {
     let names = args.table_names();
     match names.as_slice() {
-        [] => return Ok((Vec::new(), None)),
+        [] => return Ok(Vec::new()),
         [first, second] if first == second => {
             return Err(CommandError(format!(
                 "both sides are the table {first}; give --against another one"
@@ -367,39 +361,25 @@ async fn open_tables(
         }
         _ => {}
     }
-    let open_in = async |region: &str| {
-        let target = table_client(region, args.profile_name.as_deref(), endpoint).await;
-        let (target, mut tables) = (
-            target.map_err(|error| CommandError(error.to_string()))?,
-            Vec::new(),
-        );
-        for name in &names {
-            let table = TableScan::open(target.clone(), name, args.segments).await;
-            tables.push(table.map(|mut table| {
-                table.units_per_s = args.read_rate;
-                table
-            }));
+    let target = table_client(region, args.profile_name.as_deref(), endpoint).await;
+    let target = target.map_err(|error| CommandError(error.to_string()))?;
+    let mut tables = Vec::new();
+    for name in names {
+        let table = TableScan::open(target.clone(), name, args.segments).await;
+        let mut table = table.map_err(|error| CommandError(format!("in {region}, {error}")))?;
+        if let Some(rate) = args.read_rate {
+            table.limit_rate(f64::from(rate.get()));
+        } else if let Some(capacity) = table.read_capacity {
+            // The number of segments stays, since the jobs of --parts must agree on it although the capacity may change.
+            table.units_per_s = Some(sparing_rate(capacity, args.shard.unwrap_or_default()));
+            print_diagnostic(&format!(
+                "{name} has {} a second, and keeps half for its clients; --read-rate sets another rate",
+                counted(capacity, "read unit")
+            ));
         }
-        Ok::<_, CommandError>(tables)
-    };
-    let tables = open_in(region).await?;
-    let is_missing = |table: &Result<_, CommandError>| matches!(table, Err(error) if error.0.contains("ResourceNotFoundException"));
-    // Earlier releases read us-east-1 whatever the shell's region was.
-    if args.region.is_empty()
-        && region != REGION
-        && lookback_client::partition::of(region).name == "aws"
-        && tables.iter().all(is_missing)
-        && let Ok(tables) = open_in(REGION).await?.into_iter().collect()
-    {
-        let note = format!(
-            "{region} has no table of these names, so those of {REGION} are read; give --region"
-        );
-        print_diagnostic(&format!("warning: {note}"));
-        return Ok((tables, Some(note)));
+        tables.push(table);
     }
-    let tables: Result<_, _> = tables.into_iter().collect();
-    let tables = tables.map_err(|error| CommandError(format!("in {region}, {error}")))?;
-    Ok((tables, None))
+    Ok(tables)
 }
 
 /// Tells how far the Scans of this job's share of the tables have come. `None` before the first item.

@@ -218,7 +218,8 @@ fn verdict(report: &Report, finding_count: u64) -> String {
     if let Some(comparison) = &report.comparison {
         let total: u64 = comparison.difference_counts.values().sum();
         parts.push(match total {
-            0 => "no difference".to_owned(),
+            0 if comparison.holds => "no difference".to_owned(),
+            0 => "not fully compared".to_owned(),
             _ => counted(total, "difference"),
         });
     }

@@ -21,7 +21,7 @@ Examples:
   lookback drill --aws --region eu-west-1 --table orders --bucket drills \\
     --i-accept-costs
   lookback drill --endpoint http://127.0.0.1:8000 --table orders \\
-    --max-restore-time 30m
+    --region us-east-1 --max-restore-time 30m
   lookback drill --aws --table orders --copy restored --bucket drills \\
     --at 2027-02-03T04:05:06Z --of-backup    a copy that something else restored
   lookback drill --aws --backup RECOVERY_POINT_ARN --bucket drills \\
@@ -41,7 +41,9 @@ const LIMITS: &str = "Limits";
 #[derive(Clone, Debug, Args)]
 #[command(after_help = EXAMPLES, group = ArgGroup::new("service").required(true).multiple(true).args(["endpoint", "aws", "join"]))]
 #[command(mut_arg("endpoint", |option| option.help("The URL of the service")))]
-#[command(mut_arg("region", |option| option.help_heading(Resettable::Reset)))]
+#[command(mut_arg("region", |option| option
+    .help("The region of the table [default: AWS_REGION, or that of the profile]")
+    .help_heading(Resettable::Reset)))]
 pub struct DrillArgs {
     /// The table to restore; it is only read
     #[arg(long, value_name = "NAME", value_parser = word, required_unless_present_any = ["backup", "restore_job"])]
@@ -125,10 +127,11 @@ pub struct DrillArgs {
     #[arg(long, value_name = "EXPORT", value_parser = values::filled, conflicts_with = "bucket", help_heading = COMPARISON)]
     export: Option<String>,
     /// For a SYSTEM backup: state that nothing was written between --export and the deletion of the table
-    #[arg(long, requires = "export", conflicts_with_all = ["bucket", "read_rate"], help_heading = COMPARISON)]
+    #[arg(long, requires = "export", conflicts_with = "bucket", help_heading = COMPARISON)]
     no_later_writes: bool,
-    /// Read units per second on the live table [default: 500, at most a quarter of its capacity]
-    #[arg(long, value_name = "UNITS", conflicts_with_all = ["bucket", "export"], help_heading = COMPARISON)]
+    /// Read units per second on the live table and on that of --copy [default: on the live table 500, at most a quarter of its
+    /// capacity; on that of --copy half of its capacity; shards divide these parts among them]
+    #[arg(long, value_name = "UNITS", help_heading = COMPARISON)]
     read_rate: Option<NonZero<u32>>,
     /// Pass with up to N keys that have drifted or are undecided, if most keys agree; a wrong item always fails
     #[arg(long, value_name = "N", default_value = "0", help_heading = COMPARISON)]

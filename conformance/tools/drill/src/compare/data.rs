@@ -66,7 +66,7 @@ pub async fn compare(
         ComparedWith::Live(rate) => {
             let (target, segments) = (service.target.clone(), plan.options.segments);
             let mut live = TableScan::of(target, &plan.table, plan.newest_description(), segments)?;
-            live.units_per_s = Some(*rate);
+            live.limit_rate(*rate);
             tables.push(live.clone());
             (live.location(), Data::LIVE)
         }

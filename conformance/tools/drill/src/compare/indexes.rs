@@ -18,6 +18,7 @@ use super::index_queries::IndexQueries;
 use super::lookups::Sample;
 use crate::description::indexes;
 use crate::json::JsonPointerExt;
+use crate::plan::capacity;
 use crate::record::{Check, Status};
 use crate::restore::Work;
 use crate::service::Service;
@@ -256,6 +257,7 @@ pub async fn scan_checksum(
     let checksum = Arc::new(Checksum::default());
     let (shared, cancel) = (Arc::clone(&checksum), work.cancel.clone());
     scan.index = index.map(str::to_owned);
+    scan.units_per_s = capacity::copy_read_rate(&work.plan, index);
     scan.items_read = Arc::default();
     scan.items_estimate = Arc::new(expected_items.into());
     scan.observer = Some(Arc::new(move |item| shared.add(item.digest())));

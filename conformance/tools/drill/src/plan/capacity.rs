@@ -5,11 +5,13 @@
 //! that the table had at its recovery point.
 
 use lookback_client::prices::READ_UNIT_BYTES;
+use lookback_verifier::table::{read_capacity, sparing_rate};
 use serde_json::{Value, json};
 
 use super::{ComparedWith, Plan};
 use crate::description;
 use crate::json::JsonPointerExt;
+use crate::options::Options;
 
 /// The member of a restore request that makes the copy an on-demand table.
 pub const ON_DEMAND: &str = "BillingModeOverride";
@@ -29,6 +31,31 @@ const INHERITED_WRITE_UNITS_MAX: u64 = 25;
 const ON_DEMAND_READ_UNITS: u64 = 12_000;
 /// The read units per second that one segment of a Scan is expected to reach.
 const SEGMENT_READ_UNITS: u64 = 1_000;
+
+/// The read units per second on the live table, unless its capacity is small.
+const LIVE_READ_UNITS: f64 = 500.0;
+
+/// The read units per second on the live table. By default, all shards together take at most a quarter of its capacity.
+pub fn live_read_rate(options: &Options, live: &Value) -> f64 {
+    if let Some(rate) = options.read_units_per_s {
+        return f64::from(rate.get());
+    }
+    let quarter = |units| sparing_rate(units, options.shard) / 2.0;
+    read_capacity(live).map_or(LIVE_READ_UNITS, |units| quarter(units).min(LIVE_READ_UNITS))
+}
+
+/// The limit of read units per second on the copy or one of its indexes. Only the table of `--copy` has one, since it may have
+/// clients.
+pub fn copy_read_rate(plan: &Plan, index: Option<&str>) -> Option<f64> {
+    let copy = plan.given_copy.as_ref().filter(|_| plan.job.is_none())?;
+    if let Some(rate) = plan.options.read_units_per_s {
+        return Some(f64::from(rate.get()));
+    }
+    // A local index uses the capacity of its table.
+    let global_index = index.and_then(|name| description::find_global_index(copy, name));
+    let units = read_capacity(global_index.unwrap_or(copy))?;
+    Some(sparing_rate(units, plan.options.shard))
+}
 
 /// A table's description, followed by those of the indexes that the drill reads.
 pub fn table_and_indexes(table: &Value) -> impl Iterator<Item = &Value> {
@@ -83,13 +110,17 @@ pub fn read_time_s(plan: &Plan) -> f64 {
             } else {
                 part.count(READ_UNITS_MAX)
             },
-            match plan.compared_with {
-                ComparedWith::Live(rate) if is_table => u64::from(rate.get()),
-                _ => 0,
-            },
         ];
-        let rate = limits.into_iter().filter(|limit| *limit > 0).min();
-        (bytes(source, part) / READ_UNIT_BYTES) as f64 / rate.unwrap_or(1) as f64
+        let live_rate = match plan.compared_with {
+            ComparedWith::Live(rate) if is_table => Some(rate),
+            _ => None,
+        };
+        let rate = (limits.into_iter().filter(|limit| *limit > 0))
+            .map(|limit| limit as f64)
+            .chain(live_rate)
+            .chain(copy_read_rate(plan, part.at("/IndexName").as_str()))
+            .fold(f64::INFINITY, f64::min);
+        (bytes(source, part) / READ_UNIT_BYTES) as f64 / rate
     };
     table_and_indexes(source).enumerate().map(time_s).sum()
 }

@@ -82,7 +82,7 @@ impl Plan {
         let is_younger = |copy: &Value| matches!(self.options.origin, Origin::At(at_us) if copy.instant_us("/CreationDateTime") > Some(at_us));
         let has_only_export = self.options.export.is_some() && self.options.bucket.is_none();
         let region = self.copy_service.region();
-        let problem = match self.copy_service.table(name).await? {
+        let problem = match self.copy_service.table_or_soon(name).await? {
             None if self.job.is_some() => {
                 format!("the table {name} of the restore job has been deleted; give a later job")
             }
@@ -132,7 +132,7 @@ impl Plan {
         let (Some(planned), name) = (&self.given_copy, self.copy_name()) else {
             return Ok(());
         };
-        let fate = match self.copy_service.table(name).await? {
+        let fate = match self.copy_service.table_or_soon(name).await? {
             Some(copy) if identity(&copy) == identity(planned) => return Ok(()),
             Some(_) => "replaced by another of the same name",
             None => "deleted",

@@ -61,6 +61,8 @@ pub struct Differences {
     pub repeated: u64,
     /// How many items were not compared, because there are more identical items than can be sorted in memory.
     pub uncompared: u64,
+    /// How many keys are not judged, because they may seem to differ only for a record that could not be read.
+    pub unread: u64,
     /// How many distinct keys the inputs have.
     pub keys: u64,
 }

@@ -9,7 +9,6 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::{DataFile, Export, FILES, ManifestLoader, STARTED_MARKER, SUMMARY_MANIFEST};
-use crate::finding::Check;
 use crate::{keys, reformatted};
 
 /// A line of a short manifest-files.json.
@@ -108,9 +107,7 @@ impl ManifestLoader<'_> {
         let items: u128 = entries.iter().map(|it| u128::from(it.item_count)).sum();
         let stated = summary.get("itemCount").and_then(Value::as_u64);
         if let Some(stated) = stated.filter(|stated| u128::from(*stated) != items) {
-            let message =
-                format!("itemCount is {stated}, and those of {FILES} are {items} together");
-            self.add_finding(SUMMARY_MANIFEST, None, Check::Count, message);
+            self.report_total(items, stated);
         }
         Ok(Some((format, entries)))
     }

@@ -7,6 +7,7 @@ use lookback_protocol::expression::EXPRESSION_BYTES_MAX;
 use lookback_protocol::value::Item;
 use serde_json::{Map, Value, json};
 
+use super::RepairedSide;
 use crate::lookup::{self, value_json};
 
 /// The longest term of a condition, with its AND. So many terms also stay within the limit on operators.
@@ -26,15 +27,25 @@ pub fn put(table: &str, key: &KeyNames, expected: &Item) -> Value {
 
 /// The action that turns the item `found` into `expected`, or deletes it. `None` beyond [`ATTRIBUTES_MAX`].
 ///
-/// A condition cannot demand that an item has no further attribute. So a changed item is updated and not replaced, which keeps
-/// an attribute that it has got since.
-pub fn change(table: &str, key: &Value, expected: Option<&Item>, found: &Item) -> Option<Value> {
+/// A condition cannot demand that an item has no further attribute, only that it lacks those of given names. So it names the
+/// attributes that other items have, and a changed item is updated and not replaced, which keeps an attribute of any other name.
+pub fn change(
+    side: &RepairedSide<'_>,
+    key: &Value,
+    expected: Option<&Item>,
+    found: &Item,
+) -> Option<Value> {
     let attributes = found
         .iter()
         .chain(expected.into_iter().flat_map(Item::iter));
-    let attributes = BTreeSet::from_iter(attributes.map(|(name, _)| name.as_str()));
+    let mut attributes = BTreeSet::from_iter(attributes.map(|(name, _)| name.as_str()));
     if attributes.len() > ATTRIBUTES_MAX {
         return None;
+    }
+    for name in &side.usual_names {
+        if attributes.len() < ATTRIBUTES_MAX {
+            attributes.insert(name);
+        }
     }
     let (mut names, mut values) = (Map::new(), Map::new());
     let (mut conditions, mut set, mut remove) = (Vec::new(), Vec::new(), Vec::new());
@@ -52,7 +63,7 @@ pub fn change(table: &str, key: &Value, expected: Option<&Item>, found: &Item) -
                 values.insert(format!(":e{number}"), value_json(value));
                 set.push(format!("#{number}=:e{number}"));
             }
-            Some(None) => remove.push(format!("#{number}")),
+            Some(None) if found.get(name).is_some() => remove.push(format!("#{number}")),
             _ => {}
         }
     }
@@ -60,7 +71,7 @@ pub fn change(table: &str, key: &Value, expected: Option<&Item>, found: &Item) -
     let sections = sections.filter(|(_, actions)| !actions.is_empty());
     let sections = sections.map(|(word, actions)| format!("{word} {}", actions.join(",")));
     let mut request = json!({
-        "TableName": table,
+        "TableName": side.table_name,
         "Key": key,
         "ConditionExpression": conditions.join(" AND "),
         "ExpressionAttributeNames": names,

@@ -13,11 +13,11 @@ use crate::compared_inputs::ComparedInputs;
 use crate::finding::Findings;
 use crate::invariant::Invariant;
 use crate::parts::ShardResults;
-use crate::repair::RepairFile;
+use crate::repair::{RepairFile, RepairedSide};
 use crate::report::{Circumstances, Comparison, ExportRead, ExportReport, Report};
 use crate::scan::Scan;
 use crate::spill::Spill;
-use crate::{keys, lookup, pool};
+use crate::{keys, lookup};
 
 /// How many threads sort when a table is compared. The Scan takes far longer, and more threads need more memory.
 const TABLE_SORT_THREADS: NonZero<usize> = NonZero::<usize>::MIN.saturating_add(1);
@@ -70,7 +70,7 @@ impl Run<'_> {
             Some((input_index, table)) => {
                 table.read_into(spill, input_index, options.temp_dir.as_deref(), extras)
             }
-            None => pool::run(&scan, scan.files(), options.threads.get()),
+            None => scan.run(options.threads.get()),
         })?;
         let reports = inputs
             .exports
@@ -213,10 +213,13 @@ impl Run<'_> {
             let file = || RepairFile::create(path, self.repair_doubt.as_deref());
             self.notes
                 .push(match self.key.as_ref().filter(|_| is_safe) {
-                    Some(key) if self.extras.is_repair_conditional => {
-                        file()?.write_conditional(&self.inputs, key, differing)?
+                    Some(key) if self.extras.repair_overwrites => {
+                        file()?.write(&self.inputs, key, differing)?
                     }
-                    Some(key) => file()?.write(&self.inputs, key, differing)?,
+                    Some(key) => {
+                        let side = RepairedSide::new(&self.inputs, key, folder)?;
+                        file()?.write_conditional(side, differing)?
+                    }
                     None => format!(
                         "{} was NOT written: the exports are damaged or not fully verified",
                         path.display()
@@ -298,6 +301,12 @@ impl Run<'_> {
                  otherwise --key reports them as duplicates"
             ));
         }
+        if differences.unread > 0 {
+            self.findings.unverified(&format!(
+                "keys that could not be compared, because their records may be among those that cannot be read: {}",
+                differences.unread
+            ));
+        }
         if uncompared > 0 {
             self.findings.unverified(&format!(
                 "{uncompared} equal items are too many to compare without a key"
@@ -323,7 +332,8 @@ impl Run<'_> {
         Ok(Comparison {
             law: Invariant::of(relation, &self.inputs).statement(),
             holds: differences.counts.is_empty()
-                && differences.undecided + differences.uncompared == 0,
+                && differences.undecided + differences.uncompared == 0
+                && self.findings.unread().is_empty(),
             difference_counts: differences.counts.clone(),
             differences: lookup::describe(&self.inputs, self.key.as_ref(), &differences.kept)?,
         })
