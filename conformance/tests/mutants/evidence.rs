@@ -450,10 +450,8 @@ fn a_row_names_only_its_own_reasons(corpus: &Corpus) {
 fn explore_blames_the_restore_of_a_table_that_is_used_on(_: &Corpus) {
     let mut settings = Settings::default();
     (settings.seed, settings.steps, settings.keeps_going) = (7, 150, true);
-    (
-        settings.programs.has_small_data,
-        settings.gate.judges_whole_programs,
-    ) = (true, true);
+    settings.has_small_data = true;
+    settings.gate.judges_whole_programs = true;
     let loses_an_item = Defect::Items(|items, _| drop(items.pop()));
     let target = Arc::new(move || Arc::new(damaged_model("backup", None, loses_an_item)) as _);
 

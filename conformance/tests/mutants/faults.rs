@@ -330,11 +330,7 @@ async fn explore(
     let program_count = faults.len() + faults.iter().filter_map(|it| it.shutdown()).count();
     (settings.seed, settings.steps, settings.faults) =
         (seed, 60 * program_count as u64, faults.to_vec());
-    (
-        settings.is_guided,
-        settings.keeps_going,
-        settings.programs.has_small_data,
-    ) = (true, true, true);
+    (settings.keeps_going, settings.has_small_data) = (true, true);
     let lacks = Vec::from_iter(lacks.iter().map(|it| (*it).to_owned()));
     settings.shared = Arc::new(Shared::with_unsupported(
         UnsupportedCapabilities::declare(&lacks, &[]).unwrap(),

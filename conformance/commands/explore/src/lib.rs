@@ -1,9 +1,9 @@
 //! The command `lookback explore`. It runs random request sequences (*programs*) against a service, and reports where the service differs
 //! from the reference model, Lookback's own implementation of DynamoDB. The module `cli` is the entry point.
 //!
-//! - [`recovery::Explorer`] runs and shrinks programs of backups, restores, exports and imports.
-//! - [`campaign::explore`] runs programs of item operations on two services and compares every response.
-//! - [`exploration::Exploration`] holds the results of both, and [`save::Saver`] turns its new findings into tests.
+//! - [`run::Explorer`] runs and shrinks programs of backups, restores, exports and imports.
+//! - [`search::items::explore`] runs programs of item operations on two services and compares every response.
+//! - [`judge::exploration::Exploration`] holds the results of both, and [`save::Saver`] turns its new findings into tests.
 //!
 //! The source reads from top to bottom: a module imports only from those that are declared above it.
 

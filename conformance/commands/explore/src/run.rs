@@ -25,10 +25,6 @@ use crate::draw::Planned;
 use crate::settings::Settings;
 use instances::Instances;
 
-/// If Lookback cannot advance the service's clock, waits take real time. The programs of a run with `--expectations` are then shorter by
-/// this factor.
-const REAL_CLOCK_LENGTH_DIVISOR: usize = 3;
-
 /// Creates the target that one program runs on: a fresh model, or an endpoint that all programs share.
 pub type TargetFactory = Arc<dyn Fn() -> Arc<dyn Target> + Send + Sync>;
 
@@ -59,6 +55,8 @@ pub struct Explorer {
     pub(crate) untested_count: AtomicUsize,
     /// The causes (symptoms, such as `backup: missing items`) that a second run has confirmed. Later failures with them are not rerun.
     pub(crate) confirmed: Mutex<BTreeSet<String>>,
+    /// The causes that have come and gone at a step that used to pass. They are not suspected of a new defect again.
+    pub(crate) unsteady: Mutex<BTreeSet<String>>,
     /// If set, collects the programs as they start. `cli::one_by_one` uses that to list the programs of a run for tests.
     pub(crate) started_programs: Option<Mutex<Vec<Planned>>>,
 }
@@ -70,10 +68,6 @@ impl Explorer {
         if has_movable_clock {
             // Concurrent programs would advance each other's clock.
             settings.jobs = 1;
-        } else {
-            // Waits take real time here, so shorten the programs. `settings.programs` configures only the generator of `--expectations`.
-            settings.programs.wait_s_max = settings.wait_s_max;
-            settings.programs.length /= REAL_CLOCK_LENGTH_DIVISOR;
         }
         Self::with_instances(
             Arc::new(Instances::of_target(target)),
@@ -96,6 +90,7 @@ impl Explorer {
             judged_paths: Mutex::default(),
             untested_count: AtomicUsize::new(0),
             confirmed: Mutex::default(),
+            unsteady: Mutex::default(),
             started_programs: None,
         }
     }

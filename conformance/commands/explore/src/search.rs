@@ -4,7 +4,6 @@
 mod alone;
 mod batch;
 mod confirm;
-mod frozen_probes;
 pub mod items;
 mod quick_probes;
 mod record;

@@ -4,7 +4,7 @@
 //! - [`Plan`] and [`CampaignControl`] are for item programs, which read and write items. A run of those is a *campaign*.
 //! - [`Gate`] decides for both kinds which differences fail the run.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
@@ -17,9 +17,9 @@ use lookback_gate::causes::not_offered;
 use lookback_reporting::incidents::IncidentLog;
 use lookback_traffic::program;
 use lookback_traffic::program::tree::ValueTree as _;
-use lookback_traffic::recovery::Programs;
+use serde::{Deserialize, Serialize};
 
-/// The settings of the recovery programs of a run.
+/// The settings of the recovery programs of a run. The defaults are those of the command line.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Settings {
@@ -35,15 +35,15 @@ pub struct Settings {
     pub keeps_going: bool,
     /// If the service has no movable clock: the limit, in seconds, on a program's total waiting time and on each poll.
     pub wait_s_max: u64,
-    /// The settings of the program generator.
-    pub programs: Programs,
+    /// Whether every table has only a few items.
+    pub has_small_data: bool,
+    /// The features that random programs avoid although their probes may pass, by their names. With the seed, they make a run draw the
+    /// programs of an earlier one, even if some of these features have been repaired since.
+    pub avoided: BTreeMap<String, Support>,
     /// Decides which differences fail the run.
     pub gate: Gate,
     /// State that all cases share: the capabilities declared missing, and the interrupt flag.
     pub shared: Arc<Shared>,
-    /// Whether programs come from the state machine, which aims them at what has not been tested yet. If not, they come from the frozen
-    /// generator, whose programs are the same in every release, as `--expectations` needs.
-    pub is_guided: bool,
     /// Whether the service is AWS, where programs provision no capacity: that would be most of their cost.
     pub is_billed: bool,
     /// Set if this is the dry run that estimates the cost of a run on AWS. The search tells the estimate whenever a batch of programs has
@@ -69,18 +69,27 @@ impl Default for Settings {
             jobs: 16,
             keeps_going: false,
             wait_s_max: 75,
-            programs: Programs::default(),
+            has_small_data: false,
+            avoided: BTreeMap::new(),
             gate: Gate::default(),
             shared: Arc::default(),
-            is_guided: false,
             is_billed: false,
             estimate: None,
-            confirms: false,
+            confirms: true,
             faults: Vec::new(),
             searches_until: None,
             ends_at: None,
         }
     }
+}
+
+/// What a *probe*, the short program that tests one feature, has shown of it. The variants are ordered from best to worst.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Support {
+    Works,
+    Broken,
+    Missing,
 }
 
 /// The settings of the item programs of a run.
@@ -125,8 +134,6 @@ pub struct CampaignControl {
     /// Whether Lookback advances the service's wall clock, but not its monotonic clock. The service's timers, such as the life of a client
     /// token, may then not expire. So a difference counts only if it also shows without the steps that depend on such a timer.
     pub has_unmoved_timers: bool,
-    /// Whether the run may take up to twice its steps if some request parameter has not been covered yet.
-    pub closes_gaps: bool,
     /// The run's log of incidents. Item programs add the tables that never become ACTIVE, and the differences that cannot be judged.
     pub incidents: IncidentLog,
 }
@@ -147,17 +154,15 @@ pub struct Gate {
     pub(crate) tier: Tier,
     /// The causes that are expected, and so never fail a run.
     pub(crate) expected: BTreeSet<String>,
-    /// Whether the expectations record which features the service did not offer.
-    pub(crate) has_recorded_features: bool,
-    /// Whether the later steps of a recovery program are still judged after one step has lost data. If they are not, a loss that the
-    /// expectations list hides every later loss in the same program.
+    /// Those of them that only some runs show.
+    pub(crate) intermittent: BTreeSet<String>,
+    /// For each program that the expectations were written from, by its checksum, the steps that have passed.
+    pub(crate) passed_steps: BTreeMap<String, String>,
+    /// The features that the service did not offer. `None` if that is not recorded.
+    pub(crate) missing_features: Option<BTreeSet<String>>,
+    /// Whether the later steps of a recovery program are judged even after a loss of data that fails the run. That is needed where the
+    /// loss will be excused afterwards: by a baseline, or by an update of the expectations.
     pub judges_whole_programs: bool,
-    /// Whether the rest of a program is ignored once a step has read wrong items from the *live table*, the one that clients write to.
-    /// Earlier releases did that, so it is set for the expectations that they have written.
-    pub(crate) ends_at_live_read: bool,
-    /// Whether to ignore the failures of *probes*, the short programs that test whether a feature is offered. Older expectations do not
-    /// list those failures, so they would look new.
-    pub(crate) omits_probes: bool,
     /// Whether a difference from the model fails the run only if there is evidence that DynamoDB agrees with the model. For each field
     /// and error, `corpus/api/fields.txt` has either that evidence or a *doubt*, which is a reason why a correct service may differ.
     pub needs_evidence: bool,
@@ -166,9 +171,8 @@ pub struct Gate {
 impl Gate {
     /// The cause to report for a missing feature, if the service had it when the expectations were recorded.
     pub(crate) fn withdrawn_feature_cause(&self, feature: &str) -> Option<String> {
-        let cause = not_offered(feature);
-        let was_offered = self.has_recorded_features && !self.expected.contains(&cause);
-        was_offered.then_some(cause)
+        let was_offered = !self.missing_features.as_ref()?.contains(feature);
+        was_offered.then(|| not_offered(feature))
     }
 
     pub(crate) fn expects(&self, cause: &str) -> bool {
@@ -179,5 +183,10 @@ impl Gate {
     /// severe.
     pub(crate) fn fails(&self, tier: Tier, cause: &str) -> bool {
         tier <= self.tier && !self.expects(cause)
+    }
+
+    /// Whether a finding may stand for its consequences in the later steps of its program. One that is excused must hide nothing.
+    pub(crate) fn lets_hide(&self, tier: Tier, cause: &str) -> bool {
+        !self.judges_whole_programs && self.fails(tier, cause)
     }
 }

@@ -28,6 +28,7 @@ mod imports;
 mod items;
 mod keys;
 mod large;
+mod mistyped;
 mod options;
 mod plan;
 mod real_clock;

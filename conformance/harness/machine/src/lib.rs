@@ -18,8 +18,8 @@
 //! The runner judges and blames the program of a [`Script`] like that of any case. No operation depends on a response, and applying
 //! one cannot fail. On a real clock, the state includes the time that is left for waits.
 //!
-//! This crate is no part of the API, and what it writes is free to change. Users' expectations do not depend on it, because the
-//! catalogue stores its fixed scenarios as data. They do depend on the exact steps of the two generators in `lookback_traffic::frozen`.
+//! This crate is no part of the API, and what it writes is free to change. A seed holds within one release, and the catalogue stores its fixed
+//! scenarios as data.
 //!
 //! The crate is as pure as `model/`, and panics if its own state is inconsistent, because a guess could accuse a
 //! correct service.

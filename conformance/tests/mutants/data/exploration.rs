@@ -34,8 +34,7 @@ pub fn trial(
         let mut settings = Settings::default();
         settings.seed = std::env::var("PROPTEST_RNG_SEED").map_or(7, |seed| seed.parse().unwrap());
         settings.steps = 20_000;
-        settings.is_guided = true;
-        settings.programs.has_small_data = runs_by_default;
+        settings.has_small_data = runs_by_default;
         if is_narrowed {
             let lacks = ["backups", "system-backups", "imports"].map(str::to_owned);
             settings.shared = Arc::new(Shared::with_unsupported(

@@ -222,8 +222,8 @@ async fn explore_on_real_clock(
     edit: impl FnOnce(&mut ExploreSettings),
 ) -> Summary {
     let mut settings = ExploreSettings::default();
-    (settings.seed, settings.keeps_going, settings.is_guided) = (7, true, true);
-    settings.programs.has_small_data = true;
+    (settings.seed, settings.keeps_going) = (7, true);
+    settings.has_small_data = true;
     edit(&mut settings);
     let target = move || Arc::new(on_real_clock(choices.clone())) as _;
     let mut summary = Summary::default();
@@ -240,10 +240,9 @@ async fn explore_on_real_clock(
 #[tokio::test(start_paused = true)]
 #[ignore = "takes minutes; .ci/run full runs it"]
 async fn recovery_programs_find_nothing_in_the_slowest_service() {
-    let of_the_machine = (0..20).map(|seed| (seed, 90, true));
-    for (seed, steps, is_guided) in of_the_machine.chain([(7, 1_000, false)]) {
+    for seed in 0..20 {
         let summary = explore_on_real_clock(slowest(), |it| {
-            (it.seed, it.steps, it.is_guided, it.wait_s_max) = (seed, steps, is_guided, 7_200);
+            (it.seed, it.steps, it.wait_s_max) = (seed, 90, 7_200);
         });
         assert_eq!(summary.await.not_compared, [""; 0], "seed {seed}");
     }

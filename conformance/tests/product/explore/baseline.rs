@@ -190,9 +190,10 @@ async fn compare_accepting(
     let seed = seed();
     let build = |name, defects: &'static [Defect]| {
         let mut settings = Settings::default();
-        (settings.seed, settings.steps, settings.is_guided) = (seed, 60, true);
+        // As on the command line, the comparison does its own reruns.
+        (settings.seed, settings.steps, settings.confirms) = (seed, 60, false);
         // Whether a large table takes a flaky path is chance, and costs a minute.
-        settings.programs.has_small_data = defects.contains(&LosesByChance);
+        settings.has_small_data = defects.contains(&LosesByChance);
         Build {
             name,
             explorer: Explorer::new(service(name, defects), settings),

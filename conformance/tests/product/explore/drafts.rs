@@ -78,7 +78,6 @@ fn explorer_of(operations: &'static [&str], folder: &Path) -> (Explorer, Drafts)
     let drafts = Drafts::new(folder.to_owned(), None, "test".to_owned());
     let mut settings = Settings::default();
     settings.steps = 20;
-    settings.is_guided = true;
     (Explorer::new(broken_in(operations), settings), drafts)
 }
 

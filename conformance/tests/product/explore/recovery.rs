@@ -1,22 +1,26 @@
 //! Runs recovery programs on correct and on broken services.
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use async_trait::async_trait;
-use lookback_cases::case::load;
+use lookback_cases::case::{Case, load};
+use lookback_cases::corpus::Source;
 use lookback_cases::finding::Tier;
 use lookback_cases::run::{Options, Shared, UnsupportedCapabilities, Verdict, run_case};
 use lookback_cases::target::model::Model;
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
 use lookback_explore::judge::expectations::Expectations;
 use lookback_explore::judge::exploration::Exploration;
+use lookback_explore::judge::items::Pair;
 use lookback_explore::judge::items::results::CampaignResult;
-use lookback_explore::judge::recovery::Summary;
+use lookback_explore::judge::recovery::{Finding, Summary};
 use lookback_explore::judge::sdk::SdkCheck;
 use lookback_explore::report::{Report, RunInfo};
 use lookback_explore::run::{Explorer, TargetFactory};
+use lookback_explore::save::{self, Saver};
 use lookback_explore::search::regressions::load_regressions;
-use lookback_explore::settings::Settings;
+use lookback_explore::settings::{Plan, Settings};
 use lookback_reference::{Buckets, Choices, Service};
 use serde_json::{Value, json};
 
@@ -25,6 +29,7 @@ use crate::hooks::modified_target::{Hooks, ModifiedTarget};
 use crate::program::program;
 
 mod confirmation;
+mod expectations;
 
 /// An injected defect. Given the time, the operation and the request, it either edits the request
 /// or returns the status and body to respond with.
@@ -65,7 +70,7 @@ fn settings(steps: u64) -> Settings {
     settings.seed = std::env::var("PROPTEST_RNG_SEED").map_or(7, |seed| seed.parse().unwrap());
     settings.steps = steps;
     settings.keeps_going = true;
-    settings.programs.has_small_data = true;
+    settings.has_small_data = true;
     settings
 }
 
@@ -95,7 +100,7 @@ async fn every_legal_model_behaviour_passes_even_when_throttled() {
         };
         let run = explore(
             Arc::new(move || Arc::new(Model::new(model_settings.clone()))),
-            settings(800),
+            settings(300),
         )
         .await;
         assert_eq!(run.exit_status(), 0, "{}", run.recovery);
@@ -107,33 +112,53 @@ async fn every_legal_model_behaviour_passes_even_when_throttled() {
     }
 }
 
+/// Shrinks and saves one finding of `run`, as the command does, and returns its case.
+async fn saved_case(
+    defect: Defect,
+    mut run: Exploration,
+    is_wanted: impl Fn(&Finding) -> bool,
+) -> Case {
+    let finding = run.recovery.findings.iter().find(|it| is_wanted(it));
+    let finding = finding.unwrap_or_else(|| panic!("{}", run.recovery));
+    run.recovery.findings = vec![finding.clone()];
+    let (folder, mut options) = (tempfile::tempdir().unwrap(), save::Options::default());
+    options.folder = Some(folder.path().join("older"));
+    (options.findings_max, options.tries_max) = (1, 500);
+    // There are no item programs to shrink.
+    let pair = Pair {
+        target: service(defect),
+        reference: service(NO_DEFECT),
+        permitted: Arc::default(),
+        matchers: Arc::default(),
+        prefix: "lb-test".to_owned(),
+        tears_down: false,
+    };
+    let plan = Plan {
+        seed: 7,
+        steps: 0,
+        jobs: 1,
+        keeps_going: false,
+        programs: Default::default(),
+    };
+    let explorer = Explorer::new(service(defect), settings(0));
+    let never_stops = AtomicBool::new(false);
+    let saver = Saver::new(&options, &Source::BuiltIn, &run);
+    let saving = saver.save(&explorer, &pair, &plan, &never_stops, |_| {});
+    Box::pin(saving).await.unwrap();
+    load_regressions(folder.path()).unwrap().remove(0)
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_saved_finding_fails_until_the_service_is_fixed() {
-    let run = explore(service(IGNORES_RESTORE_TIME), settings(500)).await;
-    let finding = run
-        .recovery
-        .findings
-        .iter()
-        .find(|it| it.cause == "point in time: extra items")
-        .unwrap();
-    let shrunk = Explorer::new(service(IGNORES_RESTORE_TIME), settings(0))
-        .shrink(finding, 500, "test")
-        .await
-        .unwrap();
-    assert!(shrunk.program.steps().len() <= 10, "{}", shrunk.case_file);
-    assert!(!shrunk.case_file.contains("$write"), "{}", shrunk.case_file);
-    assert_eq!(
-        load::parse("a/b", "b.json", &shrunk.case_file)
-            .unwrap()
-            .clause(),
-        "PITR-RESTORE-011"
-    );
-    let folder = tempfile::tempdir().unwrap();
-    lookback_command::write(&folder.path().join("older/found.JSON"), &shrunk.case_file).unwrap();
+    let run = explore(service(IGNORES_RESTORE_TIME), settings(0)).await;
+    let is_of_restore = |it: &Finding| it.cause == "point in time: missing items";
+    let case = saved_case(IGNORES_RESTORE_TIME, run, is_of_restore).await;
+    assert!(case.steps.len() <= 15, "{}", case.source);
+    assert_eq!(case.clause(), "PITR-RESTORE-011");
     for (defect, fails) in [(IGNORES_RESTORE_TIME, true), (NO_DEFECT, false)] {
         let mut summary = Summary::default();
         Explorer::new(service(defect), settings(0))
-            .replay(&load_regressions(folder.path()).unwrap(), &mut summary)
+            .replay(std::slice::from_ref(&case), &mut summary)
             .await;
         assert_eq!((summary.replayed, summary.has_new_findings()), (1, fails));
     }
@@ -148,31 +173,27 @@ async fn a_saved_finding_keeps_its_tier() {
         (operation == "DeleteBackup")
             .then(|| (400, json!({ "__type": "x#BackupNotFoundException" })))
     };
-    for (defect, tier) in [
-        (lists_no_backups, Tier::Data),
-        (deletes_no_backup, Tier::Behaviour),
+    for (defect, steps, tier) in [
+        (lists_no_backups, 0, Tier::Data),
+        (deletes_no_backup, 100, Tier::Behaviour),
     ] {
-        let (mut search, mut data_only) = (settings(500), settings(0));
+        let (mut search, mut data_only) = (settings(steps), settings(0));
         search.seed = 7;
         data_only.gate = Expectations::default().gate(Tier::Data);
         let run = explore(service(defect), search).await;
-        let explorer = Explorer::new(service(defect), data_only);
-        let finding = run.recovery.findings.iter().find(|it| it.tier == tier);
-        let finding = finding.unwrap_or_else(|| panic!("{}", run.recovery));
-        let shrunk = explorer.shrink(finding, 50, "test").await.unwrap();
-        let case = load::parse("a/b", "b.json", &shrunk.case_file).unwrap();
+        let case = saved_case(defect, run, |it| it.tier == tier).await;
         let mut summary = Summary::default();
-        explorer.replay(&[case], &mut summary).await;
-        assert_eq!(summary.findings[0].tier, tier, "{}", shrunk.case_file);
+        Explorer::new(service(defect), data_only)
+            .replay(std::slice::from_ref(&case), &mut summary)
+            .await;
+        assert_eq!(summary.findings[0].tier, tier, "{}", case.source);
         assert_eq!(summary.has_new_findings(), tier == Tier::Data);
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_first_programs_of_a_guided_run_judge_every_path() {
-    let mut settings = settings(0);
-    settings.is_guided = true;
-    let run = explore(service(IGNORES_RESTORE_TIME), settings)
+async fn the_first_programs_of_a_run_judge_every_path() {
+    let run = explore(service(IGNORES_RESTORE_TIME), settings(0))
         .await
         .recovery;
     let rows = run.table_of_paths().into_iter().skip(1);
@@ -193,9 +214,7 @@ async fn the_first_programs_of_a_guided_run_judge_every_path() {
 
 #[tokio::test(start_paused = true)]
 async fn a_restore_of_the_present_is_found_on_a_real_clock_although_the_window_lags() {
-    let mut settings = settings(0);
-    settings.is_guided = true;
-    let run = explore(on_real_clock(IGNORES_RESTORE_TIME), settings)
+    let run = explore(on_real_clock(IGNORES_RESTORE_TIME), settings(0))
         .await
         .recovery;
     let causes = Vec::from_iter(run.findings.iter().map(|it| &it.cause));
@@ -209,9 +228,7 @@ async fn a_service_may_reject_a_time_after_its_latest_restorable_one() {
         let is_recent = request.get("RestoreDateTime")?.as_f64()? > now_us as f64 / 1e6 - 300.0;
         is_recent.then(|| (400, json!({ "__type": "x#InvalidRestoreTimeException" })))
     };
-    let mut settings = settings(90);
-    settings.is_guided = true;
-    let run = explore(on_real_clock(rejects_recent_times), settings).await;
+    let run = explore(on_real_clock(rejects_recent_times), settings(90)).await;
     assert_eq!(run.exit_status(), 0, "{}", run.recovery);
 }
 
@@ -221,9 +238,7 @@ async fn a_wrong_live_table_is_in_the_table_and_keeps_no_path_from_being_judged(
         (operation == "PutItem").then(|| request["Item"]["added"] = json!({ "BOOL": true }));
         None
     };
-    let mut settings = settings(0);
-    settings.is_guided = true;
-    let run = explore(service(adds_attribute), settings).await.recovery;
+    let run = explore(service(adds_attribute), settings(0)).await.recovery;
     let [live, backup] = [0, 1].map(|row| run.table_of_paths()[row].1.unwrap());
     assert!(live.wrong > 0 && live.right == 0, "{live:?}");
     assert!(backup.right > 0 && backup.wrong == 0, "{backup:?}");
@@ -244,72 +259,26 @@ fn minutes_end_a_run_whose_report_begins_with_the_paths() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn recorded_expectations_excuse_known_failures_but_not_new_ones() {
-    let baseline = explore(service(IGNORES_RESTORE_TIME), settings(400)).await;
-    assert_eq!(baseline.exit_status(), 1);
-    let mut with_expectations = settings(400);
-    // Accept the baseline's failures, and fail on any other difference in the data.
-    with_expectations.gate = Expectations::default().updated(&baseline).gate(Tier::Data);
-    assert_eq!(
-        explore(service(IGNORES_RESTORE_TIME), with_expectations.clone())
-            .await
-            .exit_status(),
-        0
-    );
-    let loses_backups: Defect = |_, operation, _| {
-        (operation == "RestoreTableFromBackup")
-            .then(|| (400, json!({ "__type": "x#BackupNotFoundException" })))
-    };
-    assert_eq!(
-        explore(service(loses_backups), with_expectations)
-            .await
-            .exit_status(),
-        1
-    );
-}
-
-#[tokio::test(start_paused = true)]
-async fn with_expectations_a_program_is_judged_after_its_first_loss() {
-    let count = |run: &Exploration| run.recovery.findings.iter().map(|it| it.count).sum::<u64>();
-    let mut settings = settings(200);
-    settings.seed = 7;
-    let plain = explore(service(IGNORES_RESTORE_TIME), settings.clone()).await;
-    settings.gate.judges_whole_programs = true;
-    let whole = explore(service(IGNORES_RESTORE_TIME), settings).await;
-    assert!(count(&whole) > count(&plain));
-    // A file that was written without the later steps must keep its verdict.
-    let gate = |run| Expectations::default().updated(run).gate(Tier::Data);
-    assert!(gate(&whole).judges_whole_programs && !gate(&plain).judges_whole_programs);
-}
-
-#[tokio::test(start_paused = true)]
-async fn a_program_with_a_finding_and_an_unsupported_call_is_reported_for_both() {
-    let drops_indexes_and_lacks_compression: Defect = |_, operation, request| {
-        if operation.starts_with("Restore") {
-            request["GlobalSecondaryIndexOverride"] = json!([]);
-        }
+async fn a_restore_that_ignores_an_override_of_indexes_is_found_by_every_run() {
+    let keeps_all_indexes: Defect = |_, _, request| {
         request
-            .get("InputCompressionType")
-            .map(|_| (501, json!({})))
+            .as_object_mut()?
+            .remove("GlobalSecondaryIndexOverride");
+        None
     };
-    for seed in 0..40 {
-        let mut one_program = settings(1);
-        one_program.seed = seed;
-        let run = explore(service(drops_indexes_and_lacks_compression), one_program)
-            .await
-            .recovery;
-        if !run.findings.is_empty() && !run.not_compared.is_empty() {
-            return;
-        }
-    }
-    panic!("no program is reported with both its finding and its unsupported import");
+    let run = explore(service(keeps_all_indexes), settings(0)).await;
+    let mut causes = run.recovery.findings.iter().map(|it| &it.cause);
+    assert!(
+        causes.any(|it| it.contains("GlobalSecondaryIndexes")),
+        "{}",
+        run.recovery
+    );
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_missing_compression_can_be_declared_and_no_defect_gets_that_advice() {
     let run = async |defect, lacks: &[String]| {
         let mut probes = settings(0);
-        probes.is_guided = true;
         probes.shared = Arc::new(Shared::with_unsupported(
             UnsupportedCapabilities::declare(lacks, &[]).unwrap(),
         ));
@@ -331,42 +300,11 @@ async fn a_missing_compression_can_be_declared_and_no_defect_gets_that_advice() 
     assert!(status == 1 && !report.contains("--lacks"), "{report}");
 }
 
-#[test]
-fn expectations_without_a_seed_are_rejected() {
-    let file = tempfile::NamedTempFile::new().unwrap();
-    std::fs::write(
-        &file,
-        r#"{"version": 1, "seed": null, "recovery": {}, "items": {}}"#,
-    )
-    .unwrap();
-    assert!(
-        Expectations::read(file.path())
-            .unwrap_err()
-            .0
-            .contains("`seed`")
-    );
-}
-
 /// Does not implement RestoreTableFromBackup.
 const CANNOT_RESTORE: Defect = |_, operation, _| {
     (operation == "RestoreTableFromBackup")
         .then(|| (400, json!({ "__type": "x#UnknownOperationException" })))
 };
-
-#[tokio::test(start_paused = true)]
-async fn a_withdrawn_feature_fails_and_one_that_was_never_offered_passes() {
-    for (baseline_defect, status) in [(NO_DEFECT, 1), (CANNOT_RESTORE, 0)] {
-        let baseline = explore(service(baseline_defect), settings(1)).await;
-        let mut with_expectations = settings(150);
-        with_expectations.gate = Expectations::default().updated(&baseline).gate(Tier::Data);
-        assert_eq!(
-            explore(service(CANNOT_RESTORE), with_expectations)
-                .await
-                .exit_status(),
-            status
-        );
-    }
-}
 
 #[tokio::test(start_paused = true)]
 async fn an_unimplemented_operation_does_not_count_as_an_expected_rejection() {
@@ -390,7 +328,7 @@ async fn missing_operations_are_skipped_but_a_run_that_verifies_nothing_does_not
     }
     let run = explore(
         service(|_, operation, _| unknown_operation_if(operation.contains("Export"))),
-        settings(300),
+        settings(60),
     )
     .await;
     assert_eq!(
@@ -402,9 +340,10 @@ async fn missing_operations_are_skipped_but_a_run_that_verifies_nothing_does_not
     );
     let run = explore(
         service(|_, operation, _| {
-            unknown_operation_if(operation.starts_with("Restore") || operation == "ImportTable")
+            let recovers = ["Restore", "Export", "Import"].map(|it| operation.starts_with(it));
+            unknown_operation_if(recovers.contains(&true))
         }),
-        settings(300),
+        settings(60),
     )
     .await;
     assert_eq!(run.exit_status(), 3);
@@ -518,7 +457,6 @@ fn default_exploration_passes_on_the_reference_server_with_and_without_the_sdk()
     for extra_args in [&["--seed", "5", "--update-expectations"][..], &["--sdk"]] {
         let output = run(extra_args);
         assert!(output.status.success(), "{output:?}");
-        assert!(String::from_utf8_lossy(&output.stdout).contains("simpler recovery programs"));
         let report: Exploration =
             serde_json::from_slice(&std::fs::read(folder.path().join("run.json")).unwrap())
                 .unwrap();
@@ -532,9 +470,9 @@ async fn a_rejected_write_is_not_reported_again_as_a_missing_item() {
         let has_list = operation == "PutItem" && request["Item"].get("l").is_some();
         has_list.then(|| (400, json!({ "__type": "x#ValidationException" })))
     };
-    let mut settings = settings(200);
-    settings.is_guided = true;
-    let run = explore(service(rejects_lists), settings).await.recovery;
+    let run = explore(service(rejects_lists), settings(200))
+        .await
+        .recovery;
     let is_rejection = |cause: &String| cause.contains("PutItem rejects a valid request");
     assert!(!run.findings.is_empty(), "{run}");
     assert!(

@@ -6,7 +6,6 @@ use std::sync::atomic::AtomicBool;
 use lookback_cases::corpus::Source;
 use lookback_cases::target::model::Model;
 use lookback_client::Target;
-use lookback_explore::judge::expectations::Gate;
 use lookback_explore::judge::exploration::Exploration;
 use lookback_explore::judge::items::Pair;
 use lookback_explore::judge::items::known::Matchers;
@@ -15,6 +14,7 @@ use lookback_explore::report::{Report, RunInfo};
 use lookback_explore::run::{Explorer, TargetFactory};
 use lookback_explore::save;
 use lookback_explore::search::items::explore;
+use lookback_explore::settings::Gate;
 use lookback_explore::settings::Settings as ExploreSettings;
 use lookback_explore::settings::{CampaignControl, Plan};
 use lookback_reference::{Answer, Buckets, Service, Settings};
@@ -163,9 +163,8 @@ async fn probed(behaviour: Behaviour) -> Summary {
     let mut settings = ExploreSettings::default();
     // The probes run before any random program.
     settings.steps = 1;
-    settings.is_guided = true;
     settings.keeps_going = true;
-    settings.programs.has_small_data = true;
+    settings.has_small_data = true;
     let mut summary = Summary::default();
     Explorer::new(service(behaviour), settings)
         .explore(&mut summary)

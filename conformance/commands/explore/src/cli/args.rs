@@ -81,7 +81,7 @@ const SHRINKING_HEADING: &str = "Shrinking";
 const KNOWN_HEADING: &str = "Known differences";
 
 /// The options that cannot be combined with `--faults` or `--persistent`.
-const CONFLICTS_WITH_FAULTS: [&str; 4] = ["aws", "expectations", "report", "sdk"];
+const CONFLICTS_WITH_FAULTS: [&str; 3] = ["aws", "report", "sdk"];
 
 /// The options of `lookback explore`. Hidden ones are for maintainers: docs/maintainers.md.
 #[derive(Clone, Debug, Args)]
@@ -177,6 +177,8 @@ pub struct ExploreArgs {
     )]
     pub shard: Shard,
     /// The differences that the service is known to have; only others fail the run
+    ///
+    /// If another release of Lookback has written the file, others give status 3, and the command that updates it.
     #[arg(long, value_name = "FILE", help_heading = KNOWN_HEADING)]
     pub expectations: Option<PathBuf>,
     /// Keep going, and write the seed and all causes to the file of --expectations

@@ -57,8 +57,7 @@ impl Session<'_> {
         )?;
         // Price the whole run, even if the real one may stop at a finding.
         settings.keeps_going = true;
-        // As in the real run, the programs come from the state machine, unless `--expectations` needs those of the frozen generator.
-        settings.is_guided = args.expectations.is_none();
+        self.apply_expectations(&mut settings);
         settings.estimate = Some(estimate.clone());
         let explorer = Explorer::new(metered.factory.clone(), settings);
         let mut summary = Summary::default();
@@ -90,10 +89,7 @@ impl Session<'_> {
         let (_, matchers) = corpus::load(&self.corpus_source, args.target.as_deref())?;
         let (pair, mut plan) = self.plan_item_programs(metered, &reference, matchers, seed)?;
         plan.keeps_going = true;
-        let control = CampaignControl {
-            closes_gaps: args.expectations.is_none(),
-            ..CampaignControl::default()
-        };
+        let control = CampaignControl::default();
         explore_shard(&pair, &plan, args.shard, &control).await;
         // The estimate includes the duration, so it has to know that these programs run together, `jobs` at a time.
         estimate.end_batch(plan.jobs);

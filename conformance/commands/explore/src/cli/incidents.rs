@@ -26,13 +26,15 @@ impl Session<'_> {
         } else {
             self.expectations.gate(self.args.tier)
         };
+        // Beside the file of another release, the failure that belongs to an incident is not judged, which already prevents a pass.
+        let is_outdated = self.has_outdated_expectations();
         let incidents = self.incidents.incidents();
         incidents.excused(Excuse::Expectations, |incident| {
             // Only recovery programs and saved cases add themselves to `cases`. Any other incident has struck an item program, or no
             // program at all, so only a difference of an item program can excuse it.
             let has_ended_recovery_or_case = !incident.cases.is_empty();
             if has_ended_recovery_or_case {
-                is_listed_for_recovery(incident, &run.recovery, &gate)
+                is_listed_for_recovery(incident, &run.recovery, &gate, is_outdated)
             } else {
                 self.is_listed_for_items(incident, run, &gate)
             }
@@ -45,7 +47,9 @@ impl Session<'_> {
             let cause = &report.cause;
             cause.kind == Kind::Unanswered
                 && incident.operation.as_ref() == Some(&cause.operation)
-                && (self.is_known_for_target(report) || gate.expects(&cause.to_string()))
+                && (self.is_known_for_target(report)
+                    || gate.expects(&cause.to_string())
+                    || (self.has_outdated_expectations() && report.is_new()))
         })
     }
 
@@ -111,11 +115,14 @@ impl Session<'_> {
 
 /// Whether the expectations cover an incident of a recovery program. It is not known which finding belongs to the incident, so all that
 /// could belong to it have to be listed, and there has to be at least one.
-fn is_listed_for_recovery(incident: &Incident, summary: &Summary, gate: &Gate) -> bool {
+fn is_listed_for_recovery(
+    incident: &Incident,
+    summary: &Summary,
+    gate: &Gate,
+    is_outdated: bool,
+) -> bool {
     let is_listed = |finding: &Finding| {
-        // A file from an older release lists the finding in its former wording.
-        let mut causes = finding.former_cause.iter().chain([&finding.cause]);
-        causes.any(|it| gate.expects(it))
+        finding.causes().all(|it| gate.expects(it)) || (is_outdated && finding.is_new)
     };
     let findings = summary.findings.iter();
     let mut candidates = findings

@@ -91,7 +91,7 @@ impl Run {
         })
     }
 
-    /// Runs the recovery programs on the model, and returns them. Each depends on the goals that the earlier ones have reached.
+    /// Runs the recovery programs on the model, and returns them. They have to run, because they depend on the probes.
     pub async fn recovery_programs(&self) -> Vec<RecoveryProgram> {
         let mut explorer = Explorer::new(self.pair.reference.clone(), self.settings.clone());
         // With this list present, the explorer records each program that it starts.

@@ -10,6 +10,7 @@ use std::sync::atomic::Ordering;
 
 use lookback_command::{CommandError, EXIT_ERROR, columns, print};
 use lookback_gate::outcome::FAILED;
+use lookback_gate::release::update_line;
 use lookback_service::aws::{Location, MODEL_IS_SUSPECT};
 
 use super::saved::Failures;
@@ -27,6 +28,7 @@ impl Session<'_> {
         location: Option<&Location>,
     ) -> Result<(), CommandError> {
         let args = self.args;
+        run.has_outdated_expectations = self.has_outdated_expectations();
         // An incomplete run would drop the expected failures that it has not reached.
         let is_complete = !run.items.interrupted && !run.has_lost_target();
         if args.update_expectations && is_complete {
@@ -75,9 +77,30 @@ impl Session<'_> {
         run.add_to(&mut self.gate_files);
         let has_ended_early = run.exit_status() == EXIT_ERROR || run.items.interrupted;
         if run.against_baseline.is_none() && !has_ended_early {
-            self.gate_files
-                .set_last_lines(run.evidence().last_lines(columns()));
+            self.gate_files.set_last_lines(self.last_lines(run));
         }
+    }
+
+    fn last_lines(&self, run: &Exploration) -> String {
+        let update = update_line(&self.args.command_to_update(run.items.seed));
+        if run.has_unlisted_causes() {
+            // The first of them may have ended the search, so whatever else is missing is no news.
+            return run.incidents.text(columns()) + &update;
+        }
+        let lines = run.evidence().last_lines(columns());
+        let repaired = &run.recovery.needlessly_avoided;
+        if repaired.is_empty() {
+            return lines;
+        }
+        format!(
+            "{lines}repaired    {}; random programs avoid that until the expectations are updated\n{update}",
+            repaired.join(", ")
+        )
+    }
+
+    /// Whether the run is compared with a file that another release has written.
+    pub(super) fn has_outdated_expectations(&self) -> bool {
+        self.expectations.is_outdated() && !self.args.update_expectations
     }
 
     /// Whether `--update` writes the counts of this run into the target's file of known differences.
@@ -95,7 +118,7 @@ impl Session<'_> {
         self.gate_files
             .set_update(updated.text(), updated.cause_count());
         let (_, matchers) = corpus::load(&self.corpus_source, self.args.target.as_deref())?;
-        run.classify(&matchers.with_gate(updated.gate(self.args.tier)));
+        run.classify(&matchers.with_gate(self.args.item_gate(&updated)));
         Ok(())
     }
 
@@ -111,9 +134,6 @@ impl Session<'_> {
         let told = failures.tell(self.args, &corpus, saver, &run.items.command);
         let mut text = told.text(self.args.verbose);
         text += &run.closing();
-        if run.recovery.programs > 0 {
-            text += &self.notes_on_expectations();
-        }
         if let Some(location) = location {
             if run.exit_status() == FAILED {
                 text += &format!(
@@ -128,48 +148,5 @@ impl Session<'_> {
             lookback_command::write(path, &page::render(run, &paths, &told))?;
         }
         Ok(())
-    }
-
-    /// Says what the recovery programs have left out because of `--expectations`, the file of known failures.
-    fn notes_on_expectations(&self) -> String {
-        let args = self.args;
-        let mut notes = String::new();
-        if !args.update_expectations
-            && let Some(note) = self.note_on_outdated_expectations()
-        {
-            notes += &note;
-        }
-        if args.expectations.is_some() && args.report.is_none() {
-            notes += "note: --expectations runs simpler recovery programs, which find fewer defects; \
-                to run the full ones in CI, compare with your main branch by --baseline-cmd\n";
-        }
-        notes
-    }
-
-    /// A file from an older release switches off the checks that were added since; see [`crate::judge::expectations`]. This names one of
-    /// them, which is enough, because all have the same remedy. `None` if there is none to name.
-    fn note_on_outdated_expectations(&self) -> Option<String> {
-        let expectations = &self.expectations;
-        let remedy = "run once with --update-expectations";
-        if expectations.predates_whole_programs() {
-            // Name the oldest addition that the file lacks. Situations are the prepared scenarios of `corpus/situations.md`.
-            let omitted = if expectations.predates_situations() {
-                "situations"
-            } else if expectations.predates_every_state() {
-                "the states before and after situations"
-            } else {
-                "the steps after an expected loss of data"
-            };
-            return Some(format!(
-                "{omitted} were left out, because the expectations were written without them: {remedy}\n"
-            ));
-        }
-        // Probes are the short programs that test whether a feature is offered.
-        if expectations.gate(self.args.tier).omits_probes {
-            return Some(format!(
-                "what the tests of features find was left out, because the expectations were written without it: {remedy}\n"
-            ));
-        }
-        None
     }
 }

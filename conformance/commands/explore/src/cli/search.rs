@@ -221,11 +221,8 @@ impl Session<'_> {
         if self.args.aws.aws {
             summary.leftovers.clear();
         }
-        // Findings whose causes have shrunk to the same saved case are merged into one, except with `--expectations`. That file must list
-        // every cause, because a later run may lack the folder of `--regressions`, and so could not merge them.
-        if let Some(drafts) = drafts
-            && self.args.expectations.is_none()
-        {
+        // Findings whose causes have shrunk to the same saved case are merged into one.
+        if let Some(drafts) = drafts {
             drafts.merge_findings(&mut summary);
         }
         Ok(summary)

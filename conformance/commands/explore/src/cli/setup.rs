@@ -65,25 +65,15 @@ impl Session<'_> {
         Ok(settings)
     }
 
-    /// Sets which programs are generated, and the `gate`, which decides which differences fail the run.
-    fn apply_expectations(&self, settings: &mut Settings) {
-        let args = self.args;
-        // Guided programs come from the state machine, and change between releases. A file of expectations stays valid only if its seed
-        // always gives the same programs, so a run with one uses the frozen generator instead.
-        settings.is_guided = args.expectations.is_none();
-        settings.gate = self.expectations.gate(args.tier);
-        if args.update_expectations {
-            // The file is being rewritten, so turn on all that later releases have added: judging a program past its first wrong data,
-            // the findings of the short programs that probe for features, the prepared situations of `corpus/situations.md`, and the
-            // recovery of the states before and after each situation.
+    /// Sets the `gate`, which decides which differences fail the run, and the features that the programs avoid.
+    pub(super) fn apply_expectations(&self, settings: &mut Settings) {
+        settings.gate = self.expectations.gate(self.args.tier);
+        if self.args.update_expectations {
+            // Everything that this run finds will be expected, wherever it shows, and must then hide nothing.
             settings.gate.judges_whole_programs = true;
-            settings.gate.omits_probes = false;
-            settings.programs.has_situations = true;
-            settings.programs.has_every_state = true;
+            settings.gate.passed_steps.clear();
         } else {
-            // An older file was written from simpler programs. Keep to those, so that no failure appears that it could not have listed.
-            settings.programs.has_situations = !self.expectations.predates_situations();
-            settings.programs.has_every_state = !self.expectations.predates_every_state();
+            settings.avoided = self.expectations.avoided_features(settings.seed);
         }
     }
 
@@ -115,8 +105,6 @@ impl Session<'_> {
             searches_until: budget.map(|it| self.started + it.for_search),
             time_limit: settings.shared.time_limit.clone(),
             confirms: settings.confirms,
-            // Unless the run has expectations, it may take extra steps to cover request parameters that it has not sent yet.
-            closes_gaps: settings.is_guided,
             has_unmoved_timers,
             incidents: target.setup.incidents.clone(),
             ..CampaignControl::default()

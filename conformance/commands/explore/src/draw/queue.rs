@@ -1,4 +1,4 @@
-//! Holds the programs of the state machine until they can start. The [schedule](super::schedule) adds and takes them.
+//! Holds programs until they can start. The [schedule](super::schedule) adds and takes them.
 //!
 //! There are two kinds. A *probe* is a short program that tests whether the service offers one [`Feature`]. A *random program* is
 //! generated from a [`Plan`], and may use only the features that the probes have found. Some features are *paths*: ways to recover items,
@@ -7,16 +7,16 @@
 //! On a movable clock, a random program waits only for the probes of its own features, so one slow probe does not block all programs. On
 //! a real clock, all features have had a *quick probe*, one without long waits, before the queue is created.
 //!
-//! What a program contains depends on the results of the probes and on the [goals](super::goals) that other programs have reached, but
-//! never on the order in which they end. That keeps a seed repeatable.
+//! A random program depends on the seed, on the features that it may use, and on the [goals](super::goals) of the programs that were drawn
+//! before it. It never depends on what another random program has found, or on the order in which programs end.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lookback_machine::{Feature, Goal, Group, Plan};
+use lookback_machine::{Feature, Plan};
 
 use super::goals::Goals;
 use super::{NO_STEPS, Numbered, Planned};
-use crate::settings::Settings;
+use crate::settings::{Settings, Support};
 
 /// One in this many programs still uses the features that are broken, because they may have a second defect.
 const BROKEN_INTERVAL: u64 = 6;
@@ -28,14 +28,6 @@ const WAITING_MAX: usize = 256;
 const EXPIRING_MAX: usize = 5;
 /// A service that offers none of these features cannot recover items at all.
 const BASIC_FEATURES: [Feature; 3] = [Feature::Backups, Feature::PointInTime, Feature::Imports];
-
-/// What a probe has shown of its feature.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Support {
-    Works,
-    Broken,
-    Missing,
-}
 
 #[derive(Clone, Copy, Default, PartialEq)]
 enum Clock {
@@ -54,6 +46,8 @@ pub(crate) struct Queue {
     plans: BTreeMap<u64, Plan>,
     /// The features whose support is known: from their probes, or because a feature that they need is missing.
     support: BTreeMap<Feature, Support>,
+    /// See [`Settings::avoided`].
+    avoided: BTreeMap<String, Support>,
     /// The numbers of the running programs that wait for items to expire. It stays empty on a real clock.
     expiring: BTreeSet<u64>,
     /// The paths that still have to be judged. They get their probes even if a feature that they need is missing. Only used on a
@@ -62,9 +56,6 @@ pub(crate) struct Queue {
     /// Whether the run injects failures, such as restarts or lost responses.
     has_faults: bool,
     goals: Goals,
-    /// Whether programs start and end in batches. Their order is then fixed anyway, so several that aim at the same [`Group`] of goals may
-    /// run at once. Otherwise those run one at a time, to keep the seed repeatable.
-    is_batched: bool,
 }
 
 /// The number of the first random program. The lower numbers belong to the probes, one for each feature.
@@ -79,11 +70,11 @@ fn number_probes(features: impl IntoIterator<Item = Feature>) -> BTreeMap<u64, F
 
 impl Queue {
     /// The queue for a clock that Lookback can advance. It begins with a probe of each feature.
-    pub fn on_movable_clock(settings: &Settings, is_batched: bool) -> Self {
+    pub fn on_movable_clock(settings: &Settings) -> Self {
         Self {
             probes: number_probes(Feature::all()),
             has_faults: !settings.faults.is_empty(),
-            is_batched,
+            avoided: settings.avoided.clone(),
             ..Self::default()
         }
     }
@@ -94,7 +85,6 @@ impl Queue {
         settings: &Settings,
         support: BTreeMap<Feature, Support>,
         open_paths: BTreeSet<Feature>,
-        is_batched: bool,
     ) -> Self {
         let mut repeated: Vec<Feature> = open_paths.into_iter().collect();
         for (feature, shown) in &support {
@@ -109,7 +99,7 @@ impl Queue {
             probes: number_probes(repeated),
             support,
             has_faults: !settings.faults.is_empty(),
-            is_batched,
+            avoided: settings.avoided.clone(),
             ..Self::default()
         }
     }
@@ -126,7 +116,38 @@ impl Queue {
     }
 
     fn works(&self, feature: Feature) -> bool {
-        self.support.get(&feature) == Some(&Support::Works)
+        self.assumed_support(feature) == Support::Works
+    }
+
+    /// The support with which programs are drawn: what the probe has shown, unless the feature is to be avoided anyway.
+    fn assumed_support(&self, feature: Feature) -> Support {
+        let shown = self.support.get(&feature).copied();
+        let avoided = self.avoided.get(feature.name()).copied();
+        shown
+            .unwrap_or(Support::Missing)
+            .max(avoided.unwrap_or(Support::Works))
+    }
+
+    fn features(&self) -> Vec<Feature> {
+        match self.clock {
+            Clock::Movable => Feature::all().collect(),
+            Clock::Real { .. } => Feature::on_real_clock().collect(),
+        }
+    }
+
+    /// The value of [`Settings::avoided`] with which a later run draws the programs of this one.
+    pub fn avoided(&self) -> BTreeMap<String, Support> {
+        let features = self.features().into_iter().filter(|it| !self.works(*it));
+        features
+            .map(|it| (it.name().to_owned(), self.assumed_support(it)))
+            .collect()
+    }
+
+    /// The names of the features that programs avoid although their probes have passed.
+    pub fn needlessly_avoided(&self) -> Vec<&'static str> {
+        let mut features = self.features();
+        features.retain(|it| self.support.get(it) == Some(&Support::Works) && !self.works(*it));
+        features.into_iter().map(Feature::name).collect()
     }
 
     /// Whether it is known if the feature works, is broken or is missing.
@@ -156,10 +177,9 @@ impl Queue {
         self.open_paths = open_paths;
     }
 
-    /// Takes note that the program with this number has ended, and of the goals that it has reached.
-    pub fn note_end(&mut self, number: u64, reached: &BTreeSet<Goal>) {
+    /// Takes note that the program with this number has ended, or will not run.
+    pub fn note_end(&mut self, number: u64) {
         self.expiring.remove(&number);
-        self.goals.note_end(number, reached);
     }
 
     /// The plan of the random program with this number.
@@ -168,7 +188,7 @@ impl Queue {
         let plan = Plan::of_turn(
             settings.seed,
             turn,
-            settings.programs.has_small_data,
+            settings.has_small_data,
             &settings.faults,
         );
         match self.clock {
@@ -264,7 +284,7 @@ impl Queue {
         }
         // The feature already counts as broken. Its probe runs as an ordinary program, so that the defect is reported, but it does not
         // count towards `--steps`.
-        let planned = Planned::of_machine(move || feature.quick_probe(), NO_STEPS);
+        let planned = Planned::new(move || feature.quick_probe(), NO_STEPS);
         Some(Numbered { number, planned })
     }
 
@@ -281,36 +301,27 @@ impl Queue {
         if plan.features.contains(&Feature::TimeToLive) && self.clock == Clock::Movable {
             self.expiring.insert(number);
         }
-        let planned = self.goals.draw(number, plan);
+        let planned = self.goals.draw(plan);
         Some(Numbered { number, planned })
     }
 
     /// Whether a random program may use a feature. `tries_broken` is set for the few programs that also use broken ones.
     fn may_use(&self, feature: Feature, tries_broken: bool) -> bool {
-        match self.support.get(&feature) {
-            Some(Support::Works) => true,
+        match self.assumed_support(feature) {
+            Support::Works => true,
             // Faults cause retries, which are what client tokens are for, so such a run always tests them.
-            Some(Support::Broken) if self.has_faults && feature == Feature::Tokens => true,
-            Some(Support::Broken) => tries_broken,
-            Some(Support::Missing) | None => false,
+            Support::Broken if self.has_faults && feature == Feature::Tokens => true,
+            Support::Broken => tries_broken,
+            Support::Missing => false,
         }
     }
 
     /// The number of the first random program that is wanted and can start.
     fn first_ready_plan(&self, is_wanted: fn(&Plan) -> bool) -> Option<u64> {
-        // The programs that aim at one group of goals run one at a time, in order. So a group is busy if one of its programs is
-        // running, or is earlier in the queue.
-        let mut busy_groups: BTreeSet<Group> = self.goals.busy_groups();
+        // The programs that aim at one group of goals are drawn in order, because each prefers the goals that the earlier ones have left.
+        let mut earlier_groups = BTreeSet::new();
         for (number, plan) in &self.plans {
-            let waits_for_group = match plan.group() {
-                Some(group) => {
-                    let is_busy = busy_groups.contains(&group);
-                    // This plan holds up the later ones of its group, even if it is not wanted or not ready itself.
-                    busy_groups.insert(group);
-                    is_busy && !self.is_batched
-                }
-                None => false,
-            };
+            let waits_for_group = plan.group().is_some_and(|it| !earlier_groups.insert(it));
             if waits_for_group {
                 continue;
             }

@@ -2,10 +2,8 @@
 //! is known to have, so that only other causes fail a run. `cli` reads the file before the search, and gets from it the [`Gate`], the
 //! filter that decides which differences fail.
 //!
-//! Lookback has gained checks over time. A flag in the file records each check that existed when the file was written, and a run leaves
-//! out the others, so that upgrading Lookback produces no unexpected causes. For example, a file without `whole_programs` comes from a
-//! release that stopped judging a program at its first wrong data. Runs with that file still stop there, until `--update-expectations`
-//! rewrites it.
+//! The file does not change how a run works. It supplies the inputs from which the programs are drawn, which are the seed and the avoided
+//! features, and it says which results are no news. Those inputs hold within one [release](lookback_gate::release).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -13,14 +11,15 @@ use std::path::Path;
 use lookback_cases::finding::Tier;
 use lookback_command::CommandError;
 use lookback_gate::causes::not_offered;
+use lookback_gate::release;
 use serde::{Deserialize, Serialize};
 
 use super::exploration::Exploration;
 use super::recovery::Summary;
-pub use crate::settings::Gate;
+use crate::settings::{Gate, Support};
 
 /// The format version that is written, and the newest that can be read.
-const VERSION: u32 = 1;
+const VERSION: u32 = 2;
 
 /// The file of expected causes. Each cause is exact text, never a pattern.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -28,6 +27,9 @@ const VERSION: u32 = 1;
 pub struct Expectations {
     #[serde(default)]
     version: u32,
+    /// The release of Lookback that has written the file. Version 1 does not say.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    release: Option<String>,
     /// The seed of the run that this file was written from. Another seed may show further causes.
     pub seed: Option<u64>,
     /// The expected differences in random backup and restore sequences (recovery programs), with their severities.
@@ -37,19 +39,24 @@ pub struct Expectations {
     /// The backup and restore features that the service did not offer. `None` if no run has checked them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     left_out: Option<BTreeSet<String>>,
-    /// Whether the recovery programs of that run had *situations*: prepared scenarios, in each of which every way to recover items is
-    /// tried.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    situations: bool,
-    /// Whether they also recovered the states before and after each situation.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    every_state: bool,
-    /// Whether they were also judged after their first wrong data.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    whole_programs: bool,
-    /// Whether the causes include what was found by *probes*, the short programs that test whether a feature is offered.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    probes: bool,
+    /// The causes that only some runs show. The user lists them, and an update keeps them.
+    #[serde(default)]
+    intermittent: BTreeSet<String>,
+    /// The features that the recovery programs have avoided.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    avoided: BTreeMap<String, Support>,
+    /// For each recovery program, by its checksum, the steps that have passed.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    passed_steps: BTreeMap<String, String>,
+    // Version 1 says with these four which programs its release drew. They have no effect, and an update drops them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    situations: Option<bool>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    every_state: Option<bool>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    whole_programs: Option<bool>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    probes: Option<bool>,
 }
 
 impl Expectations {
@@ -69,24 +76,23 @@ impl Expectations {
         Ok(expectations)
     }
 
-    /// Whether the file was written from recovery programs without situations, with which its seed may show further causes.
-    pub fn predates_situations(&self) -> bool {
-        self.is_from_file() && !self.situations
+    /// Whether they come from a file that another release has written.
+    pub(crate) fn is_outdated(&self) -> bool {
+        // A file always has a seed. Without `--expectations`, there is none.
+        self.seed.is_some() && release::is_other(self.release.as_deref())
     }
 
-    /// Like [`Self::predates_situations`], for the states before and after each situation.
-    pub fn predates_every_state(&self) -> bool {
-        self.is_from_file() && !self.every_state
-    }
-
-    /// Like [`Self::predates_situations`], for the steps after a program's first wrong data.
-    pub fn predates_whole_programs(&self) -> bool {
-        self.is_from_file() && !self.whole_programs
+    /// The features that a run of `seed` has to avoid, in order to draw the programs that the file was written from.
+    pub fn avoided_features(&self, seed: u64) -> BTreeMap<String, Support> {
+        if self.is_outdated() || self.seed != Some(seed) {
+            return BTreeMap::new();
+        }
+        self.avoided.clone()
     }
 
     /// All expected causes. A feature that is not offered counts as one.
     fn causes(&self) -> BTreeSet<String> {
-        let mut causes = BTreeSet::new();
+        let mut causes = self.intermittent.clone();
         causes.extend(self.recovery.keys().cloned());
         causes.extend(self.items.keys().cloned());
         for feature in self.left_out.iter().flatten() {
@@ -95,31 +101,28 @@ impl Expectations {
         causes
     }
 
-    /// Whether the expectations were read from a file, which always has a seed. Without `--expectations`, they are the default.
-    fn is_from_file(&self) -> bool {
-        self.seed.is_some()
-    }
-
     /// A filter that fails the run on any unexpected difference of severity `tier` or higher.
     pub fn gate(&self, tier: Tier) -> Gate {
         Gate {
-            needs_evidence: false,
             tier,
             expected: self.causes(),
-            has_recorded_features: self.left_out.is_some(),
-            judges_whole_programs: self.whole_programs,
-            // The releases that wrote such files ended a program once the table that clients write to had returned wrong items.
-            ends_at_live_read: self.predates_whole_programs(),
-            omits_probes: self.omits_probes(),
+            intermittent: self.intermittent.clone(),
+            passed_steps: if self.is_outdated() {
+                BTreeMap::new()
+            } else {
+                self.passed_steps.clone()
+            },
+            missing_features: self.missing_features(),
+            ..Gate::default()
         }
     }
 
-    /// Whether a run ignores the failures of probes. An old file does not list them, so they would look new. They still count if the file
-    /// expects no recovery cause at all, since it then says that recovery works.
-    fn omits_probes(&self) -> bool {
-        let predates_probes = !self.probes;
-        let expects_recovery_causes = !self.recovery.is_empty();
-        predates_probes && expects_recovery_causes
+    /// The features that the service did not offer. `left_out` lacks those that were not even tried, for want of another.
+    fn missing_features(&self) -> Option<BTreeSet<String>> {
+        let mut missing = self.left_out.clone()?;
+        let untried = self.avoided.iter().filter(|it| *it.1 == Support::Missing);
+        missing.extend(untried.map(|(name, _)| name.clone()));
+        Some(missing)
     }
 
     /// These expectations, updated with the differences that `run` found. If it ran only item programs or only recovery
@@ -129,8 +132,18 @@ impl Expectations {
         let mut updated = Self {
             version: VERSION,
             seed: Some(run.items.seed),
+            release: run.release.clone(),
+            situations: None,
+            every_state: None,
+            whole_programs: None,
+            probes: None,
             ..self.clone()
         };
+        if self.is_outdated() || self.seed != updated.seed {
+            // These describe programs that will not be drawn again.
+            updated.avoided.clear();
+            updated.passed_steps.clear();
+        }
         updated.update_recovery(&run.recovery);
         if run.items.programs > 0 {
             updated.items.clear();
@@ -140,43 +153,37 @@ impl Expectations {
                     .insert(report.cause.to_string(), report.cause.tier());
             }
         }
+        for causes in [&mut updated.recovery, &mut updated.items] {
+            causes.retain(|cause, _| !self.intermittent.contains(cause));
+        }
         updated
     }
 
-    /// Updates the recovery causes, the features that are not offered, and the flags.
-    ///
-    /// | the run had | causes | features and flags |
-    /// | --- | --- | --- |
-    /// | random programs | replaced | replaced |
-    /// | none, but probes found features missing, as on a service without recovery | added | replaced, except `whole_programs` |
-    /// | neither, as when it only replayed saved cases | added | kept |
+    /// Updates what is known of the recovery programs. A run without programs, such as one that has only replayed saved cases, adds to
+    /// the causes instead of replacing them.
     fn update_recovery(&mut self, summary: &Summary) {
         if summary.programs > 0 {
             self.recovery.clear();
-            self.whole_programs = summary.whole_programs;
-            // The programs have run without situations only for the sake of an old file.
-            let has_situations = !summary.situations.is_empty();
-            self.update_features_and_flags(summary, has_situations);
-        } else if !summary.left_out.is_empty() {
-            // No program has run, so there are no results without situations to stay compatible with.
-            let has_situations = true;
-            self.update_features_and_flags(summary, has_situations);
+            self.passed_steps.clear();
+            // Without a cause to spread, the steps would only lengthen the file.
+            if !summary.findings.is_empty() {
+                self.passed_steps.clone_from(&summary.passed_steps);
+            }
+        }
+        // On a service without recovery, the probes count as no programs.
+        if summary.programs > 0 || !summary.left_out.is_empty() {
+            self.left_out = Some(summary.left_out.keys().cloned().collect());
+            self.avoided.clone_from(&summary.avoided);
         }
         for finding in &summary.findings {
-            self.recovery.insert(finding.cause.clone(), finding.tier);
+            for cause in finding.causes() {
+                self.recovery.insert(cause.clone(), finding.tier);
+            }
         }
         // A feature that is no longer offered appears among the run's findings. `left_out` now records it, so remove the duplicate.
         for name in summary.left_out.keys() {
             self.recovery.remove(&not_offered(name));
         }
-    }
-
-    fn update_features_and_flags(&mut self, summary: &Summary, has_situations: bool) {
-        self.left_out = Some(summary.left_out.keys().cloned().collect());
-        self.situations = has_situations;
-        // The summary has no flag for this. `--update-expectations` turns on both together (`cli/setup.rs`).
-        self.every_state = has_situations;
-        self.probes = summary.has_probes;
     }
 
     /// The expected causes that did not occur in `run`.

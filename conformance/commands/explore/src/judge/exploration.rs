@@ -10,16 +10,18 @@
 //! - a *path* (a way to recover items, such as a backup) that the service offers was not judged, and no option has left it out;
 //! - no restore, export or import returned the right items;
 //! - CreateTable, PutItem, GetItem or Scan is missing, or fails most valid calls;
-//! - item programs made 10,000 calls or more, and less than a quarter succeeded, or some parameter was in no successful call.
+//! - item programs made 10,000 calls or more, and less than a quarter succeeded, or some parameter was in no successful call;
+//! - a cause is new, but the expectations are from another release, whose programs may never have reached it.
 //!
 //! With `--focus all`, a service that has no backups, recovery or imports is judged by item programs alone.
 
 use std::path::Path;
 
-use lookback_command::{CommandError, EXIT_ERROR};
+use lookback_command::{CommandError, EXIT_ERROR, counted};
 use lookback_gate::baseline::Comparison;
 use lookback_gate::evidence::{Coverage, Evidence};
 use lookback_gate::outcome::FAILED;
+use lookback_gate::release::{THIS_RELEASE, unlisted};
 use lookback_reporting::incidents::Incidents;
 use serde::{Deserialize, Serialize};
 
@@ -38,6 +40,9 @@ pub struct Exploration {
     /// counts therefore exclude recovery programs.
     #[serde(flatten)]
     pub items: Report,
+    /// The release of Lookback that has made the run. Older reports do not say.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) release: Option<String>,
     /// The results of the backup and restore programs, and of the saved regression cases.
     #[serde(default)]
     pub recovery: Summary,
@@ -47,6 +52,9 @@ pub struct Exploration {
     /// With a baseline: the comparison, which alone decides the outcome.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub against_baseline: Option<Comparison>,
+    /// Whether the causes were compared with the expectations of another release.
+    #[serde(skip)]
+    pub(crate) has_outdated_expectations: bool,
 }
 
 impl Exploration {
@@ -59,6 +67,8 @@ impl Exploration {
             recovery,
             incidents: Incidents::default(),
             against_baseline: None,
+            release: Some(THIS_RELEASE.to_owned()),
+            has_outdated_expectations: false,
         }
     }
 
@@ -85,7 +95,9 @@ impl Exploration {
         for finding in &mut self.recovery.findings {
             // The gate holds the settings that decide whether a finding fails the run: the lowest severity (`tier`) that counts, and the
             // causes that `--expectations` lists.
-            finding.is_new = matchers.gate().fails(finding.tier, &finding.cause);
+            let gate = matchers.gate();
+            let is_new = finding.causes().any(|it| gate.fails(finding.tier, it));
+            finding.is_new = is_new;
         }
     }
 
@@ -120,8 +132,9 @@ impl Exploration {
         } = self;
         let mut evidence = coverage(recovery, items.programs);
         evidence.add_judged("recoveries", !recovery.verified.is_empty());
-        evidence.add_found(recovery.new_findings().map(|it| it.cause.clone()));
-        evidence.add_found(items.new_causes().map(|it| it.cause.to_string()));
+        if !self.has_outdated_expectations {
+            evidence.add_found(self.new_causes());
+        }
         evidence.add_incidents(self.incidents.clone());
         evidence.add_inconclusive(items.interrupted.then(|| "interrupted".to_owned()));
         evidence.add_inconclusive(items.gaps.iter().chain(&recovery.not_compared).cloned());
@@ -129,10 +142,23 @@ impl Exploration {
         evidence
     }
 
+    fn new_causes(&self) -> impl Iterator<Item = String> {
+        let of_recovery = self.recovery.new_findings().map(|it| it.cause.clone());
+        of_recovery.chain(self.items.new_causes().map(|it| it.cause.to_string()))
+    }
+
+    /// Whether the run has causes that only an update of the expectations can settle.
+    pub(crate) fn has_unlisted_causes(&self) -> bool {
+        self.has_outdated_expectations && self.new_causes().next().is_some()
+    }
+
     /// The essential comparisons that the run could not make. They prevent a pass even if the failure that caused them is
     /// listed as expected.
     pub(crate) fn not_compared(&self) -> Vec<String> {
         let mut reasons = Vec::new();
+        if self.has_unlisted_causes() {
+            reasons.push(unlisted(&counted(self.new_causes().count(), "cause")));
+        }
         if self.items.programs > 0 {
             reasons.extend(self.items.not_compared());
         }

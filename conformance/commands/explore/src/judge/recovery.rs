@@ -3,8 +3,9 @@
 //!
 //! - `findings` decides which differences of a program are reported. It gets them from `differences`, and `failed_step` turns each into
 //!   a [`Finding`]. `fields` adds the wrong fields of responses, and `faults` says which findings show only with an injected fault.
-//! - `paths`, `pairs`, `coverage` and `goals` count what has been tested. A *path* is a way to recover items, such as a backup. A *pair*
-//!   is a path in a particular situation, and a *goal* is something that a run should try at least once.
+//! - `paths`, `coverage` and `goals` count what has been tested. A *path* is a way to recover items, such as a backup, and a *goal* is
+//!   something that a run should try at least once.
+//! - `passed_steps` tells a new defect from a known one with the same symptom.
 //! - `probes` decides whether the service offers a feature.
 //!
 //! The case runner has a `Finding` of its own, which is one raw observation. The [`Finding`] here is a class of those, as reported.
@@ -16,7 +17,7 @@ mod faults;
 mod fields;
 mod findings;
 pub(crate) mod goals;
-mod pairs;
+mod passed_steps;
 mod paths;
 mod probes;
 mod summary;

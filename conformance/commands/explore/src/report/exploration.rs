@@ -34,7 +34,12 @@ impl Exploration {
         let recovery = &self.recovery;
         for finding in &recovery.findings {
             let example = format!("{}\n{}", truncate(&finding.detail), self.items.command);
-            gate.add("recovery", &finding.cause, status(finding.is_new), &example);
+            gate.add(
+                "recovery",
+                &finding.cause,
+                self.status(finding.is_new),
+                &example,
+            );
         }
         for (feature, reason) in &recovery.left_out {
             // A missing feature that the expectations record as offered is a finding, and was already added above.
@@ -50,7 +55,18 @@ impl Exploration {
         for report in &self.items.causes {
             let cause = report.cause.to_string();
             let example = report.story().text(columns_max) + &self.items.command;
-            gate.add("items", &cause, status(report.is_new()), &example);
+            gate.add("items", &cause, self.status(report.is_new()), &example);
+        }
+    }
+
+    /// The JUnit status of a cause.
+    fn status(&self, is_new: bool) -> Status {
+        if !is_new {
+            Status::Expected
+        } else if self.has_outdated_expectations {
+            Status::NotJudged
+        } else {
+            Status::Unexpected
         }
     }
 
@@ -147,15 +163,6 @@ impl Exploration {
             excused: self.items.excused(),
         };
         serde_json::to_string_pretty(&report).unwrap_or_default() + "\n"
-    }
-}
-
-/// The JUnit status of a cause. A new one fails the run.
-fn status(is_new: bool) -> Status {
-    if is_new {
-        Status::Unexpected
-    } else {
-        Status::Expected
     }
 }
 

@@ -13,7 +13,7 @@ use lookback_reproduce::replay::Listing;
 use super::truncate;
 use crate::judge::recovery::Summary;
 
-/// The maximum number of lines in each of the lists "not reached", "not compared" and "not deleted".
+/// The maximum number of lines in each of the lists "not compared" and "not deleted".
 const LISTED_MAX: usize = 5;
 
 /// The alternate form (`{:#}`) is an outline that omits the causes and the successful recoveries.
@@ -31,7 +31,6 @@ impl fmt::Display for Summary {
             self.write_new_findings(out)?;
             self.write_expected_findings(out)?;
             self.write_successes(out)?;
-            self.write_pairs(out)?;
         }
         write_list(out, "not compared", &self.not_compared)?;
         write_list(out, "not deleted", &self.leftovers)?;
@@ -170,30 +169,6 @@ impl Summary {
             writeln!(out, "  {count:6}  {description}")?;
         }
         Ok(())
-    }
-
-    /// Counts the *pairs* that came out right, and lists those that no program has begun. A pair is a way to recover items (a path) from
-    /// a table in a prepared state (a situation). Only runs with `--expectations` have any.
-    fn write_pairs(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let total = self.situations.len();
-        if total == 0 {
-            return Ok(());
-        }
-        let mut right_pair_count = 0;
-        let mut unreached = Vec::new();
-        for (pair, success_count) in &self.situations {
-            if *success_count > 0 {
-                right_pair_count += 1;
-            } else if !self.tried.contains(pair) {
-                unreached.push(pair.clone());
-            }
-        }
-        let tried_pair_count = total - unreached.len();
-        writeln!(
-            out,
-            "  in {right_pair_count} of {total} pairs of situation and path ({tried_pair_count} tried)"
-        )?;
-        write_list(out, "not reached", &unreached)
     }
 }
 

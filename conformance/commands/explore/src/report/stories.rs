@@ -63,7 +63,7 @@ impl Finding {
     fn goal_of_step(&self) -> Option<Goal> {
         let step = self.step?;
         // `whole` is the unshrunk program. Each of its goals comes with the range of steps that pursue it.
-        let mut goals = self.whole.as_ref()?.goals().into_iter();
+        let mut goals = self.whole.as_ref()?.script.goals();
         goals
             .find(|(_, steps)| *steps.start() == step)
             .map(|(goal, _)| goal)

@@ -4,7 +4,7 @@
 //! [`Explorer::execute`] takes generated programs, and returns an [`Execution`] for each. [`Explorer::run_cases`] takes finished cases.
 //! Both end in [`Explorer::run_cases_with`], which leases a process of the service and calls the case runner.
 //!
-//! A generated program has two forms: [`Drawn`] is what a generator returns, and the *case*, a [`Program`], is the same converted for the
+//! A generated program has two forms: [`Drawn`] is what the generator returns, and the *case*, a [`Program`], is the same converted for the
 //! runner. A *fault* is a failure that a program injects on purpose, such as a restart of the service.
 
 use std::collections::BTreeMap;
@@ -126,7 +126,7 @@ impl Explorer {
         cases: &[Program],
         wait_s_max: u64,
     ) -> Result<Vec<CaseResult>, TargetLost> {
-        // Runs with a baseline or with expectations confirm no findings, so they also skip the rerun that rules out a clock jump.
+        // A run that confirms no findings, such as one with a baseline, also skips the rerun that rules out a clock jump.
         let options = if self.settings.confirms {
             RunOptions::as_in_check(wait_s_max)
         } else {
@@ -152,10 +152,7 @@ impl Explorer {
         &self,
         execution: &mut Execution,
     ) -> Result<(), TargetLost> {
-        // Only the programs of the state machine have faults. Those of the other generator, for `--expectations`, have none.
-        let Drawn::Machine(script) = &execution.program else {
-            return Ok(());
-        };
+        let script = &execution.program.script;
         // A finding without a step needs the whole program.
         let failed_steps = execution
             .counted_findings()
@@ -167,7 +164,7 @@ impl Explorer {
         if script.program.faults().next().is_none() {
             return Ok(());
         }
-        let faultless = Drawn::Machine(Arc::new(script.without_faults().ending_at(last_step)));
+        let faultless = Drawn::from(script.without_faults().ending_at(last_step));
         let options = RunOptions::unconfirmed(self.settings.wait_s_max);
         let mut runs = self
             .run_cases_with(&[faultless.runnable(ONLY_POSITION)], options, |_| {})
@@ -188,9 +185,7 @@ impl Explorer {
             omitted: options.omitted,
             // A crash of the service fails the cases that it ends, without a second run.
             blames_crash: true,
-            // Comparing the fields of each response with the model's would add findings that existing files of `--expectations` do not
-            // list. `is_guided` is false in runs with that option.
-            compares_fields: self.settings.is_guided,
+            compares_fields: true,
             shared: Arc::clone(&self.settings.shared),
             // Shrinking repeats a failed case anyway.
             expecting: Some(never_rerun()),

@@ -49,8 +49,7 @@ pub(crate) enum Content {
     Script { script: Arc<Script>, why: String },
     /// The entry's own `program`, which has been edited since it was drawn.
     Program { why: String },
-    /// A case that is JSON already, and is saved unchanged: a replayed file, the output of the frozen generator or of the shrinker, or
-    /// a case for an item program.
+    /// A case that is JSON already, and is saved unchanged: a replayed file, the output of the shrinker, or a case for an item program.
     Written(Value),
 }
 

@@ -3,25 +3,17 @@
 //! A recovery program (backups, restores, exports and imports) yields a [`Finding`], and an item program a difference from the
 //! reference model. Both are known by their *cause*, the symptom by which failures are grouped, such as `backup: missing items`.
 //!
-//! Recovery programs come from the state machine, or with `--expectations` from the *frozen* generator, whose programs are the same in
-//! every release. [`Drafts`] tracks the saved cases. The search saves one, not yet shrunk, as soon as it finds a new cause.
-
-use std::sync::Arc;
+//! [`Drafts`] tracks the saved cases. The search saves one, not yet shrunk, as soon as it finds a new cause.
 
 use lookback_cases::case::found::Found;
-use lookback_cases::case::load;
-
 use lookback_cases::program::Program;
 use lookback_machine::Script;
-use lookback_reproduce::{Failure, case_text, reproduce, with_check};
-use lookback_traffic::recovery as frozen;
+use lookback_reproduce::{Failure, with_check};
 
 use super::entry::Content;
 use super::{Drafts, Entry};
-use crate::draw::Drawn;
 use crate::judge::items::Pair;
 use crate::judge::recovery::{Finding, Summary};
-use crate::run::Explorer;
 use crate::shrink::assertion::{Gaps, failing_case};
 use crate::shrink::{Shrunk, case_file};
 
@@ -36,27 +28,20 @@ impl Entry {
         let why = format!("Found by `{command}`: {}", finding.detail);
         let failure = Failure::clone(finding.failure.as_ref()?);
         let found = Found::new(finding.cause.clone(), finding.tier);
-        let entry = match finding.shortest()? {
-            Drawn::Machine(script) => Self {
-                name: finding.file_name(),
-                title: title.clone(),
-                program: program_citing(&script, &finding.clause)?,
-                content: Content::Script {
-                    script: Arc::clone(&script),
-                    why: why.clone(),
-                },
-                failure,
-                found,
-                defect: None,
-                file: None,
-                is_from_earlier_run: false,
+        let script = finding.shortest()?.script;
+        let entry = Self {
+            name: finding.file_name(),
+            title: title.clone(),
+            program: program_citing(&script, &finding.clause)?,
+            content: Content::Script {
+                script,
+                why: why.clone(),
             },
-            Drawn::Frozen(frozen) => {
-                // The frozen generator can give its steps only as the text of a case file, so that has to be parsed.
-                let text = frozen.script.case_file(title, &finding.clause, &why);
-                let case = load::parse(ID, ID, &text).ok()?;
-                Self::of_case(finding.file_name(), &case, failure, found)
-            }
+            failure,
+            found,
+            defect: None,
+            file: None,
+            is_from_earlier_run: false,
         };
         if finding.is_of_field() {
             return entry.with_check_of_field(&finding.clause, why);
@@ -145,69 +130,27 @@ impl Drafts {
     /// Suppose that it lists A and B, and that both are new findings of this run. Then B is removed, and its count is added to that of A.
     pub(crate) fn merge_findings(&self, summary: &mut Summary) {
         let new_causes: Vec<String> = summary.new_findings().map(|it| it.cause.clone()).collect();
-        let mut merged_counts = Vec::new();
+        let mut merged = Vec::new();
         for finding in std::mem::take(&mut summary.findings) {
             if finding.is_new
                 && let Some(first_cause) = self.first_cause_of(&finding.cause)
                 && first_cause != finding.cause
                 && new_causes.contains(&first_cause)
             {
-                merged_counts.push((first_cause, finding.count));
+                merged.push((first_cause, finding));
             } else {
                 summary.findings.push(finding);
             }
         }
-        for (first_cause, count) in merged_counts {
+        for (first_cause, other) in merged {
             for finding in summary
                 .findings
                 .iter_mut()
                 .filter(|it| it.cause == first_cause)
             {
-                finding.count += count;
+                finding.count += other.count;
+                finding.other_causes.extend(other.causes().cloned());
             }
         }
-    }
-}
-
-/// A finding as a case that fails on the service and passes on the reference model.
-#[derive(Clone, Debug)]
-#[non_exhaustive]
-pub struct Reproduction {
-    /// The smallest program of the frozen generator that still shows the finding.
-    pub program: frozen::Program,
-    /// The text of the case file, which has only the calls of that program that the finding needs. Its title describes the difference.
-    pub case_file: String,
-    /// How many programs and cases were tried.
-    pub tries: u32,
-}
-
-impl Explorer {
-    /// Shrinks the program behind a finding: first by whole operations, and then, as a case, by single requests. `command` is the command
-    /// line that found it, which the case file quotes. `None` if the finding has no [`program`](Finding::program).
-    pub async fn shrink(
-        &self,
-        finding: &Finding,
-        tries_max: u32,
-        command: &str,
-    ) -> Option<Reproduction> {
-        let (finding, mut tries) = self
-            .with_smallest_program(finding.clone(), tries_max)
-            .await?;
-        let mut entry = Entry::of_finding(&finding, command)?;
-        let case = entry.case_for_shrinker()?;
-        let stops = || self.is_late() || self.is_interrupted();
-        let ignore_progress = |_tries, _steps| {};
-        let limits = self.limits(tries_max.saturating_sub(tries), &stops, &ignore_progress);
-        let service = |program| self.run_case(program);
-        // If this second stage fails, the result is the case of the first.
-        if let Ok(shrunk) = Box::pin(reproduce(&case, &entry.failure, limits, service)).await {
-            entry.replace_case(&shrunk, command);
-            tries += shrunk.tries;
-        }
-        Some(Reproduction {
-            program: finding.program?,
-            case_file: case_text(&entry.to_json()),
-            tries,
-        })
     }
 }

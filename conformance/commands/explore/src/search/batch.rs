@@ -11,13 +11,12 @@ use lookback_machine::Feature;
 use tokio::time::Instant;
 
 use crate::baseline::Builds;
-use crate::draw::schedule::SMALL_FROZEN_PROGRAM_COUNT;
 use crate::draw::{Numbered, Planned};
 use crate::run::Explorer;
 use crate::run::recovery::{Abort, Execution};
 
 /// The batch size where all programs share one process on a real clock. They run concurrently, so that their waits overlap.
-const SHARED_BATCH_SIZE: usize = SMALL_FROZEN_PROGRAM_COUNT as usize;
+const SHARED_BATCH_SIZE: usize = 32;
 
 pub(super) struct FinishedBatch {
     /// The number of its first program.

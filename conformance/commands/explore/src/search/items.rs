@@ -61,7 +61,7 @@ pub async fn explore_saving(
         })
         // Results arrive in program order, so that every run with this seed reports the same first difference.
         .buffered(plan.jobs.max(1));
-    while needs_more(&result, shard.share(plan.steps), control) && !control.is_late() {
+    while needs_more(&result, shard.share(plan.steps)) && !control.is_late() {
         let Some((number, mut program_result)) = programs.next().await else {
             // There is no end of program numbers, so the stream has ended because `control` said so.
             result.interrupted = true;
@@ -108,13 +108,13 @@ fn must_stop(result: &CampaignResult, plan: &Plan) -> bool {
     has_stopped_responding || (new_causes.next().is_some() && !plan.keeps_going)
 }
 
-/// Whether to run more programs. A campaign compares at least `steps` calls. With `closes_gaps`, it goes on to at most twice as many while
+/// Whether to run more programs. A campaign compares at least `steps` calls. It goes on to at most twice as many while
 /// its coverage has *gaps*, such as a request parameter that was never used. Operations that the target lacks (`missing`) are no gaps.
-fn needs_more(result: &CampaignResult, steps: u64, control: &CampaignControl) -> bool {
+fn needs_more(result: &CampaignResult, steps: u64) -> bool {
     if result.steps < steps {
         return true;
     }
-    let may_extend = control.closes_gaps && result.steps < steps.saturating_mul(2);
+    let may_extend = result.steps < steps.saturating_mul(2);
     may_extend && !result.coverage.gaps(&result.missing).is_empty()
 }
 

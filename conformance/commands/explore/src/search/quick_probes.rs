@@ -16,9 +16,9 @@ use lookback_machine::{Feature, QUICK_PROBE_S};
 
 use super::recovery::Search;
 use crate::draw::Planned;
-use crate::draw::queue::{Queue, Support};
 use crate::draw::schedule::Schedule;
 use crate::run::recovery::{Abort, Execution};
+use crate::settings::Support;
 
 const KMS_IS_BILLED: &str = "AWS bills the use of KMS keys";
 /// The features that a run on AWS neither probes nor uses, each with the reason.
@@ -138,10 +138,9 @@ impl<'a> Search<'a> {
         if lacks_time_for_increments {
             open_paths.remove(&Feature::IncrementalExports);
         }
-        let is_batched = explorer.batch_size() > 1;
-        let schedule = Schedule::on_real_clock(settings, features.support, open_paths, is_batched);
+        let schedule = Schedule::on_real_clock(settings, features.support, open_paths);
         // If the service offers no recovery at all, report only the missing paths and not every feature that depends on them.
-        let has_recovery = schedule.queue().is_some_and(Queue::has_recovery);
+        let has_recovery = schedule.queue.has_recovery();
         for (feature, why) in features.reasons {
             if has_recovery || feature.is_path() {
                 self.summary.left_out.insert(feature.name().to_owned(), why);

@@ -8,8 +8,6 @@
 use std::collections::BTreeSet;
 
 use lookback_cases::finding::Tier;
-use lookback_cases::run::Verdict;
-use lookback_reporting::incidents::{Incident, IncidentKind};
 
 use crate::judge::recovery::{Finding, Summary};
 use crate::run::Explorer;
@@ -53,7 +51,7 @@ impl Explorer {
             summary.programs += 1;
             summary.steps += execution.program.operation_count();
         }
-        summary.whole_programs = gate.judges_whole_programs;
+        summary.passed_steps.extend(execution.passed_steps());
         self.record_coverage(summary, execution);
 
         let findings = execution.findings(gate);
@@ -61,37 +59,22 @@ impl Explorer {
         // One step may differ in several places with the same cause, which counts as one occurrence.
         let mut seen = BTreeSet::new();
         for finding in findings {
-            let key = (
-                finding.step,
-                finding.cause.clone(),
-                finding.former_cause.clone(),
-                finding.tier,
-            );
+            let key = (finding.step, finding.cause.clone(), finding.tier);
             if seen.insert(key) {
                 summary.add(finding, gate);
             }
         }
     }
 
-    /// If a program has neither passed nor failed, records that it has left its later steps untested. An entry in `not_compared` keeps the
-    /// run from passing, while an incident of the kind `NotJudged` is only mentioned in the report.
+    /// If a program has neither passed nor failed, records that it has left its later steps untested. That keeps the run from passing.
     fn record_early_end(&self, summary: &mut Summary, execution: &Execution, findings: &[Finding]) {
-        let Some((verdict, reason)) = execution.inconclusive_verdict() else {
+        let Some((_verdict, reason)) = execution.inconclusive_verdict() else {
             return;
         };
-        // *Frozen* programs are the same in every release, and are used with `--expectations`. One may end at something that DynamoDB does
-        // not promise, such as a SYSTEM backup that the service was allowed to expire. Every run on that service ends at the same step, so
-        // such an end does not keep the run from passing.
-        let is_frozen = !self.settings.is_guided;
-        if is_frozen && verdict == Verdict::Unspecified {
-            let title = format!("the later steps of a recovery program, because {reason}");
-            let incident = Incident::new(IncidentKind::NotJudged, title);
-            self.settings.shared.incidents.add(incident);
-            return;
-        }
-        // Unless whole programs are judged, the steps after wrong data are ignored anyway.
-        let has_wrong_data = findings.iter().any(|it| it.tier == Tier::Data);
-        let ignores_later_steps = has_wrong_data && !self.settings.gate.judges_whole_programs;
+        // The steps after a loss that stands for its consequences are ignored anyway.
+        let gate = &self.settings.gate;
+        let mut losses = findings.iter().filter(|it| it.tier == Tier::Data);
+        let ignores_later_steps = losses.any(|it| gate.lets_hide(it.tier, &it.cause));
         if execution.is_uncounted || ignores_later_steps {
             return;
         }
@@ -114,13 +97,14 @@ impl Explorer {
         for judged in execution.recovery_outcomes(&self.settings.gate) {
             summary.count(&judged);
         }
-        // A pair is a recovery path together with a *situation*, a prepared state of the table in which a frozen program tries that path.
-        for tried in execution.tried_pairs() {
-            let name = tried.pair.name();
-            summary.tried.insert(name.to_owned());
-            let right_count = summary.situations.entry(name.to_owned()).or_default();
-            if tried.is_right {
-                *right_count += 1;
+    }
+
+    /// Adds a finding for each feature that the service no longer offers, although it did when the expectations were written.
+    pub(super) fn record_withdrawn_features(&self, summary: &mut Summary) {
+        let gate = &self.settings.gate;
+        for (feature, why) in summary.left_out.clone() {
+            if let Some(cause) = gate.withdrawn_feature_cause(&feature) {
+                summary.add(Finding::new(Tier::Data, cause, why), gate);
             }
         }
     }

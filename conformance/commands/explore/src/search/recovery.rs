@@ -4,9 +4,6 @@
 //! The [`Schedule`] hands out numbered programs, beginning with *probes*, which test whether the service offers a feature, and above all
 //! each *path*, or way to recover items. The loop runs them in batches, several at a time. When a batch ends, the schedule learns from
 //! it at once, but its results enter the [`Summary`] in the order of their numbers, so that a seed always gives the same report.
-//!
-//! Programs come from one of two generators. If `Settings::is_guided` is set, the *state machine* aims them at *goals* that the run has not
-//! reached yet. Otherwise the *frozen* generator draws them, whose programs never change, as `--expectations` needs.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
@@ -67,7 +64,7 @@ impl Builds<'_> {
     }
 }
 
-/// The state of one search. `frozen_probes` and `quick_probes` add the methods that run probes before the loop starts.
+/// The state of one search. `quick_probes` adds the methods that run probes before the loop starts.
 pub(super) struct Search<'a> {
     pub explorer: &'a Explorer,
     pub summary: &'a mut Summary,
@@ -127,6 +124,7 @@ impl<'a> Search<'a> {
         if self.builds.is_none() {
             // A partial refusal is an operation that works for some tables, and is rejected as not implemented for others.
             self.explorer.record_partial_refusals(self.summary);
+            self.explorer.record_withdrawn_features(self.summary);
         }
         self.summary.took_s = started.elapsed().as_secs_f64();
         self.summary.interrupted = self.explorer.is_interrupted();
@@ -156,31 +154,17 @@ impl<'a> Search<'a> {
 
     /// The option that may be the reason if a path was not judged.
     fn option_that_limits_paths(&self) -> Option<&'static str> {
-        // The frozen generator reaches a path only by chance, given enough steps.
-        if !self.explorer.settings.is_guided {
-            return Some("--steps");
-        }
-        // The state machine probes every path, but on a real clock some need long waits.
-        if !self.explorer.has_movable_clock {
-            return Some("--max-wait");
-        }
-        None
+        // Every path has a probe, but on a real clock some need long waits.
+        (!self.explorer.has_movable_clock).then_some("--max-wait")
     }
 
-    /// Runs the probes that have to precede all programs, if there are any. `None` if they show that the service has no recovery.
-    async fn schedule(&mut self) -> Result<Option<Schedule<'a>>, Abort> {
+    /// Runs the probes that have to precede all programs, if there are any.
+    async fn schedule(&mut self) -> Result<Schedule<'a>, Abort> {
         let explorer = self.explorer;
-        if !explorer.settings.is_guided {
-            return self.schedule_frozen().await;
-        }
         if explorer.has_movable_clock {
-            let is_batched = explorer.batch_size() > 1;
-            return Ok(Some(Schedule::on_movable_clock(
-                &explorer.settings,
-                is_batched,
-            )));
+            return Ok(Schedule::on_movable_clock(&explorer.settings));
         }
-        self.schedule_on_real_clock().await.map(Some)
+        self.schedule_on_real_clock().await
     }
 
     /// The main loop: starts batches while there is room for them, and records each that ends, until none is left.
@@ -193,12 +177,9 @@ impl<'a> Search<'a> {
             .iter()
             .map(|fault| (*fault, 0))
             .collect();
-        let schedule = self.schedule().await?;
+        let mut schedule = self.schedule().await?;
         // The probes may already have found something.
         self.save_drafts(self.summary);
-        let Some(mut schedule) = schedule else {
-            return Ok(());
-        };
         // Each batch has a process of the service to itself. `count_max` is `None` if there is only one shared process.
         let running_max = explorer.instances.count_max.unwrap_or(1);
         let mut running = FuturesUnordered::new();
@@ -212,7 +193,7 @@ impl<'a> Search<'a> {
                 running.push(explorer.run_numbered(number, batch, self.builds));
             }
             // For the progress display.
-            let untested_count = schedule.queue().map_or(0, Queue::untested_count);
+            let untested_count = schedule.queue.untested_count();
             explorer
                 .untested_count
                 .store(untested_count, Ordering::Relaxed);
@@ -227,6 +208,8 @@ impl<'a> Search<'a> {
         }
         // No more programs will start, so record all remaining batches without waiting for earlier numbers.
         self.record_in_order(&mut pending, u64::MAX);
+        self.summary.avoided = schedule.queue.avoided();
+        self.summary.needlessly_avoided = schedule.queue.needlessly_avoided();
         let all_goals = schedule.goals();
         let reached = &self.summary.reached;
         self.summary.most_important_open_goals = goals::most_important_open(&all_goals, reached);
@@ -294,10 +277,8 @@ impl<'a> Search<'a> {
     ) {
         let explorer = self.explorer;
         explorer.record_progress(self.summary, execution);
-        if let Some(queue) = schedule.queue_mut() {
-            queue.note_end(number, &execution.reached_goals());
-            self.learn_from_probe(execution, queue);
-        }
+        schedule.queue.note_end(number);
+        self.learn_from_probe(execution, &mut schedule.queue);
         // Save now instead of in program order: an earlier program may wait for minutes, and the run may be killed meanwhile.
         if explorer.settings.keeps_going && execution.probed.is_none() {
             self.save_drafts(&explorer.summary_of(execution));

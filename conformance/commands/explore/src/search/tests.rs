@@ -30,16 +30,12 @@ fn script_with_wrong_expectation() -> Script {
 async fn a_program_that_the_model_fails_too_is_no_finding_and_asks_for_a_report() {
     let settings = Settings {
         seed: 4711,
-        confirms: true,
         ..Settings::default()
     };
     let new_model = Arc::new(|| Arc::new(Model::new(Default::default())) as _);
     let explorer = Explorer::new(new_model, settings);
     let step_count = 1;
-    let batch = vec![Planned::of_machine(
-        script_with_wrong_expectation,
-        step_count,
-    )];
+    let batch = vec![Planned::new(script_with_wrong_expectation, step_count)];
 
     let wait_s_max = 60;
     let no_deadline = None;
@@ -57,40 +53,5 @@ async fn a_program_that_the_model_fails_too_is_no_finding_and_asks_for_a_report(
     assert!(
         summary.not_compared.iter().any(asks_for_report),
         "{summary}"
-    );
-}
-
-/// *Frozen* programs are those of `--expectations`, and of the default settings. One ends early if it needs something that DynamoDB does
-/// not promise, such as a SYSTEM backup that was allowed to expire. That is reported as an incident, and must not go into `not_compared`,
-/// which would keep the run from passing.
-#[tokio::test]
-async fn a_frozen_program_that_ends_at_something_unpromised_is_reported_and_lets_the_run_pass() {
-    let script = || {
-        let mut script = script_with_wrong_expectation();
-        for step in &mut script.program.steps {
-            if let Action::Call(call) = step {
-                // With this reason, the rejected backup ends the program as inconclusive instead of failing it.
-                call.not_promised = Some("nothing promises it".to_owned());
-            }
-        }
-        script
-    };
-    let new_model = Arc::new(|| Arc::new(Model::new(Default::default())) as _);
-    let explorer = Explorer::new(new_model, Settings::default());
-    let step_count = 1;
-    let batch = vec![Planned::of_machine(script, step_count)];
-    let wait_s_max = 60;
-    let no_deadline = None;
-    let no_baseline = None;
-    let executions = explorer
-        .run_batch(batch, wait_s_max, no_deadline, no_baseline, |_| {})
-        .await;
-
-    let mut summary = Summary::default();
-    explorer.record(&mut summary, &executions.unwrap().remove(0));
-    assert!(summary.not_compared.is_empty(), "{summary}");
-    assert_eq!(
-        explorer.settings().shared.incidents.incidents().text(None),
-        "not judged: the later steps of a recovery program, because nothing promises it\n"
     );
 }

@@ -129,6 +129,9 @@ impl Plan {
             let count = goals.len();
             draw.reach_goals(goals, count);
         }
+        if self.tests_mistyped_index_keys() {
+            draw.index_mistyped_items();
+        }
     }
 
     /// Only one program in eight gets invalid requests, because a program ends if the service accepts one.
@@ -145,6 +148,11 @@ impl Plan {
     /// and lost items matter more.
     fn changes_listings(&self) -> bool {
         self.number % 16 == 6
+    }
+
+    /// Random writes rarely leave values of two types in an attribute that is indexed later, so one program in 16 does that on purpose.
+    fn tests_mistyped_index_keys(&self) -> bool {
+        self.number % 16 == 3
     }
 
     /// Random writes rarely put enough items into one partition of an index to test its sort order, so one program in 64 does that on

@@ -236,15 +236,17 @@ fn restore_with_every_option() -> Vec<Operation> {
     on_recoverable_items(Path::Backup, [restore, Await])
 }
 
+/// One restore keeps the index, and one drops it, which a service that ignores the override does not.
 fn restore_with_index_override() -> Vec<Operation> {
-    let restore = restore_of_first_backup(Overrides {
-        global: Some(vec![GLOBAL_INDEX]),
-        ..Overrides::default()
-    });
-    on_table_with(
-        vec![global_index()],
-        [Wait(BAND_S), CreateBackup(TABLE), restore],
-    )
+    let mut further = vec![Wait(BAND_S), CreateBackup(TABLE)];
+    for kept in [vec![GLOBAL_INDEX], Vec::new()] {
+        let overrides = Overrides {
+            global: Some(kept),
+            ..Overrides::default()
+        };
+        further.extend([restore_of_first_backup(overrides), Await]);
+    }
+    on_table_with(vec![global_index()], further)
 }
 
 /// Restores the SYSTEM backup of a table with indexes. The new table takes the old name, under which `probes` then asks for its indexes.

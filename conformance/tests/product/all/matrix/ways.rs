@@ -85,13 +85,9 @@ impl Row {
         }
     }
 
-    /// Whether a path may rightly stay unjudged. `--minutes` is no such reason, but the few steps of expectations are.
+    /// Whether a path may rightly stay unjudged. For `explore`, `--minutes` is no such reason.
     pub fn may_leave_out_paths(&self) -> bool {
-        self.lacks_an_operation
-            || match self.tool {
-                Tool::Explore => self.gate == Gate::Expectations,
-                _ => self.has_time_limit,
-            }
+        self.lacks_an_operation || (self.has_time_limit && self.tool != Tool::Explore)
     }
 
     /// Whether the command has these options together, and asks for what the defect strikes.
@@ -102,10 +98,7 @@ impl Row {
                     || self.is_shard
                     || (self.is_replayed && self.gate == Gate::Baseline)
             }
-            Tool::Explore => {
-                (self.is_persistent || self.has_faults || self.has_time_limit)
-                    && self.gate == Gate::Expectations
-            }
+            Tool::Explore => self.has_time_limit && self.gate == Gate::Expectations,
             // Its faults need a connection, which a service in this process does not have.
             Tool::Soak => {
                 self.is_shard || self.is_replayed || (self.has_faults && !self.is_persistent)

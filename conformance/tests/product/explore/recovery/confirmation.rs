@@ -7,12 +7,6 @@ use lookback_client::Identities;
 
 use super::*;
 
-fn confirming(steps: u64) -> Settings {
-    let mut settings = settings(steps);
-    (settings.is_guided, settings.confirms) = (true, true);
-    settings
-}
-
 #[tokio::test(start_paused = true)]
 async fn no_path_is_blamed_for_a_write_that_had_to_be_rejected() {
     let ignores_conditions: Defect = |_, _, request| {
@@ -31,7 +25,7 @@ async fn no_path_is_blamed_for_a_write_that_had_to_be_rejected() {
         }
         None
     };
-    let run = explore(service(ignores_conditions), confirming(900))
+    let run = explore(service(ignores_conditions), settings(900))
         .await
         .recovery;
     assert!(!run.findings.is_empty(), "{run}");
@@ -49,7 +43,7 @@ async fn wrong_items_that_do_not_repeat_fail_as_flaky() {
         let strikes = operation == "BatchWriteItem" && !HAS_STRUCK.swap(true, Ordering::Relaxed);
         strikes.then(|| (200, json!({ "UnprocessedItems": {} })))
     };
-    let run = explore(service(loses_one_write), confirming(1)).await;
+    let run = explore(service(loses_one_write), settings(1)).await;
     let is_flaky = run
         .recovery
         .findings
@@ -62,7 +56,7 @@ async fn wrong_items_that_do_not_repeat_fail_as_flaky() {
 async fn the_account_is_known_although_a_disconnect_takes_the_first_response() {
     let identities = Identities::new("000000000000", "", "us-east-1");
     let model = move || Model::new(Default::default()).with_identities(identities.clone());
-    let mut settings = confirming(600);
+    let mut settings = settings(600);
     settings.faults = vec![Fault::Disconnect];
     let run = explore(Arc::new(move || Arc::new(model())), settings).await;
     assert_eq!(run.exit_status(), 0, "{}", run.recovery);

@@ -52,6 +52,23 @@ impl ExploreArgs {
         self.command_line("explore", &options, RestartFlags::Repeat) + &flags
     }
 
+    /// The command that updates the expectations if `--update-expectations` is added.
+    pub(in crate::cli) fn command_to_update(&self, seed: u64) -> String {
+        if let Some(report) = &self.report {
+            let options = [
+                ("report", Some(path_text(report))),
+                ("expectations", self.expectations.as_deref().map(path_text)),
+            ];
+            return format!("lookback explore{}", options_text(&options));
+        }
+        // A shard sees only some of the causes.
+        let whole_run = Self {
+            shard: Shard::default(),
+            ..self.clone()
+        };
+        whole_run.repeat_command(seed)
+    }
+
     /// The command that runs a saved case on the explored service.
     pub(in crate::cli) fn check_command(&self, case: &Path) -> String {
         let options = [

@@ -117,9 +117,9 @@ impl ExploreArgs {
         faults
     }
 
-    /// Whether the service is compared with the model only, and not with another service, a baseline or a file of expectations.
+    /// Whether the service is compared with the model only, and not with another service or a baseline.
     pub(in crate::cli) fn is_compared_with_model_only(&self) -> bool {
-        self.against == MODEL && self.expectations.is_none() && !self.has_baseline()
+        self.against == MODEL && !self.has_baseline()
     }
 
     /// Which differences of item programs fail the run.
@@ -274,13 +274,13 @@ impl ExploreArgs {
             jobs: self.jobs.map_or(defaults.jobs, usize::from),
             keeps_going: self.keeps_going(),
             wait_s_max: self.max_wait.unwrap_or(default_wait_s_max),
+            has_small_data: self.small_data,
             faults: self.faults_to_inject(),
             is_billed: self.aws.aws,
             // If set, a new finding counts only after its case has run a second time.
             confirms: self.is_compared_with_model_only() && !self.aws.aws,
             ..defaults
         };
-        settings.programs.has_small_data = self.small_data;
         // The state that all programs of the run share.
         let mut shared = Shared::with_unsupported(unsupported).beside_baseline(self.has_baseline());
         shared.incidents = incidents.clone();

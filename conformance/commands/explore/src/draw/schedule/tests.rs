@@ -5,48 +5,61 @@ use std::collections::{BTreeMap, BTreeSet};
 use lookback_machine::Feature;
 
 use super::Schedule;
-use crate::draw::queue::Support;
-use crate::draw::{Drawn, Numbered};
-use crate::settings::Settings;
+use crate::draw::Numbered;
+use crate::settings::{Settings, Support};
 
 const SEED: u64 = 7;
 
 fn settings() -> Settings {
-    let mut settings = Settings {
+    Settings {
         seed: SEED,
         steps: 1_200,
+        has_small_data: true,
         ..Settings::default()
-    };
-    settings.programs.has_small_data = true;
-    settings
+    }
 }
 
-/// The text of each random program of a run, on a service with this `support` for some features, on which all others work. Up to
-/// `start_count` programs start at a time, and the one that has started last ends first.
-fn random_programs(features: &[Feature], support: Support, start_count: usize) -> Vec<String> {
-    let settings = settings();
-    let is_batched = false;
-    let mut schedule = Schedule::on_movable_clock(&settings, is_batched);
+/// The random programs of a run.
+struct Drawing {
+    /// The text of each, by its number.
+    programs: BTreeMap<u64, String>,
+    avoided: BTreeMap<String, Support>,
+}
+
+/// Draws for a service with this `support` for some features, on which all others work. Up to `start_count` programs start at a time, and
+/// the one that has started last ends first.
+fn draw(
+    settings: &Settings,
+    features: &[Feature],
+    support: Support,
+    start_count: usize,
+) -> Drawing {
+    let mut schedule = Schedule::on_movable_clock(settings);
     let mut running = Vec::new();
     let mut programs = BTreeMap::new();
     loop {
         running.extend(std::iter::from_fn(|| schedule.next()).take(start_count));
+        let queue = &mut schedule.queue;
         let Some(Numbered { number, planned }) = running.pop() else {
-            return programs.into_values().collect();
+            let avoided = queue.avoided();
+            return Drawing { programs, avoided };
         };
-        let queue = schedule.queue_mut().unwrap();
-        queue.note_end(number, &BTreeSet::new());
-        match (planned.probed, planned.program) {
-            (Some(feature), _) if features.contains(&feature) => {
+        queue.note_end(number);
+        match planned.probed {
+            Some(feature) if features.contains(&feature) => {
                 queue.note_probe(feature, support, BTreeSet::new());
             }
-            (Some(feature), _) => queue.note_probe(feature, Support::Works, BTreeSet::new()),
-            (None, Drawn::Machine(script)) => {
-                programs.insert(number, script.file().to_string());
+            Some(feature) => queue.note_probe(feature, Support::Works, BTreeSet::new()),
+            None => {
+                programs.insert(number, planned.program.script.file().to_string());
             }
-            (None, Drawn::Frozen(_)) => panic!("the state machine draws no frozen program"),
         }
     }
+}
+
+fn random_programs(features: &[Feature], support: Support, start_count: usize) -> Vec<String> {
+    let drawing = draw(&settings(), features, support, start_count);
+    drawing.programs.into_values().collect()
 }
 
 #[test]
@@ -72,13 +85,30 @@ fn a_service_without_recovery_gets_no_random_program() {
 }
 
 #[test]
-fn the_programs_of_expectations_depend_on_their_seed_alone() {
-    let settings = settings();
-    let has_movable_clock = true;
-    let mut schedule = Schedule::frozen(&settings, has_movable_clock, BTreeSet::new());
-    for number in 0..5 {
-        let drawn = schedule.next().unwrap().planned.program;
-        let program = &drawn.frozen().unwrap().program;
-        assert_eq!(*program, settings.programs.draw(SEED, number));
+fn the_repair_of_an_avoided_feature_changes_no_program() {
+    for support in [Support::Broken, Support::Missing] {
+        let before = draw(&settings(), &[Feature::Backups], support, 1);
+        let settings = Settings {
+            avoided: before.avoided,
+            ..settings()
+        };
+        let after = draw(&settings, &[], Support::Works, 1);
+        assert!(before.programs == after.programs, "{support:?}");
     }
+}
+
+#[test]
+fn the_shards_draw_the_programs_of_the_whole_run() {
+    let programs_of = |shard: &str| {
+        let settings = Settings {
+            steps: 1_800,
+            shard: shard.parse().unwrap(),
+            ..settings()
+        };
+        draw(&settings, &[], Support::Works, 1).programs
+    };
+    let of_shards = ["0/4", "1/4", "2/4", "3/4"]
+        .into_iter()
+        .flat_map(programs_of);
+    assert!(BTreeMap::from_iter(of_shards) == programs_of("0/1"));
 }

@@ -172,11 +172,7 @@ impl KnownCauses {
 
 /// The compiled patterns of one target's known causes.
 #[derive(Debug, Default)]
-pub struct Matchers(Rules);
-
-/// The contents of [`Matchers`], which was released as a tuple struct and has to stay one.
-#[derive(Debug, Default)]
-struct Rules {
+pub struct Matchers {
     patterns: Vec<Matcher>,
     /// Decides which of the other differences fail a run.
     gate: Gate,
@@ -210,7 +206,7 @@ impl Matcher {
 
 impl Matchers {
     pub(crate) fn gate(&self) -> &Gate {
-        &self.0.gate
+        &self.gate
     }
 
     /// Compiles the patterns.
@@ -238,17 +234,17 @@ impl Matchers {
                 request: compile(&classification.request)?,
             });
         }
-        Ok(Self(Rules {
+        Ok(Self {
             patterns: matchers,
             gate: Gate::default(),
-        }))
+        })
     }
 
     /// Also treats as known the differences that `gate` does not count as failures. [`Self::find`] gives them the index
     /// after the last pattern.
     #[must_use]
     pub fn with_gate(self, gate: Gate) -> Self {
-        Self(Rules { gate, ..self.0 })
+        Self { gate, ..self }
     }
 
     /// Classifies a difference, given the body of its request. The result is the first of these that applies:
@@ -260,7 +256,7 @@ impl Matchers {
     ///
     /// Stored reports have these numbers, which is why the result is no enum.
     pub fn find(&self, cause: &Cause, request: &str) -> Option<usize> {
-        let Rules { patterns, gate } = &self.0;
+        let Self { patterns, gate } = self;
         if let Some(index) = patterns.iter().position(|it| it.matches(cause, request)) {
             return Some(index);
         }

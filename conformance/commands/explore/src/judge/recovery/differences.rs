@@ -1,7 +1,6 @@
-//! Lists how a service differed from what a recovery program expects, for `findings.rs`. This file handles the programs that the state
-//! machine generates, and not those of the frozen generator.
+//! Lists how a service differed from what a recovery program expects, for `findings.rs`.
 //!
-//! Such a program spells out the items that it expects, so the runner describes a difference by the particular value that was wrong. This
+//! A program spells out the items that it expects, so the runner describes a difference by the particular value that was wrong. This
 //! file replaces that by a standard cause, such as "missing items in an index", so that one defect is reported once.
 
 use std::collections::BTreeSet;

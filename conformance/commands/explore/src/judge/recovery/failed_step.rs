@@ -80,12 +80,7 @@ impl<'a> FailedStep<'a> {
         if self.difference.step.is_some_and(|it| it < steps.len()) {
             return &self.origin.subject;
         }
-        // The difference belongs to no step. The frozen programs, which `--expectations` runs, keep the word "preparation" for that,
-        // because users' files have it.
-        match self.execution.program.frozen() {
-            Some(_) => "preparation",
-            None => "any step",
-        }
+        "any step"
     }
 
     /// The way to recover items (the *path*) that produced the items which this step compares.
@@ -187,19 +182,12 @@ impl<'a> FailedStep<'a> {
             .and_then(|it| rule_of_files(&it.finding))
             .unwrap_or(heading.clause);
         let cause = format!("{}: {}", heading.subject, difference.cause);
-        // Up to release 0.3.0, a cause began with the step's own subject, whatever was to blame. Users' expectations still have those.
-        // A finding that blames the live table gets none, so an expectation about the step's own subject does not excuse it.
-        let former_cause = (!self.blames_live_table())
-            .then(|| format!("{}: {}", self.own_subject(), difference.cause));
         let detail = match explained.and_then(words::insight) {
             Some(insight) => format!("{insight}; {}", difference.detail),
             None => difference.detail.clone(),
         };
         Finding {
             title: explained.map(words::cause),
-            program: program
-                .frozen()
-                .map(|it| it.program.ending_at(self.origin.operation)),
             whole: Some(program.clone()),
             clause: clause.to_owned(),
             failure: failure.cloned().map(Arc::new),
@@ -207,7 +195,7 @@ impl<'a> FailedStep<'a> {
             is_of_live_table: self.blames_live_table() || self.is_live_read(),
             path: self.blamed_path(),
             has_wrong_items: difference.is_about_items,
-            former_cause,
+            symptom: Some(difference.cause.clone()),
             ..Finding::new(tier, cause, detail)
         }
     }

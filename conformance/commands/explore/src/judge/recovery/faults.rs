@@ -65,9 +65,8 @@ impl Execution {
         }
         // Withdraw the blame from the way of recovery, such as a restore from a backup.
         finding.path = None;
-        // `former_cause` begins with what the step reads, whatever was blamed. Here that gives "live table: missing items", for example.
-        if let Some(cause) = finding.former_cause.take() {
-            finding.cause = cause;
+        if let Some(symptom) = &finding.symptom {
+            finding.cause = format!("{LIVE_TABLE}: {symptom}");
             finding.is_of_live_table = true;
             finding.clause = LIVE_TABLE_CLAUSE.to_owned();
         }
@@ -106,8 +105,6 @@ fn prefix_with_fault(finding: &mut Finding, fault: Fault) {
     });
     finding.cause = after_fault(&finding.cause);
     finding.title = finding.title.as_deref().map(after_fault);
-    // `former_cause` is the wording in old files of expectations. It lacks the fault, so it no longer describes this finding.
-    finding.former_cause = None;
 }
 
 /// Whether another run of the same steps shows the finding too.

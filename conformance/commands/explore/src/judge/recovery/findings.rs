@@ -3,14 +3,13 @@
 //!
 //! Some differences are left out, because one defect causes further ones. Once a restore has lost an item, every later read of that copy
 //! lacks it too. So after the first *loss* (a finding of wrong or unrecoverable data), later steps count only if they show a defect of
-//! their own. `gate.judges_whole_programs` turns this off where an expected loss would hide every later one, as in a comparison with a
-//! baseline.
+//! their own. Only a loss that fails the run hides anything: an expected one would hide new defects.
 //!
 //! A *live table* is one that clients write to, as opposed to a recovered copy. The *cause* of a finding is the text that names its class,
 //! such as `point in time: missing items`.
 
 use lookback_cases::finding::{Blamed, Harm, Tier};
-use lookback_cases::released::outline::{StepDifference, by_step};
+use lookback_cases::released::outline::StepDifference;
 use lookback_cases::run::Verdict;
 use lookback_gate::confirmation::Ruling;
 use lookback_reproduce::Failure;
@@ -18,7 +17,6 @@ use lookback_reproduce::Failure;
 use super::Finding;
 use super::differences::of_literal_items;
 use super::failed_step::FailedStep;
-use crate::draw::Drawn;
 use crate::run::recovery::Execution;
 use crate::settings::Gate;
 
@@ -31,13 +29,11 @@ impl Execution {
     /// If a finding occurs only with the program's injected fault, such as a restart, `name_fault` adds that fault to its cause.
     pub fn findings(&self, gate: &Gate) -> Vec<Finding> {
         let mut findings = self.findings_of_steps(gate);
-        for finding in &mut findings {
-            self.name_fault(finding);
-        }
         for mut finding in self.wrong_fields(&findings) {
             self.name_fault(&mut finding);
             findings.push(finding);
         }
+        self.name_spread_causes(&mut findings, gate);
         findings.retain(|finding| !self.is_dismissed(finding));
         for finding in &mut findings {
             self.complete_detail(finding);
@@ -72,53 +68,31 @@ impl Execution {
             let follows_loss = first_loss
                 .as_ref()
                 .is_some_and(|loss| loss.difference.step != difference.step);
-            if follows_loss && !self.shows_own_defect(&difference) {
+            if follows_loss && !shows_own_defect(&difference) {
                 continue;
             }
-            if self.repeats_wrong_response(&difference, &findings, gate) {
+            if repeats_wrong_response(&difference, &findings, gate) {
                 continue;
             }
             let step = FailedStep::new(self, difference);
-            findings.push(step.finding(&failures));
-            if first_loss.is_none() && hides_later_differences(&step, gate) {
+            let mut finding = step.finding(&failures);
+            self.name_fault(&mut finding);
+            if first_loss.is_none()
+                && may_have_consequences(&step)
+                && gate.lets_hide(finding.tier, &finding.cause)
+            {
                 first_loss = Some(step);
             }
+            findings.push(finding);
         }
         findings
     }
 
-    /// Whether the state machine has drawn the program. With `--expectations`, programs come from the *frozen* generator instead, and are
-    /// the same in every release. Their findings must stay as users' files have recorded them, so some rules here do not apply to them.
-    fn is_of_machine(&self) -> bool {
-        matches!(self.program, Drawn::Machine(_))
-    }
-
-    /// Whether a difference counts even after a loss: the runner blames one particular backup, restore or export for its wrong items.
-    fn shows_own_defect(&self, difference: &StepDifference) -> bool {
-        self.is_of_machine() && difference.is_about_items && difference.blamed.path().is_some()
-    }
-
-    /// Whether to leave out wrong items that merely follow from a write that the service has wrongly accepted or rejected. No shrunk case
-    /// could show them without that wrong response. They are left out only if one of the `earlier` findings already fails the run.
-    fn repeats_wrong_response(
-        &self,
-        difference: &StepDifference,
-        earlier: &[Finding],
-        gate: &Gate,
-    ) -> bool {
-        if !self.is_of_machine() || gate.judges_whole_programs {
-            return false;
-        }
-        difference.blamed == Blamed::MisansweredWrite
-            && earlier.iter().any(|it| gate.fails(it.tier, &it.cause))
-    }
-
     /// All differences that the runner has found, in the order of their steps.
     fn differences(&self) -> Vec<StepDifference> {
-        match (&self.run.failure, &self.program) {
-            (None, _) => Vec::new(),
-            (Some(failure), Drawn::Frozen(_)) => by_step(failure),
-            (Some(failure), Drawn::Machine(_)) => of_literal_items(failure, &self.program),
+        match &self.run.failure {
+            None => Vec::new(),
+            Some(failure) => of_literal_items(failure, &self.program),
         }
     }
 
@@ -135,17 +109,22 @@ impl Execution {
     }
 }
 
-/// Whether this step is a loss of which later differences may be mere consequences.
-fn hides_later_differences(step: &FailedStep<'_>, gate: &Gate) -> bool {
-    if step.tier() != Tier::Data || gate.judges_whole_programs {
-        return false;
-    }
-    // Wrong items in a live table hide nothing, so that backups and restores are still tested. The exception is a run with an old file of
-    // expectations: it was written when a direct read of such items hid the later differences, and so does not list them.
-    if step.is_live_read() {
-        return gate.ends_at_live_read;
-    }
-    !step.blames_live_table()
+/// Whether this step is a loss of which later differences may be mere consequences. Wrong items in a live table hide nothing, so that
+/// backups and restores are still tested.
+fn may_have_consequences(step: &FailedStep<'_>) -> bool {
+    step.tier() == Tier::Data && !step.is_live_read() && !step.blames_live_table()
+}
+
+/// Whether a difference counts even after a loss: the runner blames one particular backup, restore or export for its wrong items.
+fn shows_own_defect(difference: &StepDifference) -> bool {
+    difference.is_about_items && difference.blamed.path().is_some()
+}
+
+/// Whether to leave out wrong items that merely follow from a write that the service has wrongly accepted or rejected. No shrunk case
+/// could show them without that wrong response. They are left out only if one of the `earlier` findings already fails the run.
+fn repeats_wrong_response(difference: &StepDifference, earlier: &[Finding], gate: &Gate) -> bool {
+    difference.blamed == Blamed::MisansweredWrite
+        && earlier.iter().any(|it| gate.lets_hide(it.tier, &it.cause))
 }
 
 /// The last lines that the service has printed, if the finding is an outage.

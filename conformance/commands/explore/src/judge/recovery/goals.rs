@@ -1,4 +1,4 @@
-//! Works out which goals a run has reached, for the report and for the scheduler. Goals measure coverage and never affect a verdict.
+//! Works out which goals a run has reached, for the report. Goals measure coverage and never affect a verdict.
 //!
 //! A *goal* is something that a run should try at least once, such as a kill during an export. `search` collects the
 //! [`Execution::reached_goals`] of each program, and at its end builds the report's [`table`] from them.
@@ -65,7 +65,7 @@ impl Execution {
             .filter_map(|finding| finding.step.index)
             .collect();
         let mut reached = BTreeSet::new();
-        for (goal, steps) in self.program.goals() {
+        for (goal, steps) in self.program.script.goals() {
             let has_failed_within = failed_steps.iter().any(|step| steps.contains(step));
             if self.has_passed(*steps.end()) || has_failed_within {
                 reached.insert(goal);

@@ -9,8 +9,7 @@ use std::collections::BTreeMap;
 use lookback_cases::finding::{Blamed, Findings, RecoveryPath, Tier};
 use lookback_cases::program::Action;
 use lookback_gate::evidence::Coverage;
-use lookback_machine::Origin;
-use lookback_traffic::recovery::Feature;
+use lookback_machine::{Feature, Origin};
 use serde::{Deserialize, Serialize};
 
 use super::failed_step::LIVE_TABLE;
@@ -51,16 +50,12 @@ impl Execution {
         // A loss is a finding of wrong or unrecoverable data.
         let mut losses = self.findings(gate);
         losses.retain(|it| it.tier == Tier::Data);
-        let last_step = self.last_counted_step(&losses, gate);
         // The runner's own findings. Unlike `losses`, they include the wrong items that an earlier loss may explain.
         let mut wrong_items = self.counted_findings();
         wrong_items.retain(|it| it.shows_wrong_items());
 
         let mut judged = Vec::new();
         for (step, (origin, action)) in self.program.origins().zip(&self.case.steps).enumerate() {
-            if last_step.is_some_and(|last| step > last) {
-                break;
-            }
             let own_losses: Vec<&Finding> =
                 losses.iter().filter(|it| it.step == Some(step)).collect();
             for (path, returned) in outcomes_of_blamed_paths(&own_losses) {
@@ -84,16 +79,6 @@ impl Execution {
             }
         }
         judged
-    }
-
-    /// The step after which nothing is counted; `None` if the whole program counts. Only the frozen programs of `--expectations` have
-    /// one: their first loss outside the live table, unless `gate` judges whole programs.
-    fn last_counted_step(&self, losses: &[Finding], gate: &Gate) -> Option<usize> {
-        if gate.judges_whole_programs || self.program.frozen().is_none() {
-            return None;
-        }
-        let first_loss = losses.iter().find(|it| !it.is_of_live_table)?;
-        first_loss.step
     }
 }
 
@@ -139,14 +124,14 @@ fn needed_features(path: RecoveryPath) -> &'static [Feature] {
         RecoveryPath::Backup => &[Feature::Backups],
         RecoveryPath::SystemBackup => &[
             Feature::Backups,
-            Feature::PointInTimeRecovery,
+            Feature::PointInTime,
             Feature::SystemBackups,
         ],
-        RecoveryPath::PointInTime => &[Feature::PointInTimeRecovery],
+        RecoveryPath::PointInTime => &[Feature::PointInTime],
         // The feature of incremental exports is not required: it is also left out when there is too little time to wait, which says
         // nothing about the service.
         RecoveryPath::Export | RecoveryPath::Incremental => {
-            &[Feature::PointInTimeRecovery, Feature::Exports]
+            &[Feature::PointInTime, Feature::Exports]
         }
         RecoveryPath::Import => &[Feature::Imports],
     }
@@ -225,10 +210,8 @@ impl Summary {
 
     /// Whether the run has left out a feature that `path` needs.
     fn lacks_feature_for(&self, path: RecoveryPath) -> bool {
-        let needed = needed_features(path);
-        Feature::ALL
-            .iter()
-            .any(|(feature, name)| needed.contains(feature) && self.left_out.contains_key(*name))
+        let mut needed = needed_features(path).iter();
+        needed.any(|it| self.left_out.contains_key(it.name()))
     }
 }
 

@@ -5,8 +5,8 @@ use lookback_cases::finding::{Finding, Kind};
 use lookback_cases::run::Verdict;
 use lookback_machine::Feature;
 
-use crate::draw::queue::Support;
 use crate::run::recovery::Execution;
+use crate::settings::Support;
 
 impl Execution {
     /// The reason, if the program has ended because the service does not offer something that it needs.

@@ -19,13 +19,12 @@ use lookback_gate::evidence::Coverage;
 use lookback_reporting::story::Severity;
 use lookback_reproduce::Failure;
 use lookback_reproduce::replay::{Outcome, Replayed};
-use lookback_traffic::recovery::Program;
 use serde::{Deserialize, Serialize};
 
 use super::PathCounts;
 use crate::draw::Drawn;
 use crate::judge::items::results::Report;
-use crate::settings::Gate;
+use crate::settings::{Gate, Support};
 
 /// The maximum number of words of a cause that go into its file name.
 const FILE_NAME_WORDS_MAX: usize = 10;
@@ -42,6 +41,9 @@ pub struct Finding {
     pub tier: Tier,
     /// What differs, without names, times or values.
     pub cause: String,
+    /// The causes of the findings that were merged into this one. Expectations list them too, because another run may not merge them.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) other_causes: BTreeSet<String>,
     /// The id of the rule of DynamoDB behind the expectation, such as RESTORE-012; empty if there is none.
     pub clause: String,
     /// The full description of one occurrence.
@@ -50,10 +52,7 @@ pub struct Finding {
     pub count: u64,
     /// Whether it fails the run: it is at least as severe as `--tier`, and is not expected.
     pub is_new: bool,
-    /// The shortest program that showed it, up to the failing step. Only set for the programs of `--expectations`.
-    #[serde(skip)]
-    pub program: Option<Program>,
-    /// The whole program that showed it, from either generator.
+    /// The whole program that showed it.
     #[serde(skip)]
     pub(crate) whole: Option<Drawn>,
     /// The index of the failing step in the case of the whole program, before that was truncated.
@@ -65,8 +64,7 @@ pub struct Finding {
     /// The failure that a case made from the program must reproduce.
     #[serde(skip)]
     pub(crate) failure: Option<Arc<Failure>>,
-    /// A description of the defect behind the wrong items, if known. It is separate from `cause`, whose wording must stay as users'
-    /// expectations have recorded it.
+    /// A description of the defect behind the wrong items, if known. It is separate from `cause`, because it depends on the data.
     #[serde(skip)]
     pub(crate) title: Option<String>,
     /// Whether the failure did not recur when its case was rerun alone.
@@ -87,10 +85,12 @@ pub struct Finding {
     /// The injected fault that the failure depends on. Set if the program passes without that fault.
     #[serde(skip)]
     pub(crate) fault: Option<NeededFault>,
-    /// The cause as worded in expectations up to release 0.3.0, which named the subject of the failing step regardless of what was to
-    /// blame.
+    /// The part of `cause` that says how a step has failed, without what is blamed.
     #[serde(skip)]
-    pub(crate) former_cause: Option<String>,
+    pub(crate) symptom: Option<String>,
+    /// Whether it has a listed cause, but at a step that passed when the expectations were written.
+    #[serde(skip)]
+    pub(crate) has_spread: bool,
 }
 
 /// How a saved case has failed in this run.
@@ -166,15 +166,20 @@ impl Finding {
 
     /// The shortest program that showed it, up to the failing step. `None` for the finding of a saved case.
     pub(crate) fn shortest(&self) -> Option<Drawn> {
-        match &self.program {
-            Some(program) => Some(program.clone().into()),
-            None => Some(self.whole.as_ref()?.ending_at(self.step)),
-        }
+        Some(self.whole.as_ref()?.ending_at(self.step))
+    }
+
+    /// Its own cause, and those that were merged into it.
+    pub(crate) fn causes(&self) -> impl Iterator<Item = &String> {
+        std::iter::once(&self.cause).chain(&self.other_causes)
     }
 
     /// Whether both are reported as one finding: they have the same cause, apart from a related fault, or concern the same wrong field.
     fn is_same_as(&self, other: &Self) -> bool {
-        self.cause == other.cause || self.differs_only_in_fault(other) || self.has_field_of(other)
+        // A new finding must not be reported under an expected cause.
+        let may_merge_causes = self.is_new == other.is_new;
+        self.cause == other.cause
+            || (may_merge_causes && (self.differs_only_in_fault(other) || self.has_field_of(other)))
     }
 
     /// Whether both have the same cause under related faults: either both faults are restarts, or neither is. A kill breaks whatever
@@ -198,16 +203,19 @@ impl Finding {
             // `None`, no fault at all, is the mildest.
             return self.fault < other.fault;
         }
-        self.length_until_failure() < other.length_until_failure()
+        self.step < other.step
     }
 
     /// Counts another occurrence of the same finding, and keeps the simpler of the two as the example.
     fn merge(&mut self, other: Self) {
         let count = self.count + 1;
         let is_new = self.is_new || other.is_new;
+        let mut causes: BTreeSet<String> = self.causes().chain(other.causes()).cloned().collect();
         if other.is_simpler_than(self) {
             *self = other;
         }
+        causes.remove(&self.cause);
+        self.other_causes = causes;
         self.count = count;
         self.is_new = is_new;
     }
@@ -221,24 +229,16 @@ impl Finding {
         }
     }
 
-    /// How far its program runs before it fails: the number of operations of a frozen program, or else the index of the failing step.
-    fn length_until_failure(&self) -> Option<usize> {
-        self.program
-            .as_ref()
-            .map(|it| it.steps().len())
-            .or(self.step)
-    }
-
     /// A finding that has occurred once, and has no example yet.
     pub(crate) fn new(tier: Tier, cause: String, detail: String) -> Self {
         Self {
             tier,
             cause,
+            other_causes: BTreeSet::new(),
             clause: String::new(),
             detail,
             count: 1,
             is_new: true,
-            program: None,
             whole: None,
             step: None,
             is_of_live_table: false,
@@ -249,7 +249,8 @@ impl Finding {
             is_flaky: false,
             path: None,
             has_wrong_items: false,
-            former_cause: None,
+            symptom: None,
+            has_spread: false,
             fault: None,
         }
     }
@@ -282,13 +283,6 @@ pub struct Summary {
     pub took_s: f64,
     /// For each kind of restore, export or import, how many returned the right items.
     pub verified: BTreeMap<String, u64>,
-    /// The programs of `--expectations` try each recovery path in each situation of `corpus/situations.md`. For each such pair, this is
-    /// how often it returned the right items. A pair that was not reached has 0.
-    #[serde(default)]
-    pub situations: BTreeMap<String, u64>,
-    /// The pairs of situation and path that at least one program has started.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub(crate) tried: BTreeSet<String>,
     /// The counts of right and wrong results for each path, and for live tables.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) paths: BTreeMap<String, PathCounts>,
@@ -304,9 +298,6 @@ pub struct Summary {
     #[serde(rename = "only_probes_by")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) option_that_left_only_probes: Option<String>,
-    /// Whether the findings include those of the probes, in a run with expectations.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) has_probes: bool,
     /// How many faults were injected, of each kind that was asked for.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) faults: BTreeMap<Fault, u64>,
@@ -324,6 +315,15 @@ pub struct Summary {
     /// The features whose probes fail, by their names in `--lacks`.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) broken_features: BTreeSet<String>,
+    /// The features that random programs have avoided, all of them or most, because they are missing or broken.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) avoided: BTreeMap<String, Support>,
+    /// Those of them that work by now, and were avoided only to draw the programs of the expectations.
+    #[serde(skip)]
+    pub(crate) needlessly_avoided: Vec<&'static str>,
+    /// For each program, by its checksum, the steps that have passed.
+    #[serde(skip)]
+    pub(crate) passed_steps: BTreeMap<String, String>,
     /// The findings: those that need an injected fault first, and then by severity.
     pub findings: Vec<Finding>,
     /// The reason for each program or saved case that ended inconclusively, and for each program that also fails on the
@@ -338,9 +338,6 @@ pub struct Summary {
     pub lost: Option<String>,
     /// Whether the run was interrupted.
     pub interrupted: bool,
-    /// Whether the programs were also judged after their first wrong data.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) whole_programs: bool,
 }
 
 impl Summary {
@@ -374,9 +371,7 @@ impl Summary {
 
     /// Adds a finding, or merges it into the one with the same cause, keeping the simpler example.
     pub(crate) fn add(&mut self, mut finding: Finding, gate: &Gate) {
-        // Expectations may list a finding under its present cause or under its former one.
-        let fails = |cause: &String| gate.fails(finding.tier, cause);
-        finding.is_new = fails(&finding.cause) && finding.former_cause.as_ref().is_none_or(fails);
+        finding.is_new = gate.fails(finding.tier, &finding.cause);
         match self.findings.iter_mut().find(|it| it.is_same_as(&finding)) {
             Some(existing) => existing.merge(finding),
             None => self.findings.push(finding),

@@ -8,6 +8,9 @@
 //! 4. [`Difference::rule`] decides from both runs whether it is a failure. That [`Ruling`] holds for the finding's *cause*, the symptom
 //!    by which findings are grouped, so a confirmed cause is not examined again.
 //!
+//! A listed cause that has spread to a step which used to pass may be the known defect, if that strikes at random. So it has to fail in
+//! each of several runs.
+//!
 //! The second run on the service also rules out a *clock jump*. Lookback may move the clock of a service from outside
 //! (`has_forced_clock`), and a correct service that does not expect this can fail because of it.
 
@@ -25,11 +28,16 @@ use crate::run::Explorer;
 use crate::run::recovery::{Execution, RunOptions, explanation, model_failure};
 use crate::save::{Claim, Entry};
 
+/// How many reruns have to confirm that a listed cause has spread.
+const RERUNS_OF_SPREAD_CAUSE: usize = 6;
+
 /// What is known about a failure after its case has run on the model and on the service.
 pub(crate) struct Examined {
     pub difference: Difference,
     /// The reason to report if the failure is not confirmed.
     why_unconfirmed: String,
+    /// Whether the rerun has failed at the very same step, and not only in the same way.
+    has_failed_at_same_step: bool,
 }
 
 impl Explorer {
@@ -42,6 +50,11 @@ impl Explorer {
         findings.retain(|it| gate.fails(it.tier, &it.cause) && !self.is_confirmed(&it.cause));
         // Keep the first finding of each cause.
         findings.retain(|it| seen_causes.insert(it.cause.clone()));
+        let spread: Vec<Finding> = findings.extract_if(.., |it| it.has_spread).collect();
+        for finding in spread {
+            let ruling = self.rule_on_spread(execution, &finding).await?;
+            execution.rulings.insert(finding.cause, ruling);
+        }
         // The findings are examined at the same time, so that their waits overlap on a real clock.
         let examinations = findings
             .iter()
@@ -53,6 +66,7 @@ impl Explorer {
             let Examined {
                 difference,
                 why_unconfirmed,
+                ..
             } = examined;
             // Strictness matters only for a difference without evidence, and those that are examined here count as having it.
             let is_strict = false;
@@ -75,6 +89,29 @@ impl Explorer {
             execution.rulings.insert(cause, ruling);
         }
         Ok(())
+    }
+
+    /// Whether a listed cause shows a new defect at a step that used to pass. If not, it remains the listed cause.
+    async fn rule_on_spread(
+        &self,
+        execution: &Execution,
+        finding: &Finding,
+    ) -> Result<Ruling, TargetLost> {
+        let cause = &finding.cause;
+        if self.unsteady.lock().is_ok_and(|it| it.contains(cause)) {
+            return Ok(Ruling::Correct);
+        }
+        for _ in 0..RERUNS_OF_SPREAD_CAUSE {
+            let examined = self.examine_finding(execution, finding).await?;
+            if !examined.has_failed_at_same_step {
+                if let Ok(mut unsteady) = self.unsteady.lock() {
+                    unsteady.insert(cause.clone());
+                }
+                return Ok(Ruling::Correct);
+            }
+        }
+        self.note_confirmed(cause);
+        Ok(Ruling::Failure)
     }
 
     fn is_confirmed(&self, cause: &str) -> bool {
@@ -129,6 +166,7 @@ impl Explorer {
                 ..Difference::default()
             },
             why_unconfirmed: why_failing.unwrap_or_default(),
+            has_failed_at_same_step: false,
         }
     }
 
@@ -152,6 +190,9 @@ impl Explorer {
             return Ok(examined);
         };
         let repetition = repetition_in(&rerun, claim.program, claim.failure);
+        let step = claim.failure.finding().step.index;
+        let mut failures = rerun.failure.iter().flat_map(Failure::all_of);
+        examined.has_failed_at_same_step = failures.any(|it| it.finding().step.index == step);
         let is_cut_short = self.time_limit().has_given_up() && !rerun.trail.calls.is_complete;
         let has_shown_nothing = is_cut_short && repetition == Repetition::Unknown;
         // `Unknown` counts as a failure. That is not safe if Lookback moves the clock, because a clock jump has not been ruled out.
