@@ -147,7 +147,7 @@ pub async fn run(mut cli: Cli) -> ExitCode {
         Command::Bench(args) => bench::run(&args).await,
         Command::Explore(args) => explore::run(&args, table_of_paths).await,
         Command::Soak(args) => soak::run(&args).await,
-        Command::Simulate(args) => sibling::run("simulate", &args.words),
+        Command::Simulate(_) => sibling::run(),
         Command::Rehearse(args) => rehearse::run(&args).await,
         Command::Drill(args) => drill::run(*args).await,
         Command::Sweep(args) => sweep::run(&args).await,

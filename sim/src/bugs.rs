@@ -11,36 +11,16 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::plan::Profile;
-
-/// Defines both enums from a table of description, variant, name and the profile that exposes the bug.
+/// Defines the enum from a table of description, variant, name and the profile that exposes the bug.
 macro_rules! bugs {
-    ($(#[doc = $about:literal] $variant:ident $name:literal $profile:literal;)*
-     --- later --- $($later:tt)*) => {
-        /// The planted bugs of the first releases. Serialised as their names.
-        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-        #[serde(try_from = "String", into = "String")]
-        pub enum Bug { $(#[doc = $about] $variant,)* }
-
-        impl Bug {
-            /// All variants.
-            pub const ALL: &'static [Self] = &[$(Self::$variant,)*];
-
-            pub(crate) fn planted(self) -> PlantedBug {
-                match self { $(Self::$variant => PlantedBug::$variant,)* }
-            }
-        }
-
-        bugs! { $(#[doc = $about] $variant $name $profile;)* $($later)* }
-    };
     ($(#[doc = $about:literal] $variant:ident $name:literal $profile:literal;)*) => {
         /// A deliberate defect that can be switched on to test the checker. Serialised as its name.
         #[non_exhaustive]
-        #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
         pub enum PlantedBug { $(#[doc = $about] #[serde(rename = $name)] $variant,)* }
 
         impl PlantedBug {
-            /// All planted bugs. Those of [`Bug`] come first, in the same order.
+            /// All planted bugs.
             pub const ALL: &'static [Self] = &[$(Self::$variant,)*];
 
             /// Its name on the command line.
@@ -196,81 +176,15 @@ bugs! {
     TornUploadAccepted "torn-upload-accepted" "torn";
     /// DeleteTable returns while the table's partitions still accept writes.
     DeletionAnsweredEarly "deletion-answered-early" "swarm";
-    --- later ---
     /// A restore skips the first record of each segment.
     FirstRecordOfASegmentSkipped "first-record-of-a-segment-skipped" "swarm";
-}
-
-/// Plans and campaigns hold a [`Bug`], which can get no variant. A later bug therefore stands in the name of their profile, as
-/// `swarm+NAME`, like a bug of the reference model.
-impl PlantedBug {
-    /// The same bug in the released enum; `None` for a later one.
-    pub(crate) fn released(self) -> Option<Bug> {
-        Bug::ALL.get(self as usize).copied()
-    }
-
-    /// Splits the name of a profile into the name without its later bug, and that bug.
-    pub(crate) fn split_off(profile: &str) -> (&str, Option<Self>) {
-        let split = profile.rsplit_once('+').and_then(|(rest, name)| {
-            let mut later = Self::ALL.iter().skip(Bug::ALL.len());
-            Some((rest, later.find(|bug| bug.name() == name).copied()?))
-        });
-        split.map_or((profile, None), |(rest, bug)| (rest, Some(bug)))
-    }
-
-    /// The bug of a plan or a campaign, from its two members that can hold one.
-    pub(crate) fn of(released: Option<Bug>, profile: &str) -> Option<Self> {
-        released.map_or_else(|| Self::split_off(profile).1, |bug| Some(bug.planted()))
-    }
-}
-
-impl TryFrom<String> for Bug {
-    type Error = String;
-
-    fn try_from(name: String) -> Result<Self, String> {
-        Self::from_name(&name).ok_or_else(|| format!("no planted bug is called {name:?}"))
-    }
-}
-
-impl From<Bug> for String {
-    fn from(bug: Bug) -> Self {
-        bug.name().to_owned()
-    }
-}
-
-impl Bug {
-    /// Its name on the command line.
-    pub fn name(self) -> &'static str {
-        self.planted().name()
-    }
-
-    /// What is wrong, in a sentence.
-    pub fn about(self) -> &'static str {
-        self.planted().about()
-    }
-
-    /// The name of the profile (cluster, load and fault settings) under which the bug is detected.
-    pub fn shown_by(self) -> &'static str {
-        self.planted().shown_by()
-    }
-
-    /// The profile under which the bug is detected, for this seed.
-    pub fn profile(self, seed: u64) -> Profile {
-        // A test checks that every profile in the table exists.
-        Profile::named(self.shown_by(), seed).unwrap_or_else(|| Profile::swarm(seed))
-    }
-
-    /// Looks up a planted bug by name.
-    pub fn from_name(name: &str) -> Option<Self> {
-        Self::ALL.iter().copied().find(|bug| bug.name() == name)
-    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::campaign::Kind;
-    use crate::plan::Plan;
+    use crate::plan::{Plan, Profile};
 
     #[test]
     fn every_bug_names_an_existing_profile() {
@@ -283,12 +197,13 @@ mod tests {
     #[test]
     fn a_saved_plan_plants_its_bug_and_changes_nothing_else() {
         for &bug in PlantedBug::ALL {
-            let kind = Kind::planting(bug.shown_by(), bug);
-            assert_eq!(kind.planted_bug(), Some(bug));
-            assert_eq!(kind.profile_without_bug(), bug.shown_by());
+            let kind = Kind {
+                profile: bug.shown_by().to_owned(),
+                mutant: Some(bug),
+            };
             let mut plan = Plan::from_json(&kind.plan(1).unwrap().to_json()).unwrap();
-            assert_eq!(plan.planted_bug(), Some(bug));
-            (plan.bug, plan.profile.name) = (None, bug.shown_by().to_owned());
+            assert_eq!(plan.bug, Some(bug));
+            plan.bug = None;
             assert_eq!(
                 plan,
                 Plan::new(1, Profile::named(bug.shown_by(), 1).unwrap())

@@ -11,7 +11,7 @@ use std::fmt;
 use lookback_traffic::AdminOperationKind;
 use serde::{Deserialize, Serialize};
 
-use crate::bugs::{Bug, PlantedBug};
+use crate::bugs::PlantedBug;
 use crate::finding::Finding;
 use crate::guarantee::Guarantee;
 use crate::plan::{Plan, Profile};
@@ -27,34 +27,16 @@ pub const REACHES_ALL_FROM: usize = 500;
 
 /// The profile and the planted bug that all seeds of a campaign share.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(from = "crate::stored::StoredKind")]
 pub struct Kind {
     /// The name of the profile.
     pub profile: String,
     /// The enabled planted bug.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub mutant: Option<Bug>,
+    pub mutant: Option<PlantedBug>,
 }
 
 impl Kind {
-    /// The campaign of a profile with this bug, in place of any that the profile names.
-    pub fn planting(profile: &str, bug: PlantedBug) -> Self {
-        let ((profile, _), mutant) = (PlantedBug::split_off(profile), bug.released());
-        let profile = match mutant {
-            Some(_) => profile.to_owned(),
-            None => format!("{profile}+{}", bug.name()),
-        };
-        Self { profile, mutant }
-    }
-
-    pub fn planted_bug(&self) -> Option<PlantedBug> {
-        PlantedBug::of(self.mutant, &self.profile)
-    }
-
-    pub fn profile_without_bug(&self) -> &str {
-        PlantedBug::split_off(&self.profile).0
-    }
-
     /// The plan of a seed; `None` if the profile is unknown.
     pub fn plan(&self, seed: u64) -> Option<Plan> {
         let plan = Plan::new(seed, Profile::named(&self.profile, seed)?);

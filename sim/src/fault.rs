@@ -1,7 +1,7 @@
 //! Fault injection. Faults are scheduled from the seed before the run, so that shrinking can remove them one by one.
 //!
-//! A kind of fault is a [`FaultKind`] in a module here, such as [`full_disk`], and a line in [`KINDS`]. Faults overlap, so a kind
-//! that undoes its effect registers it in [`ActiveFaults`].
+//! A kind of fault is a [`FaultKind`] in a module here, such as [`full_disk`], a line in [`KINDS`], and a variant of [`Fault`].
+//! Faults overlap, so a kind that undoes its effect registers it in [`ActiveFaults`].
 
 mod active;
 mod clock_jump;
@@ -14,7 +14,7 @@ mod lying_disk;
 mod network_partition;
 mod objects;
 mod outage;
-mod released;
+mod planned;
 mod slow_disk;
 #[cfg(test)]
 mod tests;
@@ -25,7 +25,7 @@ use std::rc::Rc;
 pub use active::ActiveFaults;
 pub use during_operation::Moment;
 use futures::future::LocalBoxFuture;
-pub use released::Fault;
+pub use planned::Fault;
 use serde::{Deserialize, Serialize};
 
 use crate::message::NodeId;
@@ -50,8 +50,6 @@ static KINDS: &[&FaultKind] = &[
     &outage::CONTROL_OUTAGE,
     &outage::STORM,
     &during_operation::LOSS_AT,
-    #[cfg(test)]
-    &tests::LATER,
 ];
 
 /// All that the simulation knows of one kind of fault.
@@ -144,7 +142,6 @@ pub struct ScheduledFault {
     /// How long it lasts, in microseconds.
     pub lasts_us: i64,
     /// The fault to inject.
-    #[serde(with = "released")]
     pub fault: Fault,
 }
 

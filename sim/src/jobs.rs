@@ -169,7 +169,7 @@ impl Job {
         let mut items = BTreeMap::new();
         let partitions = table.partitions_at(at_us);
         debug_assert!(
-            self.world().plan.planted_bug().is_some()
+            self.world().plan.bug.is_some()
                 || covers_each_hash_once(partitions.iter().map(|partition| &partition.meta)),
             "{partitions:?}"
         );

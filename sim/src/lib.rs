@@ -56,12 +56,12 @@ pub mod shrink;
 mod sometimes;
 mod specimen;
 mod storage;
+mod stored;
 pub mod system;
 pub mod time;
 mod workload;
 mod world;
 
-pub use bugs::Bug;
 pub use bugs::PlantedBug;
 pub use campaign::Campaign;
 pub use event_log::{Level, LogSummary};

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 pub use profile::{Profile, Rates};
 pub use step::{Action, AdminStep, Call, Lane, Step, StepList, Steps};
 
-use crate::bugs::{Bug, PlantedBug};
+use crate::bugs::PlantedBug;
 use crate::fault::{ScheduledFault, schedule};
 
 /// The version of the plan file format.
@@ -24,7 +24,7 @@ pub struct Plan {
     pub seed: u64,
     /// The enabled planted bug.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub bug: Option<Bug>,
+    pub bug: Option<PlantedBug>,
     /// Client calls and admin operations.
     pub steps: Steps,
     /// The faults, in the order of time.
@@ -50,7 +50,7 @@ impl Plan {
     }
 
     /// Enables a planted bug.
-    pub fn with_bug(self, bug: Bug) -> Self {
+    pub fn with_bug(self, bug: PlantedBug) -> Self {
         Self {
             bug: Some(bug),
             ..self
@@ -70,7 +70,10 @@ impl Plan {
     /// # Errors
     /// The text is not a valid plan; the message has the location.
     pub fn from_json(text: &str) -> Result<Self, String> {
-        lookback_files::read(text, VERSION).map_err(|error| error.to_string())
+        let mut plan: Self =
+            lookback_files::read(text, VERSION).map_err(|error| error.to_string())?;
+        plan.bug = plan.bug.or(crate::stored::take_bug(&mut plan.profile.name));
+        Ok(plan)
     }
 
     /// Serialises the plan.
@@ -84,16 +87,7 @@ impl Plan {
         self.profile.skew_us
     }
 
-    /// Whether this planted bug is enabled.
-    pub fn has(&self, bug: Bug) -> bool {
-        self.bug == Some(bug)
-    }
-
-    pub(crate) fn planted_bug(&self) -> Option<PlantedBug> {
-        PlantedBug::of(self.bug, &self.profile.name)
-    }
-
     pub(crate) fn plants(&self, bug: PlantedBug) -> bool {
-        self.planted_bug() == Some(bug)
+        self.bug == Some(bug)
     }
 }

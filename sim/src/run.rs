@@ -261,9 +261,6 @@ async fn run_safety_phase(context: &RunContext, store: &Rc<dyn Store>, workload:
         runtime::spawn(async move {
             Sleep::until(runtime::EPOCH_US + planned_fault.at_us).await;
             let recorder = &context.recorder;
-            if planned_fault.fault.is_of_later_kind() && !store.knows_later_faults() {
-                return recorder.unapplied_faults.update(|it| it + 1);
-            }
             let state = || (runtime::now_us(), recorder.entry_count());
             let (before, crash_count) = (state(), store.crash_count());
             let fault = Rc::clone(&store).fault(planned_fault);

@@ -116,10 +116,6 @@ impl Store for Cluster {
         Box::pin(inject(Rc::clone(&self.world), fault))
     }
 
-    fn knows_later_faults(&self) -> bool {
-        true
-    }
-
     fn object(self: Rc<Self>, name: String) -> LocalBoxFuture<'static, Option<Rc<[u8]>>> {
         Box::pin(async move { self.world.object_store.get(&name).await.ok()? })
     }

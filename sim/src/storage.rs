@@ -351,7 +351,7 @@ impl Storage {
         let groups: Vec<GroupId> = self.replicas.borrow().keys().copied().collect();
         for group in groups {
             let children =
-                self.inspect_partition(group, |it| it.children(self.host.world.plan.planted_bug()));
+                self.inspect_partition(group, |it| it.children(self.host.world.plan.bug));
             for child in children.unwrap_or_default() {
                 self.add_child(child);
             }

@@ -68,11 +68,6 @@ pub trait Store {
         Box::pin(async {})
     }
 
-    /// Whether [`Self::fault`] also takes the kinds of fault that have no variant of [`crate::Fault`].
-    fn knows_later_faults(&self) -> bool {
-        false
-    }
-
     /// The crashes so far of a store that has no [`RunContext`] to record them with. The run records them instead.
     fn crash_count(&self) -> u32 {
         0

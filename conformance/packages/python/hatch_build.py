@@ -33,8 +33,9 @@ def simulation(checkout: Path, folder: Path) -> Path:
     """Return the simulation that belongs to a folder of programs. Cargo's own folder has none before its first use."""
     program = folder / "lookback-simulate"
     if folder.parent == checkout / "target" and shutil.which("cargo"):
-        # There, `lookback` compiles the simulation if that is missing or out of date.
-        subprocess.run([folder / "lookback", "simulate", "--help"], check=True, stdout=subprocess.DEVNULL)
+        # There, a run compiles the simulation if that is missing or out of date.
+        run = ["simulate", "--system", "specimen", "--seeds", "1"]
+        subprocess.run([folder / "lookback", *run], check=True, stdout=subprocess.DEVNULL)
     if not program.exists():
         raise RuntimeError(
             f"{program} is missing: copy it there from `cargo build --bin lookback-simulate`, "

@@ -13,11 +13,11 @@ use lookback_explore::cli::args::{self as explore, ExploreArgs};
 use lookback_history::args::HistoryArgs;
 use lookback_rehearse::cli::{self as rehearse, RehearseArgs};
 use lookback_service::values::url;
+use lookback_simulate_options::Simulate;
 use lookback_soak_command::args::{self as soak, SoakArgs};
 use lookback_verify_export::cli::{self as verify, VerifyExportArgs};
 
 use super::overview::with_commands_by_job;
-use super::sibling::Words;
 use super::sweep::args::SWEEP_EXAMPLES;
 use super::sweep::args::SweepArgs;
 use lookback_serve::cli as serve;
@@ -66,8 +66,7 @@ pub enum Command {
     #[command(after_help = verify::EXAMPLES, after_long_help = verify::MORE_EXAMPLES)]
     VerifyExport(Box<VerifyExportArgs>),
     /// Check the model or a store under virtual time and faults
-    #[command(disable_help_flag = true)]
-    Simulate(Words),
+    Simulate(Box<Simulate>),
     /// Compare a service with the model by random programs
     #[command(after_help = explore::EXAMPLES, after_long_help = explore::MORE_EXAMPLES)]
     Explore(Box<ExploreArgs>),

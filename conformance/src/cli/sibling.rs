@@ -1,15 +1,14 @@
-//! `lookback simulate` and `lookback report` delegate to `lookback-simulate`, a separate program because it needs madsim.
+//! `lookback simulate` delegates to `lookback-simulate`, a separate program because it needs madsim.
 
 use std::env::consts::EXE_SUFFIX;
 use std::env::current_exe;
-use std::ffi::{OsStr, OsString};
+use std::ffi::OsStr;
 use std::io;
 use std::path::Path;
 use std::process::Command;
 use std::sync::mpsc;
 use std::time::Duration;
 
-use clap::Args;
 use lookback_command::{CommandError, print_diagnostic};
 
 /// The name of the executable to delegate to.
@@ -17,41 +16,30 @@ const PROGRAM: &str = "lookback-simulate";
 /// Cargo finds out in less time that there is nothing to compile.
 const SILENT_BUILD_MAX: Duration = Duration::from_secs(2);
 
-/// Arguments that are forwarded unchanged, including `--help`.
-#[derive(Clone, Debug, Args)]
-pub struct Words {
-    /// The options; add `--help` to the command to list them
-    #[arg(
-        value_name = "OPTIONS",
-        trailing_var_arg = true,
-        allow_hyphen_values = true
-    )]
-    pub words: Vec<OsString>,
-}
-
-/// Runs a subcommand of `lookback-simulate` and returns its exit status.
+/// Runs `lookback-simulate` with the arguments of this process, and returns its exit status.
 ///
 /// # Errors
 /// The program is missing or does not start, or this is Windows.
-pub fn run(command: &str, arguments: &[OsString]) -> Result<u8, CommandError> {
+pub fn run() -> Result<u8, CommandError> {
     if cfg!(windows) {
-        return Err(CommandError(format!(
-            "`lookback {command}` needs madsim, which does not run on Windows; run it in WSL"
-        )));
+        return Err(CommandError(
+            "`lookback simulate` needs madsim, which does not run on Windows; run it in WSL"
+                .to_owned(),
+        ));
     }
     let current_exe_path = current_exe().unwrap_or_default();
     if let Some(mut cargo) = cargo_build(&current_exe_path) {
         compile(&mut cargo)?;
     }
     let mut process = program(&current_exe_path);
-    process.arg(command).args(arguments);
+    process.args(std::env::args_os().skip(1));
     let error = match exec(&mut process) {
         Ok(status) => return Ok(status),
         Err(error) => error,
     };
     Err(CommandError(if error.kind() == io::ErrorKind::NotFound {
         format!(
-            "`lookback {command}` needs the program {PROGRAM} beside this one or on the PATH. The Python and npm packages \
+            "`lookback simulate` needs the program {PROGRAM} beside this one or on the PATH. The Python and npm packages \
              contain it for macOS, and for Linux with a recent glibc; or run in a checkout: \
              cargo install --locked --path sim/command"
         )

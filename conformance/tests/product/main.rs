@@ -10,7 +10,6 @@ mod all;
 mod bench;
 mod check;
 mod closed_port;
-#[path = "../command_reference/mod.rs"]
 mod command_reference;
 mod drill;
 mod explore;

@@ -38,8 +38,8 @@ fn arguments_and_exit_status_are_forwarded() {
     fs::write(&script, "#!/bin/sh\necho \"$@\"\nexit 7\n").unwrap();
     install(&script, &folder.join("lookback-simulate"));
     for args in [
-        &["simulate", "--seed", "3", "--help"][..],
-        &["report", "merge", "a.json", "--json", "b c.json"],
+        &["simulate", "--seed", "3", "--trace"][..],
+        &["simulate", "merge", "a.json", "--json", "b c.json"],
     ] {
         let output = run(&folder, args);
         assert_eq!(output.status, Some(7));
@@ -52,4 +52,14 @@ fn a_missing_simulate_binary_is_reported_with_installation_advice() {
     let output = run(&isolated_copy("no-sibling"), &["simulate", "--seeds", "2"]);
     assert_eq!(output.status, Some(2));
     assert!(output.err.contains("--path sim/command"), "{}", output.err);
+}
+
+#[test]
+fn the_help_and_the_errors_of_options_need_no_simulation() {
+    let folder = isolated_copy("help-without-sibling");
+    let help = run(&folder, &["simulate", "--help"]);
+    assert_eq!(help.status, Some(0));
+    assert!(help.out.contains("- swarm: "), "{}", help.out);
+    let refused = run(&folder, &["simulate", "--profile", "none"]);
+    assert!(refused.err.contains("give one of quick"), "{}", refused.err);
 }

@@ -6,9 +6,8 @@
 //! Other rules need no search (`requested_time`, `one_content`, `availability`, `duplicates`, `surplus`,
 //! `crate::lifecycle`).
 //!
-//! Violations that concern no item are titled `control-plane`, although their `rule` in JSON is `item-order`. In JSON and in
-//! saved verdicts, `time-in-call`, `time-as-requested` and `consistent-snapshot` are called `anchor-in-call`, `anchor-as-asked`
-//! and `common-cut`.
+//! In JSON and in saved verdicts, `time-in-call`, `time-as-requested` and `consistent-snapshot` are called `anchor-in-call`,
+//! `anchor-as-asked` and `common-cut`.
 
 mod applied_twice;
 mod atomicity;

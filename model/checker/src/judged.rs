@@ -1,7 +1,10 @@
 //! The expected verdict on a stored history: the format of `corpus/traces/NAME.verdict.json`.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
+use crate::verdict::Rule;
 use crate::{Contract, History, Options, Outcome, judge};
 
 /// The expected verdict on a history.
@@ -77,7 +80,9 @@ impl ExpectedVerdict {
         rules.sort();
         rules.dedup();
         let outcome = ExpectedOutcome::from(verdict.outcome());
-        if outcome == self.outcome && rules == self.rules {
+        if outcome == self.outcome
+            && (rules == self.rules || as_stored_before_0_10(&rules) == self.rules)
+        {
             return None;
         }
         let describe = |outcome: ExpectedOutcome, rules: &[String]| {
@@ -94,4 +99,13 @@ impl ExpectedVerdict {
             describe(self.outcome, &self.rules)
         ))
     }
+}
+
+/// Files of releases before 0.10.0 have the violations of the control plane under the rule of items.
+fn as_stored_before_0_10(rules: &[String]) -> Vec<String> {
+    let stored_name = |rule: &String| match rule == Rule::ControlPlane.name() {
+        true => Rule::ItemOrder.name().to_owned(),
+        false => rule.clone(),
+    };
+    Vec::from_iter(BTreeSet::from_iter(rules.iter().map(stored_name)))
 }

@@ -158,6 +158,9 @@ pub enum Rule {
     LogPosition,
     /// The indexes of a restored table match its items.
     IndexEntries,
+    /// The responses about tables, backups and exports follow from the calls before them. For example, a backup that nobody has
+    /// deleted is still there.
+    ControlPlane,
 }
 
 impl Rule {
@@ -172,6 +175,7 @@ impl Rule {
             Self::ReadInstant => "read-instant",
             Self::LogPosition => "log-position",
             Self::IndexEntries => "index-entries",
+            Self::ControlPlane => "control-plane",
         }
     }
 
@@ -208,6 +212,9 @@ impl Rule {
                 "a backup, restore or export holds exactly the writes up to its log position"
             }
             Self::IndexEntries => "the indexes of a restored table match its items",
+            Self::ControlPlane => {
+                "the responses about tables, backups and exports follow from the calls before them"
+            }
         }
     }
 }
@@ -239,36 +246,16 @@ impl Violation {
         }
     }
 
-    /// A violation of the clause with this id. All such are filed under [`Rule::ItemOrder`], because adding a variant
-    /// to [`Rule`] would break the API; [`Self::title`] tells them apart.
+    /// A violation of the clause with this id, which the events of `witness` contradict directly.
     pub(crate) fn of_clause(clause: &str, witness: Witness) -> Self {
+        let concerns_items = witness.facts.iter().any(|it| it.item.is_some());
+        let rule = if concerns_items {
+            Rule::ItemOrder
+        } else {
+            Rule::ControlPlane
+        };
         let grade = crate::clauses::grade(clause);
-        Self::new(Rule::ItemOrder, grade, vec![clause.to_owned()], witness)
-    }
-
-    /// The name of the broken rule for readers. The rules of the control plane have no [`Rule`] of their own.
-    pub fn title(&self) -> &'static str {
-        match self.is_of_control_plane() {
-            true => "control-plane",
-            false => self.rule.title(),
-        }
-    }
-
-    /// A one-sentence description of the broken rule.
-    pub fn about(&self) -> &'static str {
-        match self.is_of_control_plane() {
-            true => {
-                "the responses about tables, backups and exports follow from the calls before them"
-            }
-            false => self.rule.about(),
-        }
-    }
-
-    fn is_of_control_plane(&self) -> bool {
-        let facts = &self.witness.facts;
-        self.rule == Rule::ItemOrder
-            && !facts.is_empty()
-            && facts.iter().all(|it| it.item.is_none())
+        Self::new(rule, grade, vec![clause.to_owned()], witness)
     }
 }
 

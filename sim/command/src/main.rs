@@ -1,4 +1,4 @@
-//! The `lookback-simulate` binary, to which `lookback simulate` and `lookback report` delegate.
+//! The `lookback-simulate` binary, to which `lookback simulate` delegates.
 
 use std::process::ExitCode;
 

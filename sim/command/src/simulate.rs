@@ -1,9 +1,8 @@
 //! `lookback simulate`: a small distributed store or the reference model under virtual time and faults, with its
 //! history checked for consistency violations.
 //!
-//! A planted bug is called a `mutant` in the code and in files. `--meta` checks that runs are deterministic.
+//! A planted bug is called a `mutant` in files. `--meta` checks that runs are deterministic.
 
-mod args;
 mod campaign;
 mod case;
 mod command;
@@ -31,10 +30,10 @@ use std::thread::available_parallelism;
 use lookback_sim::campaign::Kind as CampaignConfig;
 use lookback_sim::recovery;
 
-use args::{EXAMPLES, LONG_HELP_EXAMPLES, ReportArgs, ReportCommand, SimulateArgs};
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use lookback_command::{CommandError, print, report_error, report_usage_error, with_short_help};
-use systems::{AnyBug, AnyPlan, SystemName};
+use lookback_simulate_options::{ReportCommand, Simulate, SimulateArgs, SystemName};
+use systems::{AnyBug, AnyPlan};
 
 /// The simulation of `lookback`.
 #[derive(Debug, Parser)]
@@ -46,18 +45,7 @@ struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Check the reference model, or a small distributed store, under virtual time and faults
-    #[command(after_help = EXAMPLES, after_long_help = LONG_HELP_EXAMPLES)]
-    #[command(args_conflicts_with_subcommands = true, disable_help_subcommand = true)]
-    Simulate {
-        #[command(subcommand)]
-        command: Option<ReportCommand>,
-        #[command(flatten)]
-        args: Box<SimulateArgs>,
-    },
-    /// Merge the results of a simulation that ran in shards
-    #[command(hide = true)]
-    Report(ReportArgs),
+    Simulate(Simulate),
 }
 
 /// Runs the program.
@@ -85,16 +73,10 @@ pub fn main() -> ExitCode {
         .map_err(|error| CommandError(format!("cannot start: {error}")))
         .and_then(|runtime| {
             let _entered = runtime.enter();
-            match &cli.command {
-                Command::Simulate {
-                    command: None,
-                    args,
-                } => run(args),
-                Command::Simulate {
-                    command: Some(command),
-                    ..
-                }
-                | Command::Report(ReportArgs { command }) => report(command),
+            let Command::Simulate(simulate) = &cli.command;
+            match &simulate.command {
+                None => run(&simulate.args),
+                Some(ReportCommand::Merge(args)) => merge::run(args),
             }
         });
     match result {
@@ -105,8 +87,10 @@ pub fn main() -> ExitCode {
 
 /// The exit status if a run found a failure (a *finding*).
 const EXIT_FINDING: u8 = 1;
-/// The default number of seeds.
-const DEFAULT_SEED_COUNT: u64 = 200;
+/// The default number of seeds of the reference model, each of which takes weeks of virtual time.
+const REFERENCE_SEED_COUNT: u64 = 8;
+/// The default number of seeds of the sample store, and their limit for `--until-flat`.
+const CAMPAIGN_SEED_COUNT: u64 = 200;
 /// The default number of seeds for a planted bug.
 const PLANTED_BUG_SEED_COUNT: u64 = 100;
 
@@ -116,7 +100,7 @@ const PLANTED_BUG_SEED_COUNT: u64 = 100;
 /// The options or files are invalid.
 fn run(args: &SimulateArgs) -> Result<u8, CommandError> {
     const SLOWER: &str = "a simulation takes many times as long";
-    if args.mutants {
+    if args.bugs {
         lookback_command::note_if_unoptimised(SLOWER);
         return planted_bugs::run(args);
     }
@@ -159,48 +143,44 @@ fn run(args: &SimulateArgs) -> Result<u8, CommandError> {
     Ok(status)
 }
 
-/// Runs `lookback report` and returns the exit status of the campaign.
-///
-/// # Errors
-/// The files cannot be joined.
-fn report(command: &ReportCommand) -> Result<u8, CommandError> {
-    match command {
-        ReportCommand::Merge(args) => merge::run(args),
-    }
+/// The system that the options name or imply.
+fn system(args: &SimulateArgs) -> SystemName {
+    let of_bug = args
+        .bug
+        .as_deref()
+        .and_then(|name| AnyBug::named(name).ok());
+    let of_profile = args.profile.as_ref().map(|_| SystemName::Specimen);
+    let chosen = args.system.or(of_bug.map(AnyBug::system)).or(of_profile);
+    chosen.unwrap_or(SystemName::Reference)
 }
 
 /// The campaign configuration that the options select.
 fn campaign_config(args: &SimulateArgs) -> Result<CampaignConfig, CommandError> {
-    let system = args.system.or(args.mutant.map(AnyBug::system));
-    let is_reference = system == Some(SystemName::Reference);
-    if is_reference && args.profile.is_some() {
+    let bug = args.bug.as_deref().map(AnyBug::named).transpose()?;
+    let system = system(args);
+    if system == SystemName::Reference && args.profile.is_some() {
         return Err(CommandError(
             "--profile configures the simulated store, not the reference model: leave it out"
                 .to_owned(),
         ));
     }
-    let mut config = match args.mutant {
-        Some(bug) if system != Some(bug.system()) => {
+    let without_bug = |profile: &str| CampaignConfig {
+        profile: profile.to_owned(),
+        mutant: None,
+    };
+    let mut config = match (bug, system) {
+        (Some(bug), _) if system != bug.system() => {
             return Err(CommandError(format!(
                 "{} is a planted bug of the other system: leave out --system",
                 bug.name()
             )));
         }
-        Some(bug) => bug.campaign_config(),
-        None => CampaignConfig {
-            profile: if is_reference {
-                recovery::PROFILE
-            } else {
-                "quick"
-            }
-            .to_owned(),
-            mutant: None,
-        },
+        (Some(bug), _) => bug.campaign_config(),
+        (None, SystemName::Reference) => without_bug(recovery::PROFILE),
+        (None, SystemName::Specimen) => without_bug("quick"),
     };
-    match (&args.profile, config.planted_bug()) {
-        (Some(profile), Some(bug)) => config = CampaignConfig::planting(profile, bug),
-        (Some(profile), None) => config.profile.clone_from(profile),
-        (None, _) => {}
+    if let Some(profile) = &args.profile {
+        config.profile.clone_from(profile);
     }
     Ok(config)
 }
@@ -213,10 +193,12 @@ fn plan(config: &CampaignConfig, seed: u64) -> Result<AnyPlan, CommandError> {
 
 /// The number of seeds in all shards together.
 fn seed_count(args: &SimulateArgs) -> u64 {
-    let default = if args.mutant.is_some() {
+    let default = if args.bug.is_some() {
         PLANTED_BUG_SEED_COUNT
+    } else if args.until_flat || system(args) == SystemName::Specimen {
+        CAMPAIGN_SEED_COUNT
     } else {
-        DEFAULT_SEED_COUNT
+        REFERENCE_SEED_COUNT
     };
     args.seeds.unwrap_or(default)
 }
@@ -244,20 +226,35 @@ fn jobs(args: &SimulateArgs) -> usize {
 }
 
 #[cfg(test)]
-#[path = "../../../conformance/tests/command_reference/mod.rs"]
-mod command_reference;
-
-#[cfg(test)]
 mod tests {
-    use std::path::Path;
-
     use super::*;
 
     #[test]
-    fn the_reference_of_commands_is_current() {
-        let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/reference/commands.md");
-        let program = Cli::command();
-        let simulate = program.find_subcommand("simulate").unwrap();
-        command_reference::assert_current(&page, "simulate", vec![simulate]);
+    fn the_help_describes_every_profile() {
+        let described = lookback_simulate_options::PROFILES
+            .iter()
+            .map(|(name, _)| *name);
+        assert_eq!(Vec::from_iter(described), lookback_sim::Profile::names());
+    }
+
+    #[test]
+    fn the_reference_model_runs_unless_an_option_is_of_the_store() {
+        for (options, profile, seeds) in [
+            ("", recovery::PROFILE, 8),
+            ("--system specimen", "quick", 200),
+            ("--profile swarm", "swarm", 200),
+            ("--bug no-sync", "swarm", 100),
+            ("--bug no-sync --profile busy", "busy", 100),
+        ] {
+            let line = format!("lookback simulate {options}");
+            let Command::Simulate(Simulate { args, .. }) =
+                Cli::parse_from(line.split_whitespace()).command;
+            assert_eq!(
+                campaign_config(&args).unwrap().profile,
+                profile,
+                "{options}"
+            );
+            assert_eq!(seed_count(&args), seeds, "{options}");
+        }
     }
 }

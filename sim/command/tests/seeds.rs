@@ -26,5 +26,8 @@ fn the_reference_model_keeps_its_promises() {
 
 #[test]
 fn the_raft_store_keeps_its_promises() {
-    assert_passes(&["--seeds", "2"], "each item are linearizable");
+    assert_passes(
+        &["--system", "specimen", "--seeds", "2"],
+        "each item are linearizable",
+    );
 }

@@ -1,33 +1,13 @@
 //! Every kind of fault fits into a plan, and faults that overlap do not end each other.
 
 use lookback_protocol::time::SECOND_US;
-use lookback_protocol::wire::Request;
 
 use super::*;
 use crate::event_log::{EventLog, Level};
 use crate::plan::Plan;
 use crate::recorder::Recorder;
 use crate::runtime::{self, Pace, Sleep};
-use crate::system::{CallResult, RunContext};
-
-/// A kind without a variant of [`Fault`]: a full disk under another name, in the profile of that name.
-pub(super) static LATER: FaultKind = FaultKind {
-    name: "later",
-    schedule: Some(Schedule {
-        mean_interval_us: |profile| (profile.name == LATER.name).then_some(SECOND_US),
-        lasts_us_max: SECOND_US,
-        draw: |draws| LATER.with(draws.node(), -7),
-    }),
-    describe: |it| format!("node {} gets {}", it.target, it.amount),
-    inject: |world, it, lasts_us| (full_disk::FULL_DISK.inject)(world, it, lasts_us),
-};
-
-fn profile_with_later_faults() -> Profile {
-    Profile {
-        name: LATER.name.to_owned(),
-        ..Profile::quick(1)
-    }
-}
+use crate::system::RunContext;
 
 #[test]
 fn every_kind_is_in_the_manual() {
@@ -37,7 +17,6 @@ fn every_kind_is_in_the_manual() {
         .skip_while(|it| !it.starts_with("| in a plan |"));
     let rows = rows.take_while(|it| it.starts_with('|'));
     let mut listed = Vec::from_iter(rows.filter_map(|it| it.split('`').nth(1)));
-    listed.push(LATER.name);
     let mut names = Vec::from_iter(KINDS.iter().map(|kind| kind.name));
     listed.sort_unstable();
     names.sort_unstable();
@@ -69,54 +48,6 @@ fn every_kind_is_drawn_and_saved_under_its_name() {
         unseen.retain(|name| *name != drawn.kind.name);
     }
     assert!(unseen.is_empty(), "{unseen:?}");
-}
-
-#[test]
-fn a_later_kind_is_injected_and_moves_no_other_fault() {
-    let later = Fault::holding(LATER.with(1_u32, -7));
-    assert_eq!(later.to_string(), "node 1 gets -7");
-    let faults = nested(later.clone(), later);
-    assert_eq!(observe(faults, sync_us), [None, None, None, Some(100)]);
-
-    let faults = schedule(1, &profile_with_later_faults()).into_iter();
-    let (later, others): (Vec<_>, Vec<_>) = faults.partition(|it| it.fault.is_of_later_kind());
-    assert!(!later.is_empty());
-    assert_eq!(others, schedule(1, &Profile::quick(1)));
-}
-
-#[test]
-fn only_the_specimen_gets_a_later_kind() {
-    struct Foreign;
-    impl crate::System for Foreign {
-        fn name(&self) -> &str {
-            "foreign"
-        }
-        fn contract(&self, profile: &Profile) -> lookback_checker::Contract {
-            crate::contract::contract(profile)
-        }
-        fn start(&self, _: &RunContext) -> Rc<dyn crate::Store> {
-            Rc::new(Self)
-        }
-    }
-    impl crate::Store for Foreign {
-        fn call(self: Rc<Self>, _: u32, _: Request) -> LocalBoxFuture<'static, CallResult> {
-            Box::pin(async { None })
-        }
-        fn fault(self: Rc<Self>, fault: ScheduledFault) -> LocalBoxFuture<'static, ()> {
-            panic!("{fault:?}")
-        }
-    }
-    let mut plan = Plan::new(1, profile_with_later_faults());
-    plan.profile.load_us = 5 * SECOND_US;
-    plan.faults
-        .retain(|it| it.fault.is_of_later_kind() && it.at_us < plan.profile.load_us);
-    let ignores_faults = |system: &dyn crate::System| {
-        let report = crate::run_on(system, &plan, Default::default()).unwrap();
-        let mut remarks = report.verdict.remarks.iter();
-        remarks.any(|it| it.text == crate::run::NOT_APPLIED)
-    };
-    assert!(ignores_faults(&Foreign));
-    assert!(!ignores_faults(&crate::Specimen));
 }
 
 /// Injects each fault from its first to its second number of seconds, and observes the world in the middle of each of the

@@ -10,7 +10,7 @@ use crate::bugs::PlantedBug;
 use crate::control::{Source, Table};
 
 fn bug(job: &Job) -> Option<PlantedBug> {
-    job.world().plan.planted_bug()
+    job.world().plan.bug
 }
 
 fn start_of_second_us(at_us: i64) -> i64 {

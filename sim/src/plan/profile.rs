@@ -6,8 +6,6 @@ use lookback_protocol::time::SECOND_US;
 use lookback_traffic::TableShape;
 use serde::{Deserialize, Serialize};
 
-use crate::bugs::PlantedBug;
-
 /// The name suffix of profiles that use hybrid logical clocks.
 const HYBRID: &str = "+hybrid";
 
@@ -95,8 +93,6 @@ pub struct Rates {
 pub struct Named {
     /// Its name on the command line.
     pub name: &'static str,
-    /// A short description.
-    pub about: &'static str,
     build: fn(u64) -> Profile,
 }
 
@@ -111,16 +107,8 @@ impl Profile {
 
     /// Builds the profile of this name from a seed; `None` if the name is unknown.
     pub fn named(name: &str, seed: u64) -> Option<Self> {
-        let (without_bug, _) = PlantedBug::split_off(name);
-        Some(Self {
-            name: name.to_owned(),
-            ..Self::named_without_bug(without_bug, seed)?
-        })
-    }
-
-    fn named_without_bug(name: &str, seed: u64) -> Option<Self> {
         if let Some(name) = name.strip_suffix(HYBRID) {
-            return Self::named_without_bug(name, seed).map(Self::hybrid);
+            return Self::named(name, seed).map(Self::hybrid);
         }
         let entry = Self::ALL.iter().find(|it| it.name == name)?;
         Some((entry.build)(seed))

@@ -54,7 +54,7 @@ impl Storage {
         // Wait until every clock has passed the expiry time.
         let clock = &self.host.clock;
         // Zero unless a planted bug makes items expire early.
-        let premature_by_s = Partition::premature_expiry_s(world.plan.planted_bug());
+        let premature_by_s = Partition::premature_expiry_s(world.plan.bug);
         let expired_on_all_clocks_us =
             (expiry_s + DELETION_LAG_S - premature_by_s) * SECOND_US + 2 * world.plan.skew_us();
         // These items will have expired after the wait, unless they are rewritten in the meantime.

@@ -159,7 +159,7 @@ impl Storage {
                     world.coverage.count(point);
                 }
                 let applied_before = replica.applied;
-                for applied in replica.apply(world.plan.planted_bug()) {
+                for applied in replica.apply(world.plan.bug) {
                     children.extend(applied.children);
                 }
                 may_have_jobs |= replica.group == CONTROL_PLANE_GROUP

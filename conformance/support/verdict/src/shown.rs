@@ -123,7 +123,7 @@ pub fn json(checked: &CheckedHistory, conclusion: &Conclusion) -> String {
         let witness = &violation.witness;
         json!({
             "rule": violation.rule.name(),
-            "title": violation.title(),
+            "title": violation.rule.title(),
             // How well the violated guarantee is established, and the ids of the clauses that state it.
             "grade": violation.grade,
             "clauses": violation.clauses,

@@ -98,15 +98,14 @@ impl<'a> Teller<'a> {
             return RULE_OF_TOKENS.to_owned();
         }
         let clause = violation.clauses.first();
-        let is_about_items = violation.witness.facts.iter().any(|it| it.item.is_some());
         let stated = clause.and_then(|id| lookback_checker::clause_statement(id));
         let sentence = match (violation.rule, stated) {
             (Rule::ItemOrder, _) if violation.witness.wrong_read.is_some() => {
                 copies.rule(self.contract).or(stated.map(str::to_owned))
             }
-            (Rule::ItemOrder, Some(statement)) => Some(statement.to_owned()),
-            (Rule::ItemOrder, None) if is_about_items => None,
-            _ => Some(capitalised(violation.about()) + "."),
+            (Rule::ItemOrder | Rule::ControlPlane, Some(statement)) => Some(statement.to_owned()),
+            (Rule::ItemOrder, None) => None,
+            _ => Some(capitalised(violation.rule.about()) + "."),
         };
         let sentence = sentence.unwrap_or_else(|| {
             "Each call on an item takes effect once, between its request and its response."

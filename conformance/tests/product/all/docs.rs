@@ -85,11 +85,10 @@ fn every_documented_command_parses() {
 #[test]
 fn the_reference_of_commands_is_current() {
     let parser = Cli::parser();
-    // `simulate` passes its words on to another program, which has a test of its own.
     let commands = parser.get_subcommands();
-    let commands = commands.filter(|it| !it.is_hide_set() && it.get_name() != "simulate");
+    let commands = commands.filter(|it| !it.is_hide_set());
     let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/reference/commands.md");
-    crate::command_reference::assert_current(&page, "lookback", commands.collect());
+    crate::command_reference::assert_current(&page, commands.collect());
 }
 
 /// The anchors that GitHub gives the headings of a page.

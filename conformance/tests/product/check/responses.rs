@@ -164,7 +164,7 @@ fn accusations(exchanges: &[Exchange], mutation: Option<&Mutation>) -> Vec<Strin
     );
     let violations = verdict.violations.into_iter();
     violations
-        .filter(|it| it.title() == "control-plane")
+        .filter(|it| it.rule.title() == "control-plane")
         .map(|it| it.witness.summary)
         .collect()
 }

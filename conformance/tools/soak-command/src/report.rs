@@ -271,7 +271,7 @@ pub(super) mod tests {
             )
         };
         let late = report_of("1", 0);
-        assert_eq!(late.verdict.violations[0].title(), "time-in-call");
+        assert_eq!(late.verdict.violations[0].rule.title(), "time-in-call");
         assert!(late.worst().unwrap().starts_with("A backup names a time"));
 
         let failed = report_of("1", 8);
@@ -292,7 +292,7 @@ pub(super) mod tests {
         );
 
         let wrong = report_of("9", 8);
-        assert_eq!(wrong.verdict.violations[0].title(), "item-order");
+        assert_eq!(wrong.verdict.violations[0].rule.title(), "item-order");
         assert!(wrong.worst().unwrap().starts_with("A backup has an item"));
     }
 

@@ -44,7 +44,7 @@ pub(super) fn page(violation: &Violation, meta: &Meta) -> Markup {
             }
             ul.badges {
                 li.grade { (evidence_label(violation.grade)) }
-                li title=(violation.about()) { "rule " (violation.title()) }
+                li title=(violation.rule.about()) { "rule " (violation.rule.title()) }
                 @if violation.also > 0 { li { (more_items_note(violation.also)) } }
                 @for clause in &violation.clauses { li { (escape_hidden(clause)) } }
             }
@@ -56,7 +56,7 @@ pub(super) fn page(violation: &Violation, meta: &Meta) -> Markup {
                 p { "Faults and moves of the clock. They are no part of the contradiction." }
                 ol type="a" { @for fact in &witness.context { (describe_fact(fact)) } }
             }
-            p.rule { "The rule that is broken: " (violation.about()) "." }
+            p.rule { "The rule that is broken: " (violation.rule.about()) "." }
             @if run_metadata.iter().any(|(_, value)| value.is_some()) {
                 h2 { "Where" }
                 dl {

@@ -101,7 +101,7 @@ fn draw(violation: &Violation, headline: &[String]) -> Markup {
     };
     let figure = Figure::new(&scene, top);
     let more_items = (violation.also > 0).then(|| wording::more_items_note(violation.also));
-    let subtitle = std::iter::once(violation.title())
+    let subtitle = std::iter::once(violation.rule.title())
         .chain([wording::evidence_label(violation.grade)])
         .chain(violation.clauses.iter().map(String::as_str))
         .chain(more_items.as_deref())

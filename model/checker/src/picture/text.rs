@@ -31,7 +31,10 @@ pub(super) fn draw(violation: &Violation, columns: usize, glyphs: Glyphs) -> Str
             &wording::more_items_note(violation.also),
         );
     }
-    let mut tags = vec![violation.title(), wording::evidence_label(violation.grade)];
+    let mut tags = vec![
+        violation.rule.title(),
+        wording::evidence_label(violation.grade),
+    ];
     tags.extend(violation.clauses.iter().map(String::as_str));
     paragraph(&mut out, columns, "", &glyphs.escape(&tags.join(", ")));
 

@@ -149,6 +149,7 @@ impl Trace {
             // No write affects the timestamp of a backup, restore or export, or whether an index matches its table.
             Rule::AnchorInCall | Rule::AnchorAsAsked | Rule::IndexEntries => return false,
             Rule::ItemOrder
+            | Rule::ControlPlane
             | Rule::CommonCut
             | Rule::TransactionInstant
             | Rule::ReadInstant

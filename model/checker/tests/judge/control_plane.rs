@@ -83,7 +83,7 @@ fn one_offset_of_the_clock_is_inferred_and_the_items_are_judged_by_it() {
 fn a_backup_that_is_gone_is_a_violation_only_if_there_was_no_other_client() {
     assert_eq!(judged(DELETED, &[]).outcome(), Unknown);
     let exclusive = judged(DELETED, &[("\"dynamodb\"", "\"dynamodb-exclusive\"")]);
-    assert_eq!(exclusive.violations[0].title(), "control-plane");
+    assert_eq!(exclusive.violations[0].rule.title(), "control-plane");
 }
 
 #[test]
@@ -109,7 +109,7 @@ fn an_export_that_a_listing_omits_is_not_said_to_have_expired() {
     ];
     let violation = &judged(FAILS_LATER, &listing).violations[0];
     assert_eq!(
-        (violation.witness.headline(), violation.title()),
+        (violation.witness.headline(), violation.rule.title()),
         (
             "An export is missing from a complete listing",
             "control-plane"

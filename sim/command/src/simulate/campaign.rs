@@ -3,15 +3,15 @@
 use std::num::NonZeroU64;
 use std::time::Instant;
 
+use lookback_command::{CommandError, INTERRUPTED, columns, print, write};
 use lookback_sim::campaign::{Kind as CampaignConfig, ResultFile, ShardedSeeds};
 use lookback_sim::{Campaign, Finding, RunOptions};
+use lookback_simulate_options::SimulateArgs;
 use lookback_verdict::story::title_of;
 
-use super::args::SimulateArgs;
 use super::failing::FailingPlan;
 use super::interrupt::Interrupt;
 use super::{EXIT_FINDING, command, jobs, pool, seed_count, seeds, stories, summary};
-use lookback_command::{CommandError, INTERRUPTED, columns, print, write};
 
 /// The maximum number of distinct findings that are shrunk.
 const SHRUNK_FINDINGS_MAX: usize = 3;
@@ -26,7 +26,7 @@ pub fn run(args: &SimulateArgs, config: CampaignConfig) -> Result<u8, CommandErr
     let mut campaign = Campaign::new(config.clone());
     let mut titles = summary::Titles::new();
     // One seed is enough to show a planted bug. Those who ask for a number of seeds or for a file want them all.
-    let stops_when_caught = args.mutant.is_some() && args.seeds.is_none() && args.json.is_none();
+    let stops_when_caught = args.bug.is_some() && args.seeds.is_none() && args.json.is_none();
     let work = |seed: &u64| {
         let mut seed_result = Campaign::new(config.clone());
         let plan = super::plan(&config, *seed)?;
@@ -113,7 +113,7 @@ fn shrink_and_save(
 
 /// The file name prefix for a seed.
 pub fn file_prefix(config: &CampaignConfig, seed: u64) -> String {
-    let label = match config.planted_bug() {
+    let label = match config.mutant {
         Some(bug) => bug.name().to_owned(),
         None => config.profile.replace('+', "-"),
     };

@@ -19,12 +19,7 @@ pub fn seed_options(config: &CampaignConfig, seed: u64) -> Vec<String> {
     let seed = seed.to_string();
     let mut options = match AnyBug::from_campaign_config(config) {
         Some(bug) if bug.campaign_config() == *config => vec!["--bug", bug.name()],
-        Some(bug) => vec![
-            "--bug",
-            bug.name(),
-            "--profile",
-            config.profile_without_bug(),
-        ],
+        Some(bug) => vec!["--bug", bug.name(), "--profile", &config.profile],
         None if config.profile == lookback_sim::recovery::PROFILE => vec!["--system", "reference"],
         None => vec!["--profile", &config.profile],
     };

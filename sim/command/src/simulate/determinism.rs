@@ -4,14 +4,14 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Instant;
 
+use lookback_command::{CommandError, INTERRUPTED, counted, print};
 use lookback_sim::RunOptions;
 use lookback_sim::campaign::{Interrupted, Kind as CampaignConfig};
+use lookback_simulate_options::SimulateArgs;
 
-use super::args::SimulateArgs;
 use super::interrupt::Interrupt;
 use super::systems::AnyPlan;
 use super::{EXIT_FINDING, jobs, pool};
-use lookback_command::{CommandError, INTERRUPTED, counted, print};
 
 /// The first line at which the log of this process (`ours`) differs from that of the child process (`theirs`).
 struct Difference {

@@ -2,15 +2,15 @@
 
 use indicatif::ProgressBar;
 use lookback_checker::format_duration;
+use lookback_command::{CommandError, columns, counted, print, write};
 use lookback_sim::shrink::{Budget, Size};
 use lookback_sim::{Finding, RunOptions};
+use lookback_simulate_options::SimulateArgs;
 
-use super::args::SimulateArgs;
 use super::interrupt::Interrupt;
 use super::regressions::PLAN_SUFFIX;
 use super::systems::{AnyPlan, ShrunkPlan};
 use super::{command, saved, stories};
-use lookback_command::{CommandError, columns, counted, print, write};
 
 /// The plan (the complete input) of a run that failed.
 pub struct FailingPlan {

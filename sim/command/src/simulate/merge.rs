@@ -2,13 +2,13 @@
 
 use std::ops::RangeInclusive;
 
+use lookback_command::{CommandError, columns, counted, print, write};
 use lookback_sim::Campaign;
 use lookback_sim::campaign::{ResultFile, ShardedSeeds};
-
-use super::args::MergeArgs;
-use super::{EXIT_FINDING, summary};
-use lookback_command::{CommandError, columns, counted, print, write};
+use lookback_simulate_options::MergeArgs;
 use lookback_verdict::story::title_of;
+
+use super::{EXIT_FINDING, summary};
 
 /// The maximum number of missing shards that a message names.
 const NAMED_SHARDS_MAX: usize = 16;

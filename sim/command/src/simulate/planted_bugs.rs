@@ -10,12 +10,12 @@ use lookback_reporting::story::Story;
 use lookback_sim::campaign::Interrupted;
 use lookback_sim::shrink::Size;
 use lookback_sim::{Finding, RunOptions};
+use lookback_simulate_options::SimulateArgs;
 use serde::Serialize;
 
-use super::args::SimulateArgs;
 use super::failing::FailingPlan;
 use super::interrupt::Interrupt;
-use super::systems::{AnyBug, SystemName};
+use super::systems::AnyBug;
 use super::{EXIT_FINDING, PLANTED_BUG_SEED_COUNT, campaign, command, jobs, pool, saved, stories};
 
 #[derive(Serialize)]
@@ -57,7 +57,7 @@ struct JsonReport<'a> {
 pub fn run(args: &SimulateArgs) -> Result<u8, CommandError> {
     let interrupt = Interrupt::listen()?;
     let started = Instant::now();
-    let system = args.system.unwrap_or(SystemName::Specimen);
+    let system = super::system(args);
     let bugs: Vec<AnyBug> = AnyBug::all().filter(|bug| bug.system() == system).collect();
     let mut results = Vec::new();
     let work = |bug: &AnyBug| run_until_caught(args, *bug, &interrupt);
@@ -285,7 +285,8 @@ mod tests {
 
     #[test]
     fn false_alarm_prints_a_command_that_reproduces_it() {
-        let args = Options::parse_from(["simulate", "--mutants", "--from", "7"]).args;
+        let args =
+            Options::parse_from(["simulate", "--bugs", "--system", "specimen", "--from", "7"]).args;
         for bug in AnyBug::all() {
             let text = render_results(&args, &[false_alarm_result(bug)], None, Duration::ZERO);
             let line = text.lines().last().unwrap();
@@ -306,7 +307,7 @@ mod tests {
 
     #[test]
     fn results_say_what_is_wrong() {
-        let args = Options::parse_from(["simulate", "--mutants"]).args;
+        let args = Options::parse_from(["simulate", "--bugs", "--system", "specimen"]).args;
         for bug in AnyBug::all() {
             let text = render_results(&args, &[false_alarm_result(bug)], None, Duration::ZERO);
             assert!(text.contains(bug.about()), "{text}");
@@ -315,7 +316,7 @@ mod tests {
 
     #[test]
     fn table_reports_an_interruption() {
-        let args = Options::parse_from(["simulate", "--mutants"]).args;
+        let args = Options::parse_from(["simulate", "--bugs", "--system", "specimen"]).args;
         let interrupted = Interrupted { after: 1, of: 9 };
         let results = [false_alarm_result(AnyBug::all().next().unwrap())];
         let text = render_results(&args, &results, Some(interrupted), Duration::ZERO);

@@ -7,8 +7,8 @@ use lookback_checker::format_duration;
 use lookback_command::{CommandError, counted, print, write};
 use lookback_reporting::story::Story;
 use lookback_sim::{Finding, Level, Report, RunOptions};
+use lookback_simulate_options::SimulateArgs;
 
-use super::args::SimulateArgs;
 use super::failing::FailingPlan;
 use super::interrupt::Interrupt;
 use super::promises::Table;

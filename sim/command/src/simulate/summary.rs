@@ -75,9 +75,9 @@ pub fn text(
     elapsed: Option<Duration>,
     is_verbose: bool,
 ) -> String {
-    let mut name = campaign.kind.profile_without_bug().to_owned();
+    let mut name = campaign.kind.profile.clone();
     let is_reference = name.starts_with(recovery::PROFILE);
-    if let Some(bug) = campaign.kind.planted_bug() {
+    if let Some(bug) = campaign.kind.mutant {
         let _ = write!(name, " with {}", bug.name());
     }
     let seeds = format!("{} of {name}", counted(campaign.seeds.len(), "seed"));

@@ -1,21 +1,16 @@
 //! One interface to the plans and planted bugs of both simulated systems.
 
 use lookback_checker::Contract;
+use lookback_command::CommandError;
 use lookback_sim::campaign::Kind as CampaignConfig;
 use lookback_sim::recovery::{self, PROFILE};
 use lookback_sim::shrink::{self, Budget, Size};
 use lookback_sim::{Finding, Plan, PlantedBug, Report, RunOptions, Specimen, System, run_on};
+use lookback_simulate_options::SystemName;
 use serde::Serialize;
 use serde_json::Value;
 
 use super::reference::{self, ReferenceBug, ReferencePlan};
-
-/// The value of `--system`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
-pub enum SystemName {
-    Specimen,
-    Reference,
-}
 
 /// A planted bug of either system, serialised as its name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -33,6 +28,16 @@ impl AnyBug {
         specimen.chain(ReferenceBug::ALL.iter().copied().map(Self::Reference))
     }
 
+    /// The bug that `--bug` names.
+    pub fn named(name: &str) -> Result<Self, CommandError> {
+        Self::all().find(|bug| bug.name() == name).ok_or_else(|| {
+            let names = Vec::from_iter(Self::all().map(Self::name)).join(", ");
+            CommandError(format!(
+                "no planted bug is called {name:?}: give --bug one of {names}"
+            ))
+        })
+    }
+
     /// The planted bug of a campaign. `CampaignConfig::mutant` can only hold a bug of the distributed store, so a bug of the reference
     /// model is encoded in the profile name.
     pub fn from_campaign_config(config: &CampaignConfig) -> Option<Self> {
@@ -40,7 +45,7 @@ impl AnyBug {
             .iter()
             .find(|bug| bug.system_name() == config.profile);
         config
-            .planted_bug()
+            .mutant
             .map(Self::Specimen)
             .or(reference.copied().map(Self::Reference))
     }
@@ -69,7 +74,10 @@ impl AnyBug {
     /// The campaign that exposes the bug.
     pub fn campaign_config(self) -> CampaignConfig {
         match self {
-            Self::Specimen(bug) => CampaignConfig::planting(bug.shown_by(), bug),
+            Self::Specimen(bug) => CampaignConfig {
+                profile: bug.shown_by().to_owned(),
+                mutant: Some(bug),
+            },
             Self::Reference(bug) => CampaignConfig {
                 profile: bug.system_name().to_owned(),
                 mutant: None,

@@ -103,16 +103,16 @@ fn four_merged_shards_equal_an_unsharded_run() {
     assert_eq!(merged.status.code(), Some(0), "{}", text(&merged.stderr));
     assert_eq!(read(&joined), read(&whole));
     assert!(!text(&merged.stdout).contains("missing"));
-    let incomplete = lookback(&["report", "merge", &shard_files[0], &shard_files[2]]);
+    let incomplete = lookback(&["simulate", "merge", &shard_files[0], &shard_files[2]]);
     let gap =
         "missing or incomplete: shards 1/4, 3/4 of --from 1 --seeds 6 (3 seeds without a result)\n";
     assert!(text(&incomplete.stdout).starts_with(gap));
     assert_eq!(incomplete.status.code(), Some(1));
     // The seeds 3 and 4 are consecutive, so only the files' record of the planned seeds shows the gap.
-    let single_seeds = lookback(&["report", "merge", &shard_files[2], &shard_files[3]]);
+    let single_seeds = lookback(&["simulate", "merge", &shard_files[2], &shard_files[3]]);
     assert_eq!(single_seeds.status.code(), Some(1));
     // Merging a shard twice is an error.
-    let twice = lookback(&["report", "merge", &shard_files[0], &shard_files[0]]);
+    let twice = lookback(&["simulate", "merge", &shard_files[0], &shard_files[0]]);
     assert_eq!(twice.status.code(), Some(2));
     assert!(text(&twice.stderr).contains("give each file once"));
 }
@@ -123,7 +123,7 @@ fn a_planted_bug_is_shrunk_to_a_plan_that_reproduces_it() {
     let save = folder.0.display().to_string();
     let found = lookback(&[
         "simulate",
-        "--mutant",
+        "--bug",
         "deletions-lost-at-restore",
         "--seeds",
         "4",
@@ -178,7 +178,7 @@ fn a_planted_bug_is_shrunk_to_a_plan_that_reproduces_it() {
 
 #[test]
 fn trace_prints_only_the_log_in_fixed_columns() {
-    let printed = lookback(&["simulate", "--seed", "1", "--trace"]);
+    let printed = lookback(&["simulate", "--profile", "quick", "--seed", "1", "--trace"]);
     assert_eq!(printed.status.code(), Some(0));
     let log = text(&printed.stdout);
     let mut lines = log.lines();
@@ -221,10 +221,10 @@ fn run_and_interrupt(arguments: &[&str]) -> (Option<i32>, String) {
 fn an_interrupted_run_of_many_seeds_reports_partial_results() {
     let folder = TempDir::new("interrupted");
     let file = folder.file("part.json");
-    // `--mutant` plants a bug. Most seeds fail with this one, so the first line comes quickly.
+    // `--bug` plants a bug. Most seeds fail with this one, so the first line comes quickly.
     let (status, printed) = run_and_interrupt(&[
         "simulate",
-        "--mutant",
+        "--bug",
         "restore-without-the-log",
         "--seeds",
         "100000",
@@ -246,7 +246,7 @@ fn an_interrupted_run_of_many_seeds_reports_partial_results() {
         serde_json::json!({ "after": done, "of": 100_000 })
     );
     // The merged result is marked as incomplete, too.
-    let merged = lookback(&["report", "merge", &file]);
+    let merged = lookback(&["simulate", "merge", &file]);
     assert_eq!(merged.status.code(), Some(1));
     assert!(text(&merged.stdout).contains("interrupted after "));
 }
@@ -261,11 +261,11 @@ fn usage_errors_are_one_line_long() {
         text
     };
     assert!(usage_error(&["simulate", "--profile", "none"]).contains("swarm"));
-    assert!(usage_error(&["simulate", "--mutant", "none"]).contains("no-sync"));
+    assert!(usage_error(&["simulate", "--bug", "none"]).contains("no-sync"));
     assert!(usage_error(&["simulate", "--shard", "4/4"]).contains("0/4"));
     assert!(usage_error(&["simulate", "--plan", "no/such/file"]).contains("no/such/file"));
     assert!(usage_error(&["simulate", "--trace"]).contains("--seed"));
-    assert!(usage_error(&["report", "merge", "Cargo.toml"]).contains("Cargo.toml"));
+    assert!(usage_error(&["simulate", "merge", "Cargo.toml"]).contains("Cargo.toml"));
 }
 
 /// Merges one format 1 file of passing results for each list of seeds.
@@ -284,7 +284,7 @@ fn merge_seeds(folder: &TempDir, files: &[&[u64]]) -> Output {
         std::fs::write(&path, results.to_json()).unwrap();
         paths.push(path);
     }
-    let mut arguments = vec!["report", "merge"];
+    let mut arguments = vec!["simulate", "merge"];
     arguments.extend(paths.iter().map(String::as_str));
     lookback(&arguments)
 }

@@ -6,14 +6,14 @@ use crate::partition::Record;
 use crate::world::World;
 
 pub(super) fn inherited_items(world: &World, items: Items) -> Items {
-    match world.plan.planted_bug() {
+    match world.plan.bug {
         Some(PlantedBug::RestoreWithoutTheParent) => Items::new(),
         _ => items,
     }
 }
 
 pub(super) fn snapshot_time_max(world: &World, at_us: i64) -> i64 {
-    match world.plan.planted_bug() {
+    match world.plan.bug {
         Some(PlantedBug::NewestSnapshotTaken) => i64::MAX,
         _ => at_us,
     }
@@ -31,7 +31,7 @@ pub(super) fn segments(world: &World, mut names: Vec<String>) -> Vec<String> {
 }
 
 pub(super) fn required_record(world: &World, through_record: u64) -> u64 {
-    match world.plan.planted_bug() {
+    match world.plan.bug {
         Some(PlantedBug::LastSegmentNotRead) => u64::MAX,
         _ => through_record,
     }
@@ -53,7 +53,7 @@ pub(super) fn records(
     {
         first.changes.clear();
     }
-    let ignores_deletions = match plan.planted_bug() {
+    let ignores_deletions = match plan.bug {
         Some(PlantedBug::DeletionsLostAtRestore) => true,
         Some(PlantedBug::DeletionsLostAfterASnapshot) => from_snapshot,
         _ => reader.point.keeps_deleted,

@@ -41,7 +41,7 @@ pub(super) fn segment(
     mut records: Vec<Record>,
 ) -> Option<Vec<Record>> {
     let is_after_failover = storage.is_first_upload_after_failover(group);
-    match storage.host.world.plan.planted_bug() {
+    match storage.host.world.plan.bug {
         Some(PlantedBug::SegmentSkippedAfterFailover) if is_after_failover => return None,
         Some(PlantedBug::SegmentArchivedTwice) if is_after_failover => {
             records = duplicated(&records)
@@ -53,7 +53,7 @@ pub(super) fn segment(
 }
 
 pub(super) fn end_of_segment_name(world: &World, last_record: u64) -> u64 {
-    match world.plan.planted_bug() {
+    match world.plan.bug {
         Some(PlantedBug::SegmentReplaced) => 0,
         _ => last_record,
     }
@@ -65,7 +65,7 @@ pub(super) async fn snapshot(
     group: GroupId,
     mut snapshot: Snapshot,
 ) -> Option<Snapshot> {
-    snapshot.last_record = match storage.host.world.plan.planted_bug() {
+    snapshot.last_record = match storage.host.world.plan.bug {
         Some(PlantedBug::SnapshotOlderThanItsName) => {
             runtime::sleep_us(3 * BATCH_DELAY_US).await;
             storage.inspect_partition(group, |it| it.last_record)?

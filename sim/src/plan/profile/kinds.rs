@@ -1,7 +1,7 @@
 //! The profile catalogue: `quick`, `swarm`, and variants that provoke rare situations.
 //!
-//! To add a profile, add a function and an entry in `ALL`. The function may use only the seed, so that name and seed
-//! reproduce a run.
+//! To add a profile, add a function, an entry in `ALL`, and its description in `sim/options`. The function may use only the
+//! seed, so that name and seed reproduce a run.
 
 use lookback_traffic::{AdminOperationKind, Family, Mix};
 
@@ -14,82 +14,66 @@ const STALLED: &str = "stalled";
 pub(super) const ALL: &[Named] = &[
     Named {
         name: "quick",
-        about: "half a minute of load on two or three tables, with crashes of nodes and of leaders",
         build: Profile::quick,
     },
     Named {
         name: "swarm",
-        about: "like quick, but the seed sets each kind of fault to off, normal or heavy",
         build: Profile::swarm,
     },
     Named {
         name: "busy",
-        about: "swarm with frequent snapshots, early splits, many backups and restores, and table deletions",
         build: Profile::busy,
     },
     Named {
         name: "skew",
-        about: "clocks that are up to 25 s off, and jump",
         build: Profile::skew,
     },
     Named {
         name: "storage",
-        about: "slow disks, an object store that is slow and fails, early snapshots and splits",
         build: Profile::storage,
     },
     Named {
         name: "long",
-        about: "five weeks of virtual time, mostly idle",
         build: Profile::long,
     },
     Named {
         name: "contended",
-        about: "many transactions on few items",
         build: Profile::contended,
     },
     Named {
         name: "crossing",
-        about: "slow transactions with hybrid logical clocks, and restores to instants in the middle of them",
         build: Profile::crossing,
     },
     Named {
         name: "expiring",
-        about: "swarm with a minute of load that includes a table with time to live",
         build: Profile::expiring,
     },
     Named {
         name: "lying",
-        about: "disks that lose data which they reported as synced, and leader crashes",
         build: Profile::lying,
     },
     Named {
         name: "torn",
-        about: "swarm with truncated uploads to the object store",
         build: Profile::torn,
     },
     Named {
         name: "exporting",
-        about: "swarm with an export each second, most of them incremental",
         build: Profile::exporting,
     },
     Named {
         name: "deposed",
-        about: "busy with frequent network partitions, so that replaced leaders still believe that they lead",
         build: Profile::deposed,
     },
     Named {
         name: "splitting",
-        about: "early and frequent splits, many routers and read-heavy clients, so that cached partition maps become stale",
         build: Profile::splitting,
     },
     Named {
         name: STALLED,
-        about: "two minutes with a long outage of the object store: backups are built more than a minute after their request",
         build: Profile::stalled,
     },
     Named {
         name: "recreated",
-        about: "three minutes with accurate clocks, in which a table is deleted, created again and backed up",
         build: Profile::recreated,
     },
 ];

@@ -122,8 +122,10 @@ impl Paths {
         let kind = match violation.rule {
             _ if is_duplicate => "duplicate items".to_owned(),
             _ if clauses_of_copies(violation).is_some() => SOURCE_CLAUSE.to_owned(),
-            // The checker files the rules without a variant here, and their clauses tell them apart.
-            Rule::ItemOrder if paths.is_empty() && !violation.clauses.is_empty() => {
+            // Each of these rules has many clauses.
+            Rule::ItemOrder | Rule::ControlPlane
+                if paths.is_empty() && !violation.clauses.is_empty() =>
+            {
                 violation.clauses.join(", ")
             }
             rule => rule.name().to_owned(),

@@ -29,16 +29,13 @@ pub(super) enum Harm {
 
 impl Harm {
     pub fn of(violation: &Violation) -> Self {
-        let concerns_items = violation.witness.facts.iter().any(|it| it.item.is_some());
         let loses_backup = |clause: &String| LOST_BACKUP_CLAUSES.contains(&clause.as_str());
         match violation.rule {
             Rule::AnchorInCall | Rule::AnchorAsAsked => Self::WrongReport,
-            Rule::ItemOrder if !concerns_items => {
-                match violation.clauses.iter().any(loses_backup) {
-                    true => Self::LostBackup,
-                    false => Self::WrongReport,
-                }
-            }
+            Rule::ControlPlane => match violation.clauses.iter().any(loses_backup) {
+                true => Self::LostBackup,
+                false => Self::WrongReport,
+            },
             _ => Self::WrongData,
         }
     }

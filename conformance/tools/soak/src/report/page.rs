@@ -137,7 +137,7 @@ fn violation_section(violation: &Violation, teller: &Teller<'_>) -> Markup {
             figure.wide tabindex="0" role="region" aria-label="The facts that contradict each other" { (PreEscaped(picture::svg(violation))) }
             ol { @for fact in &violation.witness.facts { li { (fact.words) } } }
             p.quiet {
-                "The broken rule is " (violation.title()) ": " (violation.about()) "."
+                "The broken rule is " (violation.rule.title()) ": " (violation.rule.about()) "."
                 @if !violation.clauses.is_empty() { " " (violation.clauses.join(", ")) "." }
             }
         }

@@ -33,7 +33,7 @@ pub(super) fn highlight(rule: Rule, lanes: &mut [Lane<'_>]) -> (Vec<Arrow>, Opti
         }
         // The reported time is not the requested one.
         Rule::AnchorAsAsked => (Vec::new(), None),
-        Rule::ItemOrder | Rule::LogPosition | Rule::IndexEntries => {
+        Rule::ItemOrder | Rule::ControlPlane | Rule::LogPosition | Rule::IndexEntries => {
             for row in reads(lanes).filter(|row| row.fact.role == Role::ArtefactRead) {
                 row.is_highlighted = row.allowed_spans.is_empty();
                 row.instants_style = if row.is_highlighted {
@@ -42,7 +42,7 @@ pub(super) fn highlight(rule: Rule, lanes: &mut [Lane<'_>]) -> (Vec<Arrow>, Opti
                     ReadInstantsStyle::Allowed
                 };
             }
-            let arrows = if rule == Rule::ItemOrder {
+            let arrows = if matches!(rule, Rule::ItemOrder | Rule::ControlPlane) {
                 arrows_to_read_interval(lanes)
             } else {
                 Vec::new()

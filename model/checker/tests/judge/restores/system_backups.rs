@@ -214,7 +214,7 @@ fn a_missing_system_backup_is_shown_with_the_poller_and_one_move_of_the_clock() 
         &Default::default(),
     );
     let violation = &verdict.violations[0];
-    assert_eq!(violation.title(), "control-plane");
+    assert_eq!(violation.rule.title(), "control-plane");
     let Witness { facts, context, .. } = &violation.witness;
     assert_eq!(facts[2].lane, "the poller");
     assert_eq!(context.len(), 1);

@@ -1,5 +1,4 @@
-//! Writes docs/reference/commands.md from clap's definitions. `lookback` and `lookback-simulate` are separate builds, so each has a test
-//! that keeps its own part of the page current.
+//! Writes docs/reference/commands.md from clap's definitions.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -7,20 +6,16 @@ use std::path::Path;
 
 use clap::{Arg, ArgAction, Command};
 
-/// Checks the part of `page` between the markers of `part`, or writes it if `LOOKBACK_UPDATE_DOCS` is set.
-pub fn assert_current(page: &Path, part: &str, mut commands: Vec<&Command>) {
+/// Checks the part of `page` between its markers, or writes it if `LOOKBACK_UPDATE_DOCS` is set.
+pub fn assert_current(page: &Path, mut commands: Vec<&Command>) {
     commands.sort_by_key(|it| it.get_name());
     let mut reference = Reference::default();
     for command in commands {
         reference.add_command("lookback", command);
     }
-    let (begin, end) = (
-        format!("<!-- {part}:begin -->\n"),
-        format!("\n<!-- {part}:end -->"),
-    );
+    let markers = ("<!-- lookback:begin -->\n", "\n<!-- lookback:end -->");
     let text = std::fs::read_to_string(page).unwrap();
-    let current =
-        lookback_command::replace_section(&text, (&begin, &end), &reference.text).unwrap();
+    let current = lookback_command::replace_section(&text, markers, &reference.text).unwrap();
     if std::env::var_os("LOOKBACK_UPDATE_DOCS").is_some() {
         std::fs::write(page, current).unwrap();
         return;

@@ -1,23 +1,18 @@
-//! The released enum [`Fault`], and how it holds a fault of any kind. A new kind needs no change here.
-//!
-//! The enum can get no variant, and a plan no member. So in memory, a fault of a later kind is a `SlowDisk` of a node that cannot
-//! exist, whose number holds the kind and the target. Files have the kind's name, and stores outside this crate never get it.
+//! [`Fault`], the form in which plans hold a fault, and in which a store gets it.
 
 use std::fmt;
 
-use serde::de::Error as _;
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use serde_json::{Value, json};
+use serde::{Deserialize, Serialize};
 
 use super::network_partition::{INCOMING, OUTGOING};
 use super::{
-    FaultKind, Injection, KINDS, Moment, NO_TARGET, clock_jump, crash, delay, drift,
-    during_operation, full_disk, lying_disk, network_partition, objects, outage, slow_disk,
-    torn_uploads,
+    Injection, Moment, NO_TARGET, clock_jump, crash, delay, drift, during_operation, full_disk,
+    lying_disk, network_partition, objects, outage, slow_disk, torn_uploads,
 };
 use crate::message::{GroupId, NodeId};
 
-/// A fault of one of the kinds of the first releases.
+/// One fault. Later releases may add kinds.
+#[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Fault {
@@ -53,23 +48,6 @@ pub enum Fault {
     LossAt(Moment, GroupId),
 }
 
-/// How many of [`KINDS`] have a variant.
-const RELEASED_KIND_COUNT: usize = 15;
-/// The node number of the first later kind with the target 0.
-const FIRST_LATER_NODE: NodeId = 1 << 31;
-/// Each later kind has this many node numbers, one for each target.
-const TARGETS_PER_KIND: NodeId = 1 << 16;
-
-/// The kinds without a variant, each with the first of its node numbers.
-fn later_kinds() -> impl Iterator<Item = (&'static FaultKind, NodeId)> {
-    let first_nodes = (FIRST_LATER_NODE..=NodeId::MAX).step_by(TARGETS_PER_KIND as usize);
-    KINDS
-        .iter()
-        .copied()
-        .skip(RELEASED_KIND_COUNT)
-        .zip(first_nodes)
-}
-
 impl Fault {
     pub(super) fn holding(fault: Injection) -> Self {
         let (name, node, amount) = (fault.kind.name, fault.node(), fault.amount);
@@ -88,13 +66,8 @@ impl Fault {
             "control-outage" => Self::ControlOutage,
             "storm" => Self::Storm(node, fault.count()),
             "loss-at" => Self::LossAt(Moment::of(fault), fault.target),
-            _ => match later_kinds().find(|(kind, _)| kind.name == name) {
-                Some((_, first_node)) => {
-                    debug_assert!(node < TARGETS_PER_KIND, "{name}: {node}");
-                    Self::SlowDisk(first_node + node, amount)
-                }
-                None => Self::SlowDisk(node, amount),
-            },
+            "slow-disk" => Self::SlowDisk(node, amount),
+            _ => unreachable!("the kind {name} has no variant"),
         }
     }
 
@@ -106,9 +79,7 @@ impl Fault {
                 let directions = i64::from(outgoing) * OUTGOING + i64::from(incoming) * INCOMING;
                 network_partition::CUT.with(node, directions)
             }
-            Self::SlowDisk(node, factor) => self
-                .later_injection()
-                .unwrap_or_else(|| slow_disk::SLOW_DISK.with(node, factor)),
+            Self::SlowDisk(node, factor) => slow_disk::SLOW_DISK.with(node, factor),
             Self::Objects(per_mille) => objects::OBJECTS.with(NO_TARGET, per_mille),
             Self::ClockJump(node, by_us) => clock_jump::CLOCK_JUMP.with(node, by_us),
             Self::Drift(node, ppm) => drift::DRIFT.with(node, ppm),
@@ -124,20 +95,6 @@ impl Fault {
             }
         }
     }
-
-    fn later_injection(&self) -> Option<Injection> {
-        let Self::SlowDisk(node, amount) = *self else {
-            return None;
-        };
-        let target = node % TARGETS_PER_KIND;
-        let (kind, _) = later_kinds().find(|(_, first_node)| *first_node == node - target)?;
-        Some(kind.with(target, amount))
-    }
-
-    /// Whether it is of a kind that has no variant.
-    pub(crate) fn is_of_later_kind(&self) -> bool {
-        self.later_injection().is_some()
-    }
 }
 
 impl fmt::Display for Fault {
@@ -145,23 +102,4 @@ impl fmt::Display for Fault {
         let injection = self.injection();
         f.write_str(&(injection.kind.describe)(injection))
     }
-}
-
-/// Writes a fault of a later kind as `{"NAME": [TARGET, AMOUNT]}`.
-pub(super) fn serialize<S: Serializer>(fault: &Fault, serializer: S) -> Result<S::Ok, S::Error> {
-    match fault.later_injection() {
-        Some(it) => json!({ it.kind.name: [it.target, it.amount] }).serialize(serializer),
-        None => fault.serialize(serializer),
-    }
-}
-
-pub(super) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Fault, D::Error> {
-    let value = Value::deserialize(deserializer)?;
-    let later = later_kinds().find_map(|(kind, _)| Some((kind, value.get(kind.name)?)));
-    let fault = match later {
-        Some((kind, parameters)) => <(u16, i64)>::deserialize(parameters)
-            .map(|(target, amount)| Fault::holding(kind.with(target, amount))),
-        None => Fault::deserialize(&value),
-    };
-    fault.map_err(D::Error::custom)
 }
