@@ -86,7 +86,7 @@ pub async fn run(args: &SweepArgs) -> Result<u8, CommandError> {
     drill_sweep.run(target, &mut report, &on_progress).await?;
     text.push_str(&summary(args, &report));
     print(&text);
-    Ok(if report.has_failed_listing() {
+    Ok(if report.has_failed_listing {
         EXIT_ERROR
     } else if report.left.is_empty() {
         0

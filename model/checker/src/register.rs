@@ -22,17 +22,14 @@ pub type ValueId = u32;
 pub const ABSENT: ValueId = 0;
 
 /// The end time of an interval without an upper bound, such as that of an unanswered write.
-pub(crate) const UNBOUNDED_US: i64 = i64::MAX;
-
-/// The released name of the end time of an interval without an upper bound.
-pub const OPEN: i64 = UNBOUNDED_US;
+pub const UNBOUNDED_US: i64 = i64::MAX;
 
 /// One operation on one item.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Op {
     /// The earliest instant at which the operation can have taken effect, in microseconds.
     pub lo_us: i64,
-    /// The latest such instant; [`OPEN`] if there is no upper bound.
+    /// The latest such instant; [`UNBOUNDED_US`] if there is no upper bound.
     pub hi_us: i64,
     /// What the operation writes or reads.
     pub effect: Effect,

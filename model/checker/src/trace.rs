@@ -88,7 +88,7 @@ pub struct Trace {
     /// Injected faults, which reports show as context.
     pub faults: Vec<Fault>,
     pub(crate) clock_moves: Vec<ClockMove>,
-    /// When the history ends; [`crate::register::OPEN`] after a regular end, since no unrecorded write can follow.
+    /// When the history ends; [`crate::register::UNBOUNDED_US`] after a regular end, since no unrecorded write can follow.
     pub end_us: i64,
     /// The number of entries that could not be checked, by reason.
     pub unread: BTreeMap<String, u64>,
@@ -161,7 +161,7 @@ pub struct TracedCall {
     pub id: u64,
     /// When it was sent, in microseconds.
     pub at_us: i64,
-    /// When the response arrived; [`crate::register::OPEN`] if its outcome is unknown.
+    /// When the response arrived; [`crate::register::UNBOUNDED_US`] if its outcome is unknown.
     pub answered_us: i64,
     /// The calling client.
     pub client: u32,

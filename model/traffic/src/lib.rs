@@ -41,7 +41,7 @@ pub mod story;
 pub use item::{COUNTER, GROUP, ORDER, VALUE};
 pub use keys::Popularity;
 pub use mix::{Family, Mix};
-pub use page::{Cursors, EndlessPaginationError, next_page};
+pub use page::next_page;
 pub use profile::{Pace, Profile, Sizes, Values};
 pub use step::{Call, Pause, Step};
 pub use table::{GLOBAL_INDEX, KeyType, LOCAL_INDEX, Projected, TableShape};

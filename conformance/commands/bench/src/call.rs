@@ -31,7 +31,7 @@ pub struct Caller {
     connection: Connection,
     /// Whether a short wait polls without pauses, whose length would round its time up.
     pub(crate) is_eager: bool,
-    /// Whether the last call or wait has ended with a time-out, a throttle or a server error, which the released [`Failure`] cannot say.
+    /// Whether the last call or wait has ended with a time-out, a throttle or a server error.
     pub(crate) was_unavailable: bool,
 }
 

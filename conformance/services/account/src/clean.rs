@@ -16,7 +16,6 @@ use lookback_client::retry::Backoff;
 use lookback_client::wait::Wait;
 
 use super::listing::{Inventory, list};
-use super::listing_error::RETRY_ADVICE;
 use super::names::ResourceFilter;
 use lookback_client::Target;
 
@@ -56,14 +55,11 @@ pub struct CleanupReport {
     /// A message for each listing that failed without ending the clean-up: of the second region, of the buckets, or of a
     /// restore drill's exports.
     pub unseen: Vec<String>,
+    /// Whether the listing of the second region or of the buckets failed other than by a denial, which an account may intend.
+    pub has_failed_listing: bool,
 }
 
 impl CleanupReport {
-    /// Whether the listing of the second region or of the buckets failed other than by a denial, which an account may intend.
-    pub fn has_failed_listing(&self) -> bool {
-        self.unseen.iter().any(|why| why.ends_with(RETRY_ADVICE))
-    }
-
     /// A line about the remaining SYSTEM backups, if there are any.
     pub fn system_backups_note(&self) -> Option<String> {
         match self.system {
@@ -164,6 +160,7 @@ impl CleanupReport {
         self.held = inventory.held;
         self.system = inventory.system.max(self.system);
         self.unseen = inventory.unseen;
+        self.has_failed_listing = inventory.has_failed_listing;
     }
 }
 

@@ -26,6 +26,18 @@ pub(super) struct Inventory {
     pub system: usize,
     /// A message for each listing that failed without ending the clean-up: of the second region, or of the buckets.
     pub unseen: Vec<String>,
+    /// Whether one of those has failed other than by a denial.
+    pub has_failed_listing: bool,
+}
+
+impl Inventory {
+    fn add_unseen(&mut self, mut why: String, error: &ListingError) {
+        if !error.is_denial() {
+            why += "; run `lookback sweep` to try again";
+            self.has_failed_listing = true;
+        }
+        self.unseen.push(why);
+    }
 }
 
 impl Inventory {
@@ -71,7 +83,7 @@ pub(super) async fn list(
             let why = format!("cannot list what is in {region}: {error}");
             match caller {
                 Caller::Own => return Err(why),
-                Caller::OtherRegion => inventory.unseen.push(why + error.advice()),
+                Caller::OtherRegion => inventory.add_unseen(why, &error),
                 // A service that verifies keys has no such account.
                 Caller::OtherAccount => {}
             }
@@ -89,8 +101,7 @@ pub(super) async fn list(
             .map_err(|why| format!("cannot list --bucket: {why}"))?;
     } else if let Err(why) = list_buckets(target, filter, &mut inventory).await {
         let error = ListingError::from(why);
-        let why = format!("cannot list the buckets: {error}{}", error.advice());
-        inventory.unseen.push(why);
+        inventory.add_unseen(format!("cannot list the buckets: {error}"), &error);
     }
     inventory.resources.sort();
     // A service with one namespace shows every caller the same tables and backups.

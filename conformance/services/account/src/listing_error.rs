@@ -14,10 +14,6 @@ const DENIAL_CODES: [&str; 5] = [
     "UnrecognizedClientException",
 ];
 
-/// Ends the message of a listing that failed other than by a denial. The released report has only messages, so this also
-/// marks such a listing.
-pub(super) const RETRY_ADVICE: &str = "; run `lookback sweep` to try again";
-
 /// Why a listing could not be read.
 #[derive(Debug, thiserror::Error)]
 #[error("{message}")]
@@ -42,12 +38,8 @@ impl ListingError {
         }
     }
 
-    /// The end of the message. It is empty for a denial, which another attempt would not change.
-    pub fn advice(&self) -> &'static str {
-        if self.is_denial() { "" } else { RETRY_ADVICE }
-    }
-
-    fn is_denial(&self) -> bool {
+    /// Whether another attempt would fail in the same way.
+    pub fn is_denial(&self) -> bool {
         let code = self.code.as_deref();
         code.is_some_and(|code| DENIAL_CODES.contains(&code))
     }
@@ -56,8 +48,7 @@ impl ListingError {
 impl From<Unreachable> for ListingError {
     fn from(error: Unreachable) -> Self {
         let code = match &error {
-            // `RateLimitedTarget` returns a denial as this error, with `Answer::outline` as its text.
-            Unreachable::Broken(outline) => code_in_outline(outline),
+            Unreachable::Denied { code, .. } => code.as_deref(),
             _ => None,
         };
         Self {
@@ -80,12 +71,6 @@ impl From<S3Error> for ListingError {
     }
 }
 
-/// The code in `HTTP STATUS CODE: MESSAGE`.
-fn code_in_outline(outline: &str) -> Option<&str> {
-    let (status_and_code, _) = outline.strip_prefix("HTTP ")?.split_once(':')?;
-    Some(status_and_code.split_once(' ')?.1)
-}
-
 /// The `Code` element of an S3 error.
 fn code_in_xml(body: &str) -> Option<&str> {
     let (_, rest) = body.split_once("<Code>")?;
@@ -97,7 +82,6 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::clean::CleanupReport;
     use lookback_client::RawAnswer;
 
     #[test]
@@ -119,14 +103,14 @@ mod tests {
             let xml = format!("<Error><Code>{code}</Code><Message>{message}</Message></Error>");
             for error in [
                 ListingError::rejected("ListTables", &answer),
-                Unreachable::Broken(answer.outline()).into(),
+                Unreachable::Denied {
+                    code: Some(code.to_owned()),
+                    why: answer.outline(),
+                }
+                .into(),
                 S3Error::Refused(format!("HTTP {status} for the buckets: {xml}")).into(),
             ] {
-                let report = CleanupReport {
-                    unseen: vec![format!("{error}{}", error.advice())],
-                    ..CleanupReport::default()
-                };
-                assert_eq!(report.has_failed_listing(), !is_denial, "{error}");
+                assert_eq!(error.is_denial(), is_denial, "{error}");
             }
         }
     }

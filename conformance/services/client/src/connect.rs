@@ -165,11 +165,7 @@ pub async fn connect_paced(endpoint: Arc<dyn Target>) -> Result<RateLimitedTarge
     match retry::call(&target, &list_tables(Caller::Own)).await {
         Ok(answer) if answer.is_ok() => Ok(target),
         Ok(answer) => Err(ConnectError::Rejected(region.to_owned(), answer.outline())),
-        Err(Unreachable::Broken(why))
-            if target.expiry().is_some() || why.contains("AccessDenied") =>
-        {
-            Err(ConnectError::Rejected(region.to_owned(), why))
-        }
+        Err(Unreachable::Denied { why, .. }) => Err(ConnectError::Rejected(region.to_owned(), why)),
         Err(error) => Err(ConnectError::RegionUnreachable(region.to_owned(), error)),
     }
 }

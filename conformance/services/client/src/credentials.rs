@@ -48,23 +48,10 @@ const CACHE_AGE_MAX: Duration = Duration::from_secs(900);
 
 /// The pause before a failed refresh is tried again, while the cached credentials are still valid.
 const REFRESH_RETRY: Duration = Duration::from_secs(10);
-/// The prefix of the error message when a request cannot be signed for lack of credentials.
-const NO_CREDENTIALS: &str = "no credentials";
 
 impl From<NoCredentials> for crate::Unreachable {
     fn from(error: NoCredentials) -> Self {
-        Self::Broken(format!("{NO_CREDENTIALS}: {}", error.why))
-    }
-}
-
-impl crate::Unreachable {
-    /// The message, if this error was converted from [`NoCredentials`]. The enum has no variant for that, because adding one
-    /// would break the public API.
-    pub(crate) fn as_missing_credentials(&self) -> Option<&str> {
-        match self {
-            Self::Broken(why) if why.starts_with(NO_CREDENTIALS) => Some(why),
-            _ => None,
-        }
+        Self::NoCredentials(error.why)
     }
 }
 

@@ -221,9 +221,8 @@ impl From<TransportError> for Unreachable {
         match error {
             TransportError::Connect(cause) => Self::Refused(cause),
             TransportError::Timeout(waited) => Self::Timeout(waited.as_secs()),
-            TransportError::Interrupted(_) | TransportError::TooLarge(_) => {
-                Self::Broken(error.to_string())
-            }
+            TransportError::Interrupted(_) => Self::Broken(error.to_string()),
+            TransportError::TooLarge(_) => Self::TooLarge(error.to_string()),
         }
     }
 }

@@ -63,11 +63,14 @@ impl RateLimitedTarget {
     /// Sends a call unless the credentials have expired. Missing or rejected credentials become an error, and in the run's own
     /// account and region they also stop all later calls.
     async fn call_authenticated(&self, request: &Request) -> Result<RawAnswer, Unreachable> {
-        let why = match self.expiry() {
-            Some(why) => why.to_owned(),
+        let (code, why) = match self.expiry() {
+            Some(why) => (None, why.to_owned()),
             None => match self.call_detached(request).await {
-                Err(ref error) if let Some(why) = error.as_missing_credentials() => why.to_owned(),
-                Ok(raw) if rejects_credentials(request, &raw) => Answer::new(raw).outline(),
+                Err(Unreachable::NoCredentials(why)) => (None, format!("no credentials: {why}")),
+                Ok(raw) if rejects_credentials(request, &raw) => {
+                    let answer = Answer::new(raw);
+                    (answer.error().map(str::to_owned), answer.outline())
+                }
                 other => return other,
             },
         };
@@ -78,7 +81,7 @@ impl RateLimitedTarget {
             // Lets the task that awaits `until_expired` end the run before the caller treats this error as a test result.
             tokio::task::yield_now().await;
         }
-        Err(Unreachable::Broken(why))
+        Err(Unreachable::Denied { code, why })
     }
 
     /// Waits until no call is in flight, for at most `limit`.
@@ -110,7 +113,8 @@ impl RateLimitedTarget {
             if let Some(why) =
                 authorization_problem(&raw).or_else(|| bucket_access_denial(request, &raw))
             {
-                return Err(Unreachable::Broken(why));
+                let code = Answer::new(raw).error().map(str::to_owned);
+                return Err(Unreachable::Denied { code, why });
             }
             if retries >= RETRIES_MAX || !is_rate_exceeded(&raw) {
                 return Ok(raw);
@@ -159,7 +163,7 @@ fn bucket_access_denial(request: &Request, raw: &RawAnswer) -> Option<String> {
         .map(str::to_owned)
 }
 
-pub(crate) fn is_policy_denial(message: &str) -> bool {
+fn is_policy_denial(message: &str) -> bool {
     [
         "no identity-based policy allows",
         "with an explicit deny",

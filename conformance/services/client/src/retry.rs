@@ -162,29 +162,26 @@ impl Unreachable {
     /// If the guard has stopped the request: what it says.
     pub fn as_refusal(&self) -> Option<&str> {
         match self {
-            Self::Broken(why) if why.starts_with(crate::ledger::NOT_SENT) => Some(why),
+            Self::NotSent(why) => Some(why),
             _ => None,
         }
     }
 
     /// Whether the connection broke after the request may have been sent.
     pub fn is_lost_connection(&self) -> bool {
-        matches!(self, Self::Broken(_)) && self.is_transient()
+        matches!(self, Self::Broken(_))
     }
 
     /// Whether another attempt may get a response. Missing credentials, a denial by a policy or by the ledger, and a broken
     /// clock stay as they are.
     pub fn is_transient(&self) -> bool {
         match self {
-            Self::Timeout(_) | Self::Refused(_) => true,
-            Self::Broken(why) => {
-                !(why.starts_with("HTTP 4")
-                    || self.as_refusal().is_some()
-                    || why.starts_with("the answer is longer")
-                    || crate::rate_limited::is_policy_denial(why)
-                    || self.as_missing_credentials().is_some())
-            }
-            Self::Clock(_) => false,
+            Self::Timeout(_) | Self::Refused(_) | Self::Broken(_) => true,
+            Self::TooLarge(_)
+            | Self::NotSent(_)
+            | Self::NoCredentials(_)
+            | Self::Denied { .. }
+            | Self::Clock(_) => false,
         }
     }
 }
@@ -274,7 +271,10 @@ mod tests {
             assert!(survives(patient(), failure.clone(), 299).await);
             assert!(!survives(patient(), failure, 400).await);
         }
-        let denied = Unreachable::Broken("HTTP 400 AccessDeniedException: no".to_owned());
+        let denied = Unreachable::Denied {
+            code: None,
+            why: "no".to_owned(),
+        };
         assert!(!survives(patient(), Err(denied), 1).await);
     }
 }

@@ -222,9 +222,26 @@ pub enum Unreachable {
     /// No connection was established, so the request was not sent.
     #[error("cannot connect: {0}")]
     Refused(String),
-    /// The connection broke, the response is not HTTP or too large, or the credentials are missing, expired or not authorised.
+    /// The connection broke, or the response is not HTTP.
     #[error("the request failed: {0}")]
     Broken(String),
+    /// The response is longer than the limit.
+    #[error("the request failed: {0}")]
+    TooLarge(String),
+    /// The guard has stopped the request, because it could change what the run has not created.
+    #[error("the request failed: {0}")]
+    NotSent(String),
+    /// The request cannot be signed.
+    #[error("the request failed: no credentials: {0}")]
+    NoCredentials(String),
+    /// The credentials have expired or are rejected, or a policy denies the request.
+    #[error("the request failed: {why}")]
+    Denied {
+        /// The service's error code, if it has returned one to this request.
+        code: Option<String>,
+        /// What the service says.
+        why: String,
+    },
     /// The target's virtual clock misbehaves: it goes backwards, does not move, or is ignored by the service in some or all
     /// accounts and regions. The text says which.
     #[error("{0}")]

@@ -1,4 +1,4 @@
-//! Released command lines keep working, so no row here may turn into an error.
+//! A job may pass the same options to every step, so no row here may turn into an error.
 
 use lookback_command::modes::warnings;
 

@@ -73,7 +73,11 @@ impl Mortal {
             self.killed.notify_one();
             // The drill is dropped here. Its threads outlive it, and end at an error that is not retried.
             tokio::time::sleep(Duration::from_millis(10)).await;
-            Err(Unreachable::Broken("HTTP 403: killed".to_owned()).into())
+            Err(Unreachable::Denied {
+                code: None,
+                why: "killed".to_owned(),
+            }
+            .into())
         })
     }
 }

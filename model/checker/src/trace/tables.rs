@@ -15,7 +15,7 @@ pub struct TableSpan {
     pub name: String,
     /// When its creation began, in microseconds.
     pub from_us: i64,
-    /// The end of the creation of the next table of this name; [`crate::register::OPEN`] for the last one.
+    /// The end of the creation of the next table of this name; [`crate::register::UNBOUNDED_US`] for the last one.
     pub to_us: i64,
     /// Its key schema; `None` if its content is unknown because it was imported, or restored and not read.
     pub rules: Option<ItemRules>,

@@ -4,7 +4,7 @@
 //! witness count as omitted.
 
 use lookback_checker::Verdict;
-use lookback_checker::register::{Changes as _, Effect, OPEN as UNBOUNDED_US, Op, Order, Solver};
+use lookback_checker::register::{Changes as _, Effect, Op, Order, Solver, UNBOUNDED_US};
 use lookback_checker::trace::{ItemChanges, OpSource, Trace, TracedItem, TracedOp};
 use lookback_checker::verdict::{Fact, Role, Rule, Source, Violation};
 

@@ -10,7 +10,7 @@ use lookback_service::baseline::BaselineArgs;
 use lookback_service::connection::At;
 use lookback_service::values::{Seconds, seconds, start_command};
 
-use crate::cli::profile::{Profile, Smoke, profile_parser};
+use crate::cli::profile::Profile;
 use crate::report::levels::{LEVELS, Level};
 
 pub const CHECK_EXAMPLES: &str = "\
@@ -91,21 +91,17 @@ pub struct CheckArgs {
     /// Run the cases whose id matches a pattern with * and ?, or contains a word; may be repeated
     #[arg(long = "filter", value_name = "GLOB")]
     pub filters: Vec<String>,
-    /// Whether `--profile` is `full`. This comes before `smoke`, which takes the parsed value.
-    #[command(flatten)]
-    pub profile: Profile,
     /// promises shows which of DynamoDB's promises are kept; smoke, which recovery paths bring back the right data; gate is a cheap
     /// part of quick, for pull requests; quick leaves out the largest datasets, and on a real clock long waits; full runs all [default: full]
     #[arg(
-        id = "profile",
-        long = "profile",
+        long,
         value_name = "PROFILE",
-        value_parser = profile_parser(),
+        value_enum,
         default_value = "full",
         hide_default_value = true,
         hide_possible_values = true
     )]
-    pub smoke: Smoke,
+    pub profile: Profile,
     /// Without a baseline: fail only where a verdict differs from those in this file (docs/ci.md)
     #[arg(long, value_name = "FILE")]
     pub expectations: Option<PathBuf>,

@@ -242,7 +242,7 @@ impl<'a> Check<'a> {
     /// The cases that this run may leave out, each with those that replace it. Expectations hold a case to its verdict, and
     /// the quick profile has time for every case with little data.
     fn replacements(&self) -> BTreeMap<String, Vec<String>> {
-        let may_leave_out = self.args.profile == Profile::Quick
+        let may_leave_out = self.args.profile != Profile::Full
             && self.selection.ids.is_empty()
             && !self.selection.is_of_promises
             && self.args.record.is_none();

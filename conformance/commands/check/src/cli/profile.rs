@@ -1,7 +1,6 @@
 //! `--profile`: which cases a run has time for, and how long they may wait.
 
-use clap::builder::{EnumValueParser, TypedValueParser};
-use clap::{ArgMatches, Args, Command, FromArgMatches, ValueEnum};
+use clap::ValueEnum;
 use lookback_cases::case::Case;
 use lookback_cases::corpus::Corpus;
 use lookback_command::counted;
@@ -21,6 +20,12 @@ const PROMISES_WAITS_S: f64 = 200.0;
 /// The set of cases to run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub enum Profile {
+    /// The sample of cases that shows which promises are kept.
+    Promises,
+    /// The cheapest cases that show which recovery paths bring back the right data.
+    Smoke,
+    /// A cheap part of `Quick`, for pull requests.
+    Gate,
     /// Cases that wait a minute at most, without the largest datasets; all cases on a movable clock.
     Quick,
     /// All cases.
@@ -28,71 +33,18 @@ pub enum Profile {
     Full,
 }
 
-/// A value of `--profile`.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
-pub(super) enum Name {
-    Promises,
-    Smoke,
-    Gate,
-    Quick,
-    #[default]
-    Full,
-}
-
-/// Holds a [`Name`] in a public field, which was released with this type.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Smoke(Name);
-
-pub(super) fn profile_parser() -> impl TypedValueParser<Value = Smoke> {
-    EnumValueParser::new().map(Smoke)
-}
-
-/// The released view of the parsed [`Name`]. It adds no option of its own.
-impl FromArgMatches for Profile {
-    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
-        Ok(match matches.get_one("profile") {
-            None | Some(Smoke(Name::Full)) => Self::Full,
-            Some(_) => Self::Quick,
-        })
-    }
-
-    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
-        *self = Self::from_arg_matches(matches)?;
-        Ok(())
-    }
-}
-
-impl Args for Profile {
-    fn augment_args(command: Command) -> Command {
-        command
-    }
-
-    fn augment_args_for_update(command: Command) -> Command {
-        command
-    }
-}
-
 impl CheckArgs {
-    /// The profile of the run. A program chooses between quick and full by the released field.
-    pub(super) fn profile(&self) -> Name {
-        match (self.smoke.0, self.profile) {
-            (Name::Quick | Name::Full, Profile::Quick) => Name::Quick,
-            (Name::Quick | Name::Full, Profile::Full) => Name::Full,
-            (name, _) => name,
-        }
-    }
-
     pub(super) fn is_smoke(&self) -> bool {
-        self.profile() == Name::Smoke
+        self.profile == Profile::Smoke
     }
 
     pub(super) fn profile_name(&self) -> &'static str {
-        match self.profile() {
-            Name::Promises => crate::report::promises::PROFILE,
-            Name::Smoke => "smoke",
-            Name::Gate => "gate",
-            Name::Quick => "quick",
-            Name::Full => "full",
+        match self.profile {
+            Profile::Promises => crate::report::promises::PROFILE,
+            Profile::Smoke => "smoke",
+            Profile::Gate => "gate",
+            Profile::Quick => "quick",
+            Profile::Full => "full",
         }
     }
 
@@ -106,7 +58,7 @@ impl CheckArgs {
         };
         match self.profile {
             // The runner says why it leaves out a case that waits too long.
-            _ if self.profile() == Name::Promises => true,
+            Profile::Promises => true,
             // There a restore alone takes minutes, and without such waits three paths would not be judged.
             _ if self.aws.aws
                 && self.is_smoke()
@@ -116,9 +68,9 @@ impl CheckArgs {
                 waits_s <= self.wait_s_max()
             }
             Profile::Full => true,
-            Profile::Quick if has_movable_clock && self.start_cmd.is_none() => true,
-            Profile::Quick if waits_s <= QUICK_WAITS_S => !case.is_slow(),
-            Profile::Quick => {
+            _ if has_movable_clock && self.start_cmd.is_none() => true,
+            _ if waits_s <= QUICK_WAITS_S => !case.is_slow(),
+            Profile::Smoke | Profile::Gate | Profile::Quick => {
                 let is_cheap = !case.has_bulk_data() || case.has_shared_table();
                 has_movable_clock && !case.is_slow() && is_cheap
             }
@@ -132,8 +84,8 @@ impl CheckArgs {
             _ if self.aws.aws && self.resume.is_none() => 7200.0,
             // On AWS a restore takes minutes, and up to half an hour under load.
             _ if self.aws.aws => 1800.0,
-            _ if self.profile() == Name::Promises => PROMISES_WAITS_S,
-            Profile::Quick => QUICK_WAITS_S,
+            Profile::Promises => PROMISES_WAITS_S,
+            Profile::Smoke | Profile::Gate | Profile::Quick => QUICK_WAITS_S,
             Profile::Full => 90.0,
         };
         self.max_wait.as_ref().map_or(default, |seconds| seconds.0)
@@ -142,7 +94,7 @@ impl CheckArgs {
     /// The quick profile's shorter time limit for polling a status, in seconds: on emulators a status changes either quickly or
     /// never. `None` in the full profile, with `--aws` and with `--max-wait`; then [`Self::wait_s_max`] applies.
     pub fn poll_s_max(&self) -> Option<f64> {
-        let is_quick = self.profile == Profile::Quick && !self.aws.aws;
+        let is_quick = self.profile != Profile::Full && !self.aws.aws;
         (is_quick && self.max_wait.is_none()).then_some(QUICK_POLLS_S)
     }
 }

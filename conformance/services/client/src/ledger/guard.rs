@@ -51,7 +51,7 @@ impl GuardedTarget {
     async fn check(&self, request: &Request) -> Result<(), Unreachable> {
         let (operation, caller) = (&request.operation, request.caller);
         let reached = reach::of(request).map_err(|why| {
-            Unreachable::Broken(format!(
+            Unreachable::NotSent(format!(
                 "{NOT_SENT}: {operation} could change something that this run has not created, because {why}"
             ))
         })?;
@@ -65,7 +65,7 @@ impl GuardedTarget {
                     Ok(None) => continue,
                     Ok(Some(table)) => (table, true),
                     Err(error) => {
-                        return Err(Unreachable::Broken(format!(
+                        return Err(Unreachable::NotSent(format!(
                             "{NOT_SENT}: {operation} is malformed, and the tables that it could change cannot be listed: {error}"
                         )));
                     }
@@ -237,7 +237,7 @@ fn existence(answer: &Answer) -> Option<bool> {
 }
 
 fn refusal(operation: &str, resource: &Resource) -> Unreachable {
-    Unreachable::Broken(format!(
+    Unreachable::NotSent(format!(
         "{NOT_SENT}: {operation} would change {resource}, which this run has not created"
     ))
 }

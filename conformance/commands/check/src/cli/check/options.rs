@@ -22,7 +22,7 @@ use super::case_files::CaseFile;
 use super::output::Output;
 use crate::check::{ExpectationFile, ExpectationFileError, Selection};
 use crate::cli::args::CheckArgs;
-use crate::cli::profile::Name;
+use crate::cli::profile::Profile;
 use crate::report::file::ReportFile;
 use crate::report::{RunInfo, TargetReport};
 
@@ -203,7 +203,7 @@ impl CheckArgs {
             self.seed.unwrap_or(0),
         );
         // Without its limits, the model would keep the promise about rates for nothing.
-        if self.profile() == Name::Promises {
+        if self.profile == Profile::Promises {
             settings.throttling = Throttling::Documented;
         }
         settings

@@ -9,15 +9,15 @@ use lookback_service::connection::REGION;
 
 use super::case_files::CaseFile;
 use crate::cli::args::CheckArgs;
-use crate::cli::profile::Name;
+use crate::cli::profile::Profile;
 use crate::report::Report;
 
 /// The command line that reruns a case, without the option that selects the case.
 pub fn command(args: &CheckArgs) -> String {
-    match args.profile() {
+    match args.profile {
         // Its cases wait longer than a case may by default, and its model has rate limits.
-        Name::Promises => with_profile(args, args.profile_name()),
-        Name::Smoke | Name::Gate | Name::Quick | Name::Full => without_profile(args),
+        Profile::Promises => with_profile(args, args.profile_name()),
+        Profile::Smoke | Profile::Gate | Profile::Quick | Profile::Full => without_profile(args),
     }
 }
 

@@ -12,7 +12,7 @@ use lookback_command::CommandError;
 use super::case_files::CaseFile;
 use crate::check::{Promise, Selection, SmokeProfile, add_case_file_as, filter_matches};
 use crate::cli::args::CheckArgs;
-use crate::cli::profile::Name;
+use crate::cli::profile::Profile;
 use crate::report::file::ReportFile;
 
 impl CheckArgs {
@@ -45,7 +45,7 @@ impl CheckArgs {
         let names_none = ids.is_empty() && self.filters.is_empty() && self.case_files.is_empty();
         // With a level or a tier, only its steps tell whether a case counts among those that smoke has left out.
         let is_plain_smoke = self.is_smoke() && self.level.is_none() && self.tier() != Tier::Data;
-        if names_none && self.profile() == Name::Promises && self.resume.is_none() {
+        if names_none && self.profile == Profile::Promises && self.resume.is_none() {
             return Corpus::load_selected(source, &Promise::is_sampled);
         }
         // A resumed run also goes on with the cases in its file.
@@ -98,14 +98,14 @@ impl CheckArgs {
         }
         selection.ids.extend(failed_ids);
         // No profile leaves out a case that is requested by id.
-        match self.profile() {
+        match self.profile {
             _ if !selection.ids.is_empty() => {}
-            Name::Promises => selection.is_of_promises = true,
-            Name::Smoke => selection.smoke = Some(SmokeProfile::read(corpus_source)?),
-            Name::Gate => {
+            Profile::Promises => selection.is_of_promises = true,
+            Profile::Smoke => selection.smoke = Some(SmokeProfile::read(corpus_source)?),
+            Profile::Gate => {
                 selection.gate = Some(SmokeProfile::read(corpus_source)?.for_gate(&corpus));
             }
-            Name::Quick | Name::Full => {}
+            Profile::Quick | Profile::Full => {}
         }
         if !selection.ids.is_empty() {
             // Lint the cases that were named, which may just have been edited.
