@@ -12,11 +12,9 @@ NOT_FOR_USERS = {
     "maintainers.md",
     "architecture.md",
     "commands.md",
-    "upgrading.md",
-    "upgrading-before-0.4.md",
+    "CHANGELOG.md",
 }
-# Of two pages with one name, the later one counts: a guide in a folder replaces the pointer at its released path, and
-# the README replaces the index of docs/. Neither a pointer nor the index has examples.
+# The README replaces the index of docs/, which has the same name and no examples.
 PAGES = {
     path.stem: path
     for path in [*sorted(ROOT.glob("docs/*.md")), *sorted(ROOT.glob("docs/*/*.md")), ROOT / "README.md"]

@@ -12,7 +12,7 @@ from ..shell import FIGURES, Shell
 SHORT_LOAD = "--seed 1 --seconds 0.5 --clients 2"
 
 
-@example("simulation", "--system reference", "promises are kept")
+@example("simulation", "lookback simulate\n", "promises are kept")
 def promises(shell: Shell, simulate: Part, sample: Part) -> None:
     """As it is written."""
     shell.compare(shell.run(simulate, 0), sample, FIGURES)

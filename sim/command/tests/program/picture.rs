@@ -5,7 +5,7 @@ use std::path::Path;
 use crate::reference::{read, simulate};
 
 /// The run that the README shows.
-const README_RUN: &str = "--system reference --seed 75";
+const README_RUN: &str = "--seed 75";
 
 /// Runs the program, and cuts the picture out of its page.
 fn picture(arguments: &str, page: &str, status: i32) -> String {

@@ -9,6 +9,7 @@
 
 mod clocks;
 mod determinism;
+mod emulator;
 mod plans;
 mod search;
 mod seeds;
