@@ -20,7 +20,6 @@ use lookback_command::{
 use lookback_gate::baseline::{Comparison, Files};
 use lookback_gate::causes;
 use lookback_gate::evidence::Evidence;
-use lookback_gate::files::check_report_paths;
 use lookback_reporting::incidents::Incidents;
 use lookback_service::connection::{At, REGION};
 use lookback_service::owned::{OwnedRun, supervise};
@@ -50,7 +49,6 @@ pub async fn run(args: &BenchArgs) -> Result<u8, CommandError> {
         update_expectations: false,
         junit: args.junit.as_ref(),
     };
-    check_report_paths(args.html.iter().chain(&args.junit), args.report.as_ref())?;
     let files = causes::Gate::open(options, &[&args.json, &args.html])?;
     match measure_and_report(args).await {
         // No comparison has written the JUnit report, and that of an earlier run must not stand for this one.
@@ -62,7 +60,7 @@ pub async fn run(args: &BenchArgs) -> Result<u8, CommandError> {
 async fn measure_and_report(args: &BenchArgs) -> Result<u8, CommandError> {
     for path in &args.into {
         with_tables(path, "", "")?;
-        check_report_paths([path].into_iter(), None)?;
+        lookback_command::ensure_updatable(path)?;
     }
     let saved = args.report.as_deref().map(read_report).transpose()?;
     let is_gate = args.max_slowdown.is_some() || matches!(saved, Some((Outcome::Gate(_), _)));
@@ -104,7 +102,7 @@ async fn measure_and_report(args: &BenchArgs) -> Result<u8, CommandError> {
             ));
         };
         let (full, headline) = (table::markdown(report), table::headline(report));
-        write(path, &with_tables(path, &full, &headline)?)?;
+        lookback_command::update(path, || with_tables(path, &full, &headline))?;
     }
     Ok(status)
 }
@@ -238,9 +236,7 @@ fn check_selection(plan: &Plan) -> Result<(), CommandError> {
             ..plan.clone()
         };
         if !of_word.selects_any() {
-            lookback_command::print_diagnostic(&format!(
-                "warning: --only {word} selects no operation; {advice}"
-            ));
+            lookback_command::warn(&format!("--only {word} selects no operation; {advice}"));
         }
     }
     Ok(())

@@ -9,7 +9,7 @@ mod selection;
 mod smoke;
 mod suspects;
 
-pub use expectation_file::{ExpectationFile, ExpectationFileError, ensure_writable};
+pub use expectation_file::{ExpectationFile, ExpectationFileError};
 pub use lookback_cases::baseline::{Examined, table_probe};
 pub use parallel::judge_on_two_servers;
 pub use parallel::run_on_two_servers;

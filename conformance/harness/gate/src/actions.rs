@@ -4,7 +4,7 @@ use std::env;
 use std::fs::OpenOptions;
 use std::io::Write as _;
 
-use lookback_command::{CommandError, sanitised};
+use lookback_command::{CommandError, hide_secrets, sanitised, warnings};
 
 /// How many annotations a step may have; GitHub drops the rest silently.
 pub const ANNOTATIONS_MAX: usize = 10;
@@ -31,7 +31,7 @@ pub fn escape_workflow_command(text: &str) -> String {
         .replace('\n', "%0A")
 }
 
-/// Appends to the job summary, if there is one.
+/// Appends a text and the run's warnings to the job summary, if there is one.
 ///
 /// # Errors
 /// Its file cannot be written.
@@ -39,6 +39,14 @@ pub fn append_job_summary(text: &str) -> Result<(), CommandError> {
     let Some(path) = env::var_os("GITHUB_STEP_SUMMARY") else {
         return Ok(());
     };
+    // Indented lines are code, so a warning that quotes a service stays text.
+    let warnings = warnings().into_iter().map(|it| {
+        format!(
+            "\n**Warning**\n\n    {}\n",
+            sanitised(&it).replace('\n', "\n    ")
+        )
+    });
+    let text = hide_secrets(text).into_owned() + &String::from_iter(warnings);
     let file = OpenOptions::new().create(true).append(true).open(&path);
     file.and_then(|mut file| file.write_all(text.as_bytes()))
         .map_err(|error| CommandError(format!("GITHUB_STEP_SUMMARY: {error}")))

@@ -195,7 +195,7 @@ fn create(path: &Path, text: &str) -> io::Result<bool> {
     let mut new = tempfile::Builder::new()
         .prefix(".lookback-")
         .make_in(folder, |it| File::create_new(it))?;
-    new.write_all(text.as_bytes())?;
+    new.write_all(lookback_command::hide_secrets(text).as_bytes())?;
     new.as_file().sync_all()?;
     match new.persist_noclobber(path) {
         Ok(_) => Ok(true),

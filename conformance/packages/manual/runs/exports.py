@@ -50,7 +50,7 @@ def chain(shell: Shell, age: Part, against_later: Part) -> None:
 
 
 @example("verify-export", "--read-rate", "--repair")
-def repair(shell: Shell, compare: Part, remove: Part, verify: Part, send: Part) -> None:
+def repair(shell: Shell, compare: Part, verify: Part, send: Part) -> None:
     """An item is deleted, one changed and one added. None is binary, since the tests have version 1 of the AWS CLI."""
     server = shell.serve_as_aws()
     tables.export(server, tables.orders(server, "nightly"), "nightly/orders")
@@ -59,9 +59,6 @@ def repair(shell: Shell, compare: Part, remove: Part, verify: Part, send: Part) 
     db.delete_item(TableName="orders", Key={"id": tables.ORDERS[0]["id"]})
     db.put_item(TableName="orders", Item=tables.ORDERS[1] | {"qty": {"N": "0"}})
     db.put_item(TableName="orders", Item=added)
-    earlier = shell.write("repair.jsonl", "of an earlier run")
-    shell.run(remove, 0)
-    require(not earlier.exists(), f"{remove}\nthe earlier file is left")
     shell.run(verify, 1, "DIFFERENT", wrote=["repair.jsonl"])
     shell.run(send, 0)
     items = sorted(db.scan(TableName="orders", ConsistentRead=True)["Items"], key=lambda it: it["id"]["S"])

@@ -5,6 +5,8 @@ use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
+use serde_json::json;
+
 use crate::program::{CommandOutput, lookback, program, run_to_end};
 
 /// The arguments of a quick run of one test case.
@@ -144,7 +146,7 @@ fn a_warning_is_in_every_form_of_a_report() {
     let warning = "--region has no effect with --in-process, which makes no connection";
     assert!(err.contains(warning), "{err}");
     let json: serde_json::Value = read("r.json").parse().unwrap();
-    assert_eq!(json["warnings"], serde_json::json!([warning]));
+    assert_eq!(json["warnings"], json!([warning]));
     // A page that is made from the report has them too.
     run(folder.path(), "compare r.json r.json --html again.html");
     for name in ["r.xml", "r.html", "again.html"] {
@@ -200,6 +202,34 @@ fn no_secret_is_printed_or_written_and_the_printed_command_works() {
     let script = format!("AUTH_TOKEN={SECRET}; \"$0\" check {repeat}");
     let output = run_to_end(shell.args(["-c", &script, env!("CARGO_BIN_EXE_lookback")]));
     assert_eq!(output.status, Some(0), "{repeat}: {}", output.err);
+}
+
+/// Runs `line` with `--update-expectations` on a service whose start puts `changed` in the place of that file, as another run would
+/// after this one has read it. Returns the file.
+fn update_beside_another_run(line: &str, changed: &serde_json::Value) -> serde_json::Value {
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("changed"), changed.to_string()).unwrap();
+    let start = format!("cp changed known.json; exec {}", serve(""));
+    let options = "--expectations known.json --update-expectations";
+    let output = run(
+        folder.path(),
+        &format!("{line} {options} --start-cmd \"{start}\""),
+    );
+    assert_eq!(output.status, Some(0), "{}{}", output.out, output.err);
+    let text = fs::read_to_string(folder.path().join("known.json")).unwrap();
+    text.parse().unwrap()
+}
+
+#[test]
+fn an_update_keeps_what_another_run_has_added() {
+    let entry = json!({ "verdict": "fail", "reason": "of the other run" });
+    let changed = json!({ "target": "mine", "expectations": { "restore/all-items": entry } });
+    let file = update_beside_another_run("check --case restore/answer-says-creating", &changed);
+    assert_eq!(file["expectations"]["restore/all-items"], entry);
+    assert!(
+        file["ran"].to_string().contains("answer-says-creating"),
+        "{file}"
+    );
 }
 
 #[test]

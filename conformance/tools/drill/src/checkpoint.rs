@@ -1,12 +1,11 @@
 //! The file of `drill --resume`: what a later invocation needs to go on with the copy and the exports of an earlier one.
 
 use std::collections::BTreeMap;
-use std::fs::File;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
-use lookback_command::CommandError;
+use lookback_command::{CommandError, Lock};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -76,7 +75,10 @@ impl Checkpoint {
         let unusable = |why: &dyn std::fmt::Display| {
             CommandError(format!("--resume {}: {why}", path.display()))
         };
-        let lock = Lock::take(path.with_added_extension("lock")).map_err(|why| unusable(&why))?;
+        let lock = Lock::try_for(path).map_err(|error| match error.kind() {
+            ErrorKind::WouldBlock => unusable(&"another drill is using it; wait for its end"),
+            _ => unusable(&error),
+        })?;
         let state = match lookback_command::read(path) {
             Ok(text) if text.is_empty() => State::default(),
             Ok(text) => parse(&text).map_err(|why| unusable(&why))?,
@@ -119,44 +121,6 @@ impl Checkpoint {
             .iter()
             .try_for_each(|(path, _)| lookback_command::discard(path))
     }
-}
-
-/// Keeps other drills from the file. Only a killed drill leaves it behind.
-struct Lock {
-    path: PathBuf,
-    _file: File,
-}
-
-impl Lock {
-    fn take(path: PathBuf) -> Result<Self, String> {
-        loop {
-            let file = File::create(&path).map_err(|error| error.to_string())?;
-            file.try_lock().map_err(|error| {
-                format!("another drill is using it ({error}); wait for its end")
-            })?;
-            // A drill that has just ended may have deleted the file that this one has opened.
-            if is_linked(&file) {
-                return Ok(Self { path, _file: file });
-            }
-        }
-    }
-}
-
-impl Drop for Lock {
-    fn drop(&mut self) {
-        drop(std::fs::remove_file(&self.path));
-    }
-}
-
-#[cfg(unix)]
-fn is_linked(file: &File) -> bool {
-    use std::os::unix::fs::MetadataExt;
-    !file.metadata().is_ok_and(|it| it.nlink() == 0)
-}
-
-#[cfg(not(unix))]
-fn is_linked(_: &File) -> bool {
-    true
 }
 
 /// What may still exist of the drill that has written this file of `--resume`, and the drill's name.

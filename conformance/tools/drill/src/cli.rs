@@ -4,7 +4,7 @@ pub mod args;
 mod values;
 
 use std::convert::Infallible;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -14,9 +14,8 @@ use lookback_client::Target;
 use lookback_client::credentials::{CredentialCache, credentials};
 use lookback_client::environment::Environment;
 use lookback_command::{
-    CommandError, INTERRUPTED, discard, listen, print, print_diagnostic, quote, sanitised, write,
+    CommandError, INTERRUPTED, listen, print, print_diagnostic, quote, sanitised, write,
 };
-use lookback_gate::files::check_report_paths;
 use lookback_service::aws::args::AwsArgs;
 use lookback_service::connection::{At, users_region};
 use lookback_service::setup;
@@ -52,27 +51,8 @@ async fn run_drill(
     args: &mut DrillArgs,
     copy_args: &mut Option<DrillArgs>,
 ) -> Result<u8, CommandError> {
-    let reports = [&args.json, &args.junit, &args.html];
-    // The shards' reports are inputs, like the file of --resume.
-    for input in args.join.iter().map(Some).chain([args.resume.as_ref()]) {
-        check_report_paths(reports.into_iter().flatten(), input)?;
-    }
-    // If this drill does not start or is killed, a CI job must not publish the verdict of an earlier one.
-    // Any other file stays as it is until a report replaces it.
-    let is_report = |path: &&PathBuf| {
-        path.is_file()
-            && std::fs::read_to_string(path).is_ok_and(|text| Report::is_written_in(&text))
-    };
-    for path in reports.into_iter().flatten().filter(is_report) {
-        discard(path).map_err(|error| {
-            CommandError(format!(
-                "cannot delete the earlier report {}: {error}",
-                path.display()
-            ))
-        })?;
-    }
     for warning in args.warnings() {
-        print_diagnostic(&format!("warning: {warning}"));
+        lookback_command::warn(&warning);
     }
     if !args.join.is_empty() {
         let joined = crate::join(&args.options(), &args.join)?;
@@ -96,11 +76,11 @@ async fn run_drill(
     };
     let plan = Plan::across_regions(target, copy_target, options).await?;
     if plan.options.has_no_later_writes && !plan.is_system_backup && plan.ending.is_none() {
-        print_diagnostic("warning: --no-later-writes has no effect without a SYSTEM backup");
+        lookback_command::warn("--no-later-writes has no effect without a SYSTEM backup");
     }
     let window = plan.recovery_window;
     if let Some(warning) = window.and_then(|it| it.short_period_warning(&plan.table)) {
-        print_diagnostic(&format!("warning: {warning}"));
+        lookback_command::warn(&warning);
     }
     print(&format!("{}\n", plan.text()));
     if let Some(budget) = args.budget.filter(|budget| plan.cost() > *budget) {

@@ -337,9 +337,6 @@ pub struct Report {
     pub settings: Vec<Setting>,
     /// The limitations of this drill: what it cannot prove, one sentence each.
     pub not_proved: Vec<String>,
-    /// Risks of the table that do not affect the verdict, one sentence each.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) warnings: Vec<String>,
     /// What the drill created and did not delete.
     pub left: Vec<String>,
 }

@@ -10,7 +10,6 @@ use lookback_checker::trace::Builder;
 use lookback_checker::verdict::{Remark, Rule};
 use lookback_checker::{Contract, picture};
 use lookback_command::{CommandError, print, print_diagnostic};
-use lookback_gate::files::check_report_paths;
 
 use lookback_checker::conclusion::Conclusion;
 use lookback_verdict::run_summary::RunSummary;
@@ -23,7 +22,6 @@ use crate::args::CheckHistoryArgs;
 /// # Errors
 /// The history or the contract cannot be read, or the HTML page cannot be written.
 pub fn run(args: &CheckHistoryArgs) -> Result<u8, CommandError> {
-    check_report_paths(args.html.iter(), Some(&args.file))?;
     let (checked, conclusion) = check_history(args)?;
     if let (Some(path), Some(violation)) = (&args.html, checked.verdict.violations.first()) {
         let meta = Meta {
@@ -39,7 +37,7 @@ pub fn run(args: &CheckHistoryArgs) -> Result<u8, CommandError> {
         lookback_command::write(path, &lookback_page::history::render(&conclusion, &details))?;
     }
     print(&if args.json {
-        shown::json(&checked, &conclusion)
+        lookback_command::json_with_warnings(&shown::json(&checked, &conclusion)).into_owned()
     } else {
         shown::text(&checked, &conclusion, args.violations, args.ascii)
     });

@@ -198,7 +198,6 @@ fn report_file(text: &str) -> Result<PathBuf, &'static str> {
 /// # Errors
 /// There is no export, or it cannot be read.
 pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
-    lookback_gate::files::check_report_paths(args.json_file.iter(), None)?;
     // `--shard 0/1` equals the default, so this job would be mistaken for the final run, which compares whatever results
     // the other shards have saved in the `--parts` folder.
     if args.parts.is_some() && args.shard == Some(Shard::default()) {
@@ -324,7 +323,7 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
         json
     });
     print(&if let (Some(json), None) = (&json, &args.json_file) {
-        json.clone()
+        lookback_command::json_with_warnings(json).into_owned()
     } else if only_saves_shard_result && report.sound {
         report.notes.join("\n") + "\n"
     } else if let Some(scope) = scope {

@@ -2,7 +2,6 @@
 //! user's file, or one of `corpus/targets`.
 
 use std::collections::BTreeSet;
-use std::io;
 use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
@@ -10,7 +9,7 @@ use lookback_cases::case::Case;
 use lookback_cases::corpus::{CorpusError, Source};
 use lookback_cases::expectations::Expectations;
 use lookback_cases::run::{CaseResult, CaseRun};
-use lookback_command::{CommandError, write};
+use lookback_command::{CommandError, ensure_updatable, update};
 use lookback_gate::files;
 
 /// How much of the list of cases that do not exist a warning shows, in characters.
@@ -33,8 +32,8 @@ pub enum ExpectationFileError {
     #[error("{0} is built in and cannot be rewritten; give a file by --expectations FILE")]
     BuiltIn(String),
     /// The file cannot be written.
-    #[error("cannot write {0}: {1}; give another file")]
-    Unwritable(String, io::Error),
+    #[error(transparent)]
+    Unwritable(CommandError),
     /// The file is unreadable or malformed.
     #[error(transparent)]
     Invalid(#[from] CorpusError),
@@ -48,14 +47,8 @@ pub struct ExpectationFile {
     display_path: String,
     /// Set if the file is to be updated.
     destination: Option<PathBuf>,
-}
-
-/// Checks that a file can be written, without changing it.
-///
-/// # Errors
-/// The file or its folder cannot be opened or created.
-pub fn ensure_writable(path: &Path) -> io::Result<()> {
-    files::ensure_writable(path)
+    /// How this run reaches the service, if the update is to record that.
+    measured_with: Option<String>,
 }
 
 impl ExpectationFile {
@@ -96,6 +89,7 @@ impl ExpectationFile {
                     known,
                     display_path,
                     destination: None,
+                    measured_with: None,
                 }),
                 (None, Some(_)) => Err(ExpectationFileError::Missing(display_path)),
                 (None, None) => Err(ExpectationFileError::UnknownTarget(
@@ -107,13 +101,13 @@ impl ExpectationFile {
         let Some(path) = path else {
             return Err(ExpectationFileError::BuiltIn(display_path));
         };
-        ensure_writable(&path)
-            .map_err(|error| ExpectationFileError::Unwritable(display_path.clone(), error))?;
+        ensure_updatable(&path).map_err(ExpectationFileError::Unwritable)?;
         let known = known.unwrap_or_else(|| Expectations::empty(&path, target));
         Ok(Self {
             known: Some(known),
             display_path,
             destination: Some(path),
+            measured_with: None,
         })
     }
 
@@ -121,6 +115,7 @@ impl ExpectationFile {
     pub fn set_measured_with(&mut self, option: &str) {
         if let (Some(_), Some(known)) = (&self.destination, &mut self.known) {
             option.clone_into(&mut known.measured_with);
+            self.measured_with = Some(option.to_owned());
         }
     }
 
@@ -163,11 +158,19 @@ impl ExpectationFile {
             return Ok(String::new());
         };
         let today = Timestamp::now().strftime("%Y-%m-%d").to_string();
-        known.record(runs, cases, ids, prefix, &today);
-        if !versions.is_empty() {
-            known.versions = versions.to_vec();
-        }
-        write(destination, &known.text())?;
+        update(destination, || {
+            if let Some(mut current) = Expectations::read(destination)? {
+                if let Some(option) = &self.measured_with {
+                    current.measured_with.clone_from(option);
+                }
+                *known = current;
+            }
+            known.record(runs, cases, ids, prefix, &today);
+            if !versions.is_empty() {
+                known.versions = versions.to_vec();
+            }
+            Ok(known.text())
+        })?;
         Ok(files::updated(&self.display_path, known.expectations.len(), "case") + " not to pass\n")
     }
 

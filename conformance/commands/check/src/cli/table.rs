@@ -53,21 +53,22 @@ pub fn run(args: &TableArgs) -> Result<(), CommandError> {
         return Ok(());
     };
     let to_error = |reason: String| CommandError(format!("{}: {reason}", path.display()));
-    let text = lookback_command::read(path).map_err(|error| to_error(error.to_string()))?;
     let tables = [
         (MARKS, Some(results_table)),
         (paths::MARKS, Some(recovery_table)),
         (promises::MARKS, promises_table),
     ];
-    let mut updated = None;
-    for (marks, table) in tables {
-        let current = updated.as_ref().unwrap_or(&text);
-        updated = table
-            .and_then(|it| replace_section(current, marks, &it))
-            .or(updated);
-    }
-    let text = updated.ok_or_else(|| {
+    lookback_command::update(path, || {
+        let text = lookback_command::read(path).map_err(|error| to_error(error.to_string()))?;
+        let mut updated = None;
+        for (marks, table) in tables {
+            let current = updated.as_ref().unwrap_or(&text);
+            updated = table
+                .and_then(|it| replace_section(current, marks, &it))
+                .or(updated);
+        }
+        updated.ok_or_else(|| {
         to_error("has no place for a table; put <!-- table:begin --> and <!-- table:end --> on lines of their own".to_owned())
-    })?;
-    lookback_command::write(path, &text)
+    })
+    })
 }

@@ -45,8 +45,11 @@ pub fn run(args: &TriageArgs) -> Result<u8, CommandError> {
     // Without `--target`, a report is named after its kind of connection, which is no name for the file.
     let is_named = |case: &JudgedCase| case.repeat.contains(" --target ");
     let name = Some(report.target.name.as_str()).filter(|_| report.cases.iter().any(is_named));
-    let mut expectations = Expectations::read(&args.expectations)?
-        .unwrap_or_else(|| Expectations::empty(&args.expectations, name));
+    let read_expectations = || {
+        let found = Expectations::read(&args.expectations);
+        found.map(|it| it.unwrap_or_else(|| Expectations::empty(&args.expectations, name)))
+    };
+    let expectations = read_expectations()?;
     // Failure details are compared and saved only if the report is known to have all of them (`is_complete`).
     let unexpected: Vec<&JudgedCase> = report
         .cases
@@ -103,18 +106,21 @@ pub fn run(args: &TriageArgs) -> Result<u8, CommandError> {
             }
             answer if case.verdict == Verdict::Pass && !matches!(answer, "y" | "yes") => continue,
             reason => {
-                for case in &cases {
-                    let expected = Expected {
-                        verdict: case.verdict,
-                        reason: reason.to_owned(),
-                    };
-                    expectations.expect(
-                        &case.id,
-                        expected,
-                        case.failure.as_ref().filter(|_| is_complete),
-                    );
-                }
-                lookback_command::write(&args.expectations, &expectations.text())?;
+                lookback_command::update(&args.expectations, || {
+                    let mut expectations = read_expectations()?;
+                    for case in &cases {
+                        let expected = Expected {
+                            verdict: case.verdict,
+                            reason: reason.to_owned(),
+                        };
+                        expectations.expect(
+                            &case.id,
+                            expected,
+                            case.failure.as_ref().filter(|_| is_complete),
+                        );
+                    }
+                    Ok(expectations.text())
+                })?;
                 unresolved -= cases.len();
             }
         }

@@ -34,6 +34,9 @@ struct Document<'a> {
     /// With `--profile promises`: which of them the service keeps.
     #[serde(default, skip_serializing_if = "<[_]>::is_empty")]
     promises: &'a [super::promises::Row],
+    /// The warnings that the run has printed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
     /// The failures by cause, in the order in which to fix them.
     #[serde(default)]
     causes: Vec<Cause>,
@@ -58,6 +61,7 @@ pub fn render(
         outcome: Some(outcome),
         incidents: Some(outcome.incidents()).filter(|it| !it.is_empty()),
         promises: &report.promises,
+        warnings: lookback_command::warnings(),
         causes: causes::of(&report.cases),
         found: report.found(),
     };

@@ -193,7 +193,7 @@ impl Builds<'_> {
         match futures::try_join!(self.baseline.renewed(scope), self.change.renewed(scope)) {
             Ok((baseline, change)) => Some(Renewed { baseline, change }),
             Err(error) => {
-                print_diagnostic(&format!("warning: a repetition is not judged: {error}"));
+                lookback_command::warn(&format!("a repetition is not judged: {error}"));
                 None
             }
         }

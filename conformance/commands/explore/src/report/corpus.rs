@@ -57,9 +57,6 @@ pub fn update(
             "there is no corpus/ folder to write to; give one by --corpus".to_owned(),
         ));
     };
-    if !versions.is_empty() {
-        known.versions = versions.to_vec();
-    }
     let measured = Measurement {
         on: Timestamp::now().strftime("%Y-%m-%d").to_string(),
         seed: report.seed,
@@ -67,9 +64,16 @@ pub fn update(
         accepted: report.accepted,
         differences: report.differences,
     };
-    let occurrence_counts = report.seen();
-    known.update(measured, &occurrence_counts);
-    lookback_command::write(&root.join(KnownCauses::path(&known.target)), &known.text())
+    lookback_command::update(&root.join(KnownCauses::path(&known.target)), || {
+        if let Some(current) = KnownCauses::load(source, &known.target)? {
+            *known = current;
+        }
+        if !versions.is_empty() {
+            known.versions = versions.to_vec();
+        }
+        known.update(measured, &report.seen());
+        Ok(known.text())
+    })
 }
 
 /// Replaces the text between [`table::MARKS`] in a Markdown file with `section`.
@@ -78,11 +82,12 @@ pub fn update(
 /// The file cannot be read or written, or lacks the markers.
 pub fn write_section(path: &Path, section: &str) -> Result<(), CommandError> {
     let to_error = |reason: String| CommandError(format!("{}: {reason}", path.display()));
-    let text = lookback_command::read(path).map_err(|error| to_error(error.to_string()))?;
-    let text = replace_section(&text, table::MARKS, section).ok_or_else(|| {
+    lookback_command::update(path, || {
+        let text = lookback_command::read(path).map_err(|error| to_error(error.to_string()))?;
+        replace_section(&text, table::MARKS, section).ok_or_else(|| {
         to_error("has no place for it; put <!-- exploration:begin --> and <!-- exploration:end --> on lines of their own".to_owned())
-    })?;
-    lookback_command::write(path, &text)
+    })
+    })
 }
 
 /// Describes the responses on which the targets of `reports` agree with each other but not with the model, for `--agree`. Such an

@@ -16,7 +16,7 @@ use lookback_cases::case::Case;
 use lookback_cases::case::found::Found;
 use lookback_cases::corpus::Corpus;
 use lookback_cases::finding::Findings;
-use lookback_command::{CommandError, print_diagnostic};
+use lookback_command::CommandError;
 use lookback_reproduce::files::Folder;
 use lookback_reproduce::{Defect, Failure, Reproduction};
 
@@ -108,7 +108,7 @@ impl Drafts {
     pub(crate) fn add(&self, mut entry: Entry) {
         match entry.write_case(&self.folder) {
             Ok(_) => self.note(entry),
-            Err(error) => print_diagnostic(&format!("warning: {error}")),
+            Err(error) => lookback_command::warn(&error.to_string()),
         }
     }
 

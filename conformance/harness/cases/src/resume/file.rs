@@ -100,17 +100,9 @@ impl StateFile {
     /// The write fails; the previous state remains.
     pub fn write(&self, state: &State) -> Result<(), ResumeError> {
         let text = text(state).map_err(|error| self.io_error(&error.into()))?;
-        self.replace(text.as_bytes())
-            .map_err(|error| self.io_error(&error))
-    }
-
-    fn replace(&self, bytes: &[u8]) -> io::Result<()> {
-        let new = with_suffix(&self.path, ".new");
-        let mut file = File::create(&new)?;
-        file.write_all(bytes)?;
-        file.sync_all()?;
-        fs::rename(&new, &self.path)?;
-        sync_folder(&self.path)
+        let text = lookback_command::hide_secrets(&text);
+        let written = lookback_command::replace(&self.path, text.as_bytes());
+        written.map(drop).map_err(|error| self.io_error(&error))
     }
 
     fn io_error(&self, error: &io::Error) -> ResumeError {
@@ -119,21 +111,6 @@ impl StateFile {
             reason: error.to_string(),
         }
     }
-}
-
-/// A rename is durable only after its folder is synced.
-#[cfg(unix)]
-fn sync_folder(path: &Path) -> io::Result<()> {
-    let folder = path
-        .parent()
-        .filter(|folder| !folder.as_os_str().is_empty());
-    File::open(folder.unwrap_or(Path::new(".")))?.sync_all()
-}
-
-/// Folders cannot be opened for syncing on this platform.
-#[cfg(not(unix))]
-fn sync_folder(_: &Path) -> io::Result<()> {
-    Ok(())
 }
 
 fn with_suffix(path: &Path, ending: &str) -> PathBuf {

@@ -51,7 +51,8 @@ impl ResumeStore {
         for ((member, theirs), (_, ours)) in
             state.about.members().into_iter().zip(identity.members())
         {
-            if theirs != ours {
+            // The file has no secret, and an access key may equal one.
+            if lookback_command::hide_secrets(theirs) != lookback_command::hide_secrets(ours) {
                 return Err(ResumeError::Foreign {
                     path: file.path().to_owned(),
                     member,

@@ -31,6 +31,7 @@ pub struct TargetIdentity {
     /// The value of `--target`, or else the kind of connection.
     pub target: String,
     /// `--endpoint`; empty if the AWS SDK resolves the endpoint.
+    #[serde(deserialize_with = "read_endpoint")]
     pub endpoint: String,
     /// `--region`.
     pub region: String,
@@ -38,7 +39,23 @@ pub struct TargetIdentity {
     pub access_key: String,
 }
 
+/// The files of releases before 0.10.0 have the whole URL.
+fn read_endpoint<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
+    String::deserialize(deserializer).map(|url| TargetIdentity::endpoint_of(&url))
+}
+
 impl TargetIdentity {
+    /// What identifies the service in a URL. A user and a password do not, and must not be stored.
+    pub fn endpoint_of(url: &str) -> String {
+        let url = url.trim_end_matches('/');
+        let Some((scheme, rest)) = url.split_once("://") else {
+            return url.to_owned();
+        };
+        let authority = rest.split('/').next().unwrap_or(rest);
+        let host_at = authority.rfind('@').map_or(0, |at| at + 1);
+        format!("{scheme}://{}", rest.get(host_at..).unwrap_or(rest))
+    }
+
     /// The name and value of each field.
     pub fn members(&self) -> [(&'static str, &str); 4] {
         [
@@ -150,6 +167,17 @@ mod tests {
             r#"{{"title": "{title}", "clauses": ["WIRE-001"], "steps": [{{"call": "{call}"}}]}}"#
         );
         parse("g/n", "n.json", &text).unwrap()
+    }
+
+    #[test]
+    fn a_stored_endpoint_loses_its_password_and_still_matches() {
+        let stored = r#"{"target": "", "endpoint": "http://me:p@ss@host:1/a@b", "region": "", "access_key": ""}"#;
+        let identity: TargetIdentity = serde_json::from_str(stored).unwrap();
+        assert_eq!(identity.endpoint, "http://host:1/a@b");
+        assert_eq!(
+            identity.endpoint,
+            TargetIdentity::endpoint_of("http://me:new@host:1/a@b/")
+        );
     }
 
     #[test]

@@ -54,7 +54,6 @@ impl Plan {
             data: None,
             settings: Vec::new(),
             not_proved: vec![unchecked_resources.to_owned()],
-            warnings: Vec::from_iter(window.and_then(|it| it.short_period_warning(&self.table))),
             left: Vec::new(),
             is_complete: false,
             joined: None,

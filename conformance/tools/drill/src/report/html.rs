@@ -61,7 +61,6 @@ impl Report {
                         p.quiet { (count_line) }
                     }
                 }
-                (list_section("Warnings", &self.warnings))
                 (list_section("Not deleted", &self.left))
                 (list_section("Not proved", &self.not_proved))
                 @if !self.settings.is_empty() { (self.settings_html()) }

@@ -6,7 +6,7 @@ use std::convert::Infallible;
 use std::time::{Duration, Instant};
 
 use lookback_account::names::now_ms;
-use lookback_command::{CommandError, print_diagnostic};
+use lookback_command::CommandError;
 use serde_json::{Value, json};
 
 use super::Work;
@@ -47,8 +47,8 @@ pub async fn send_periodically(work: &Work, copy: Option<&Value>) -> Infallible 
             problem = problem.or(written.err().map(|error| error.0));
         }
         if let Some(problem) = problem.filter(|_| !std::mem::replace(&mut has_warned, true)) {
-            print_diagnostic(&format!(
-                "warning: the drill cannot mark its copy or folder as in use ({problem}), so a sweep may take this drill for a killed one"
+            lookback_command::warn(&format!(
+                "the drill cannot mark its copy or folder as in use ({problem}), so a sweep may take this drill for a killed one"
             ));
         }
         tokio::time::sleep(options.heartbeat_period).await;

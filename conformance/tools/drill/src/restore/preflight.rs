@@ -2,7 +2,7 @@
 
 use lookback_client::ledger::Outcome;
 use lookback_client::retry::Backoff;
-use lookback_command::{CommandError, print_diagnostic};
+use lookback_command::CommandError;
 
 use super::Work;
 use crate::folder::PROBE;
@@ -71,8 +71,8 @@ async fn try_bucket(work: &Work, bucket: &Bucket) -> Result<(), String> {
         service.target.ledger().release(&folder.resource());
     }
     if is_versioned {
-        print_diagnostic(&format!(
-            "warning: the bucket {name} is versioned, and will keep the exported table until a lifecycle rule removes old versions"
+        lookback_command::warn(&format!(
+            "the bucket {name} is versioned, and will keep the exported table until a lifecycle rule removes old versions"
         ));
     }
     written

@@ -76,7 +76,7 @@ impl CheckArgs {
             )));
         }
         let baseline = baseline.map(|path| ReportFile::read_judged_baseline(path, selection.tier));
-        let output = Output {
+        Ok(Output {
             verbose: self.verbose,
             names_cases: !selection.ids.is_empty() && self.failed.is_none(),
             baseline: baseline.transpose()?,
@@ -98,12 +98,7 @@ impl CheckArgs {
             junit: self.junit.clone(),
             html: self.html.clone(),
             badge: self.badge.clone(),
-        };
-        output.check_paths(
-            self.record.as_ref(),
-            [self.replay.as_ref(), self.expectations.as_ref()],
-        )?;
-        Ok(output)
+        })
     }
 
     pub(super) fn expectation_file(
@@ -135,7 +130,7 @@ impl CheckArgs {
         let url = self.at.endpoint.as_deref().unwrap_or_default();
         let identity = TargetIdentity {
             target: self.resumed_target_name(),
-            endpoint: url.trim_end_matches('/').to_owned(),
+            endpoint: TargetIdentity::endpoint_of(url),
             region: self.at.region.clone(),
             access_key: if self.aws.aws {
                 String::new()

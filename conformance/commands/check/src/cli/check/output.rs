@@ -10,7 +10,7 @@ use lookback_command::{CommandError, columns, counted, print, print_verbatim};
 use lookback_gate::actions::{append_job_summary, is_in_github_actions};
 use lookback_gate::baseline::{Comparison, Files};
 use lookback_gate::evidence::Evidence;
-use lookback_gate::files::{check_report_paths, write_junit, write_report};
+use lookback_gate::files::{write_junit, write_report};
 use lookback_service::aws::Location;
 
 use crate::report::levels::Level;
@@ -160,23 +160,6 @@ impl Output {
                 "hint: the exit status is that of the cases; with --gate-on-level, only the level decides it\n",
             );
         }
-    }
-
-    /// Checks before the run that the report files and the file of `--record` can be written, and that none of them is the
-    /// input file of `--replay`.
-    ///
-    /// # Errors
-    /// A file is unwritable, or is named for two reports.
-    pub fn check_paths(
-        &self,
-        record: Option<&PathBuf>,
-        inputs: [Option<&PathBuf>; 2],
-    ) -> Result<(), CommandError> {
-        let files = [&self.json, &self.junit, &self.html, &self.badge];
-        let files = || files.into_iter().flatten().chain(record);
-        inputs
-            .into_iter()
-            .try_for_each(|input| check_report_paths(files(), input))
     }
 
     /// Prints the changes since the baseline, and writes the report files.

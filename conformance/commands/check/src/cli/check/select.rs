@@ -113,10 +113,7 @@ impl CheckArgs {
             // its failure would not affect the exit status.
             let findings = lint::cases(&corpus).into_iter();
             for finding in findings.filter(|finding| selection.ids.contains(&finding.about)) {
-                lookback_command::print_diagnostic(&format!(
-                    "warning: {} {}",
-                    finding.about, finding.text
-                ));
+                lookback_command::warn(&format!("{} {}", finding.about, finding.text));
             }
         }
         Ok((corpus, selection))

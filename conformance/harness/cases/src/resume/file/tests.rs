@@ -28,12 +28,11 @@ fn the_file_format_keeps_the_fields_of_the_first_release() {
 }
 
 #[test]
-fn state_round_trips_and_an_interrupted_write_is_ignored() {
+fn state_round_trips_and_leaves_no_temporary_file() {
     let folder = folder("again");
     let file = StateFile::lock(&folder.join("run.json")).unwrap();
     assert_eq!(file.read().unwrap(), None);
     file.write(&state()).unwrap();
-    fs::write(folder.join("run.json.new"), "{ half of").unwrap();
     assert_eq!(file.read().unwrap(), Some(state()));
     file.write(&State::default()).unwrap();
     assert_eq!(file.read().unwrap(), Some(State::default()));
