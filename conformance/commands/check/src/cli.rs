@@ -17,21 +17,7 @@ pub use profile::Profile;
 
 /// Finds and loads the corpus.
 fn load_corpus(folder: Option<&std::path::Path>) -> Result<(Source, Corpus), CommandError> {
-    let source = find_corpus(folder)?;
+    let source = Source::find(folder)?;
     let corpus = Corpus::load(&source)?;
     Ok((source, corpus))
-}
-
-fn find_corpus(folder: Option<&std::path::Path>) -> Result<Source, CommandError> {
-    let corpus_source = Source::find(folder)?;
-    // In Lookback's own checkout, that goes without saying.
-    if let (None, Source::Folder(found)) = (folder, &corpus_source)
-        && !found.with_file_name("conformance").is_dir()
-    {
-        lookback_command::print_diagnostic(&format!(
-            "note: the cases are those in {}, not the built-in ones",
-            found.display()
-        ));
-    }
-    Ok(corpus_source)
 }

@@ -129,7 +129,7 @@ fn a_filter_that_matches_nothing_is_an_error_beside_one_that_does() {
 }
 
 #[test]
-fn a_corpus_that_is_found_is_named_and_read_whole() {
+fn only_the_option_replaces_the_catalogue_and_its_folder_is_read_whole() {
     let folder = tempfile::tempdir().unwrap();
     let clauses = include_str!("../../../../corpus/clauses/WIRE.json");
     let files = [
@@ -141,11 +141,13 @@ fn a_corpus_that_is_found_is_named_and_read_whole() {
         lookback_command::write(&folder.path().join("corpus").join(name), text).unwrap();
     }
     let CommandOutput { out, err, .. } = run(&folder, "cases");
-    assert!(out.contains("wire/upper"), "{out}{err}");
     assert!(
-        err.contains("not the built-in ones") && err.contains("leaves out wire/a.yaml"),
-        "{err}"
+        !out.contains("wire/upper") && out.contains("restore/all-items"),
+        "{out}{err}"
     );
+    let CommandOutput { out, err, .. } = run(&folder, "cases --corpus corpus");
+    assert!(out.contains("wire/upper"), "{out}{err}");
+    assert!(err.contains("leaves out wire/a.yaml"), "{err}");
 }
 
 #[test]

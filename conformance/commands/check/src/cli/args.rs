@@ -178,7 +178,7 @@ pub struct CheckArgs {
     /// the movable clock of --endpoint, which all cases share]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=256), help_heading = CASES)]
     pub jobs: Option<u16>,
-    /// The folder with cases/ and clauses/ [default: corpus/ here or above, else as built in]
+    /// The folder with cases/ and clauses/ [default: as built in, or corpus/ in Lookback's own checkout]
     #[arg(long, value_name = "DIR", help_heading = CASES)]
     pub corpus: Option<PathBuf>,
     /// The name of the service; the default of --expectations is then corpus/targets/NAME.json
@@ -275,7 +275,7 @@ pub struct TableArgs {
     /// Write the tables into this file, between <!-- table:begin --> and <!-- table:end -->, and the same marks for paths
     #[arg(long, value_name = "FILE", hide = true)]
     pub into: Option<PathBuf>,
-    /// The folder with cases/ and targets/ [default: corpus/ here or above, else as built in]
+    /// The folder with cases/ and targets/ [default: as built in, or corpus/ in Lookback's own checkout]
     #[arg(long, value_name = "DIR")]
     pub corpus: Option<PathBuf>,
 }

@@ -8,7 +8,7 @@ use lookback_cases::finding::RecoveryPath;
 use lookback_command::{CommandError, print};
 
 use super::args::CasesArgs;
-use super::{find_corpus, load_corpus};
+use super::load_corpus;
 use crate::check::Selection;
 use crate::specification;
 
@@ -52,7 +52,7 @@ pub fn run(args: &CasesArgs) -> Result<(), CommandError> {
     }
     let mut selection = Selection::default();
     selection.filters.clone_from(&args.filters);
-    let source = find_corpus(args.corpus.as_deref())?;
+    let source = lookback_cases::corpus::Source::find(args.corpus.as_deref())?;
     let corpus = Corpus::load_selected(&source, &|id| selection.passes_filters(id))?;
     let chosen: Vec<_> = corpus
         .cases

@@ -32,7 +32,7 @@ pub struct CompareArgs {
     /// Write the later report as one page of HTML, which begins with the changes
     #[arg(long, value_name = "FILE")]
     pub html: Option<PathBuf>,
-    /// With --html: the folder with the cases that were run [default: corpus/ here or above, else as built in]
+    /// With --html: the folder with the cases that were run [default: as built in, or corpus/ in Lookback's own checkout]
     #[arg(long, value_name = "DIR", requires = "html")]
     pub corpus: Option<PathBuf>,
 }

@@ -257,7 +257,7 @@ pub struct ExploreArgs {
     /// With --known: write them into this file, between <!-- exploration:begin --> and <!-- exploration:end -->
     #[arg(long, value_name = "FILE", requires = "known", hide = true)]
     pub into: Option<PathBuf>,
-    /// The folder with cases/ and exploration/ [default: corpus/ here or above, else as built in]
+    /// The folder with cases/ and exploration/ [default: as built in, or corpus/ in Lookback's own checkout]
     #[arg(long, value_name = "DIR", help_heading = KNOWN_HEADING)]
     pub corpus: Option<PathBuf>,
 }

@@ -37,7 +37,7 @@ pub enum Source {
 }
 
 impl Source {
-    /// The requested folder; else `corpus/` in the current folder or an ancestor; else the embedded copy.
+    /// The requested folder; else that of the checkout of Lookback in which this runs; else the embedded copy.
     ///
     /// # Errors
     /// The folder asked for does not hold a corpus.
@@ -52,7 +52,8 @@ impl Source {
         let current_dir = std::env::current_dir().unwrap_or_default();
         let found = current_dir
             .ancestors()
-            .map(|ancestor| ancestor.join("corpus"))
+            .filter(|ancestor| is_checkout(ancestor))
+            .map(|checkout| checkout.join("corpus"))
             .find(|folder| is_corpus(folder));
         Ok(found.map_or(Self::BuiltIn, Self::Folder))
     }
@@ -105,6 +106,12 @@ impl Source {
             }
         }
     }
+}
+
+/// Whether the folder holds the source of this crate. Other projects have a `corpus/cases` too.
+fn is_checkout(folder: &Path) -> bool {
+    let manifest = std::fs::read_to_string(folder.join("conformance/harness/cases/Cargo.toml"));
+    manifest.is_ok_and(|it| it.contains(concat!("name = \"", env!("CARGO_PKG_NAME"), "\"")))
 }
 
 fn is_corpus(folder: &Path) -> bool {
