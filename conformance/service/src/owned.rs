@@ -284,15 +284,22 @@ impl Completion {
         !self.interrupted && !self.has_expired
     }
 
-    /// The exit status. Leftovers on AWS make an otherwise successful run fail.
-    pub fn status(self, report_status: u8) -> u8 {
+    /// The exit status and the reason, if the run or its clean-up on AWS is incomplete.
+    pub fn problem(self) -> Option<(u8, &'static str)> {
         if self.interrupted {
-            INTERRUPTED
+            Some((INTERRUPTED, "the run was interrupted"))
         } else if self.has_expired {
-            EXIT_ERROR
+            Some((EXIT_ERROR, "the credentials have expired"))
+        } else if self.has_costly_leftovers {
+            Some((EXIT_ERROR, "the clean-up is incomplete"))
         } else {
-            report_status.max(self.has_costly_leftovers.into())
+            None
         }
+    }
+
+    /// The exit status of a run whose report has `report_status`.
+    pub fn status(self, report_status: u8) -> u8 {
+        self.problem().map_or(report_status, |(status, _)| status)
     }
 }
 
@@ -390,8 +397,8 @@ mod tests {
             has_expired: false,
         };
         assert_eq!(completion(false, false).status(0), 0);
-        assert_eq!(completion(false, true).status(0), 1);
-        assert_eq!(completion(false, true).status(3), 3);
+        assert_eq!(completion(false, true).status(0), 2);
+        assert_eq!(completion(false, true).status(3), 2);
         assert_eq!(completion(true, false).status(0), 130);
     }
 

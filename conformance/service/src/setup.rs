@@ -175,6 +175,13 @@ impl TargetSetup {
         }
     }
 
+    /// Stops a started service, which completes [`Self::incidents`].
+    pub async fn stop(&self) {
+        if let Some((launcher, _)) = &self.started {
+            launcher.stop_all().await;
+        }
+    }
+
     /// The target on which to run one test case: a fresh model with `--in-process`, otherwise the shared connection.
     pub fn target(&self) -> Arc<dyn Target> {
         (self.factory)()

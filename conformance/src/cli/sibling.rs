@@ -121,7 +121,7 @@ fn compile(cargo: &mut Command) -> Result<(), CommandError> {
             print_diagnostic("compiling the simulation, which takes about a minute the first time");
         }
     });
-    let status = cargo.status();
+    let status = lookback_command::Watchdog::output_of(cargo).map(|it| it.status);
     drop(is_running);
     match status {
         Ok(status) if status.success() => Ok(()),

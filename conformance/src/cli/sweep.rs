@@ -16,11 +16,7 @@ use lookback_drill::sweep::Sweep;
 use lookback_service::aws::args::AwsArgs;
 use lookback_service::setup;
 
-/// The exit status if something could not be deleted.
-const EXIT_LEFTOVERS: u8 = 1;
-
-/// Runs the command and returns the exit status: 2 if the search was incomplete, 1 if something could not be deleted,
-/// otherwise 0.
+/// Runs the command and returns the exit status: 2 if the search was incomplete or something could not be deleted, otherwise 0.
 ///
 /// # Errors
 /// The service could not be searched, or `--i-accept-costs` is missing.
@@ -86,13 +82,8 @@ pub async fn run(args: &SweepArgs) -> Result<u8, CommandError> {
     drill_sweep.run(target, &mut report, &on_progress).await?;
     text.push_str(&summary(args, &report));
     print(&text);
-    Ok(if report.has_failed_listing {
-        EXIT_ERROR
-    } else if report.left.is_empty() {
-        0
-    } else {
-        EXIT_LEFTOVERS
-    })
+    let is_clean = report.left.is_empty() && !report.has_failed_listing;
+    Ok(if is_clean { 0 } else { EXIT_ERROR })
 }
 
 fn summary(args: &SweepArgs, report: &CleanupReport) -> String {

@@ -76,7 +76,7 @@ fn the_first_interrupt_gives_an_unknown_verdict_and_the_second_exits() {
         wait_for_file("dropping");
         run
     };
-    server.assert_outcome(&start_and_interrupt().output(), 3);
+    server.assert_outcome(&start_and_interrupt().output(), 130);
 
     server.sh("rm restoring dropping cleaned; touch hold");
     let mut run = start_and_interrupt();

@@ -18,9 +18,14 @@ impl Guarded {
 
     /// Sends SIGINT.
     pub fn interrupt(&mut self) {
+        self.signal("INT");
+    }
+
+    /// Sends the signal with this name.
+    pub fn signal(&mut self, name: &str) {
         let id = self.child().id();
         // Uses the shell's built-in, because some machines have no `kill` program.
-        let script = format!("kill -s INT {id}");
+        let script = format!("kill -s {name} {id}");
         let sent = Command::new("sh").args(["-c", &script]).status();
         assert!(sent.unwrap().success());
     }

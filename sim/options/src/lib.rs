@@ -20,7 +20,7 @@ Examples:
 
 A seed takes a CPU second or two in an unoptimised build. The first finding of each kind is shrunk and saved (docs/simulation.md).
 
-Exit status: 0 nothing was found, 1 something was found, 2 the run could not be made, 130 Ctrl-C ended it.";
+Exit status: 0 nothing was found, 1 something was found, 2 the run could not be made, 3 too little was judged, 130 Ctrl-C ended it.";
 
 /// The footer of `--help`.
 const LONG_HELP_EXAMPLES: &str = "\
@@ -37,7 +37,7 @@ Examples:
 A seed takes a CPU second or two in an unoptimised build. The first finding of each kind is shrunk and saved (docs/simulation.md). That takes up to 400 more runs, and --bugs does it for each bug.
 
 Exit status: 0 nothing was found, 1 something was found (a violation, an operation that does not finish, logs that differ, \
-a planted bug that escapes, a rare situation that was not reached), 2 the run could not be made, 130 Ctrl-C ended it.
+a planted bug that escapes), 2 the run could not be made, 3 no seed has read a backup, or has reached some rare situation, 130 Ctrl-C ended it.
 
 After the first Ctrl-C, runs under way finish, and the results are printed and written to the file of --json. The second one \
 ends the process at once.";
@@ -142,7 +142,7 @@ Examples:
   lookback simulate merge part-0.json part-1.json part-2.json part-3.json
   lookback simulate merge part-*.json --json whole.json
 
-Exit status: 0 nothing was found, 1 something was found or a shard is missing, 2 the files cannot be merged.";
+Exit status: 0 nothing was found, 1 something was found, 2 a shard is missing or the files cannot be merged, 3 too little was judged.";
 
 /// The options of `lookback simulate merge`.
 #[derive(Clone, Debug, Args)]

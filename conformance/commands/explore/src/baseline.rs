@@ -91,7 +91,7 @@ impl<'a> Builds<'a> {
         self.control.ended.load(Ordering::Relaxed)
     }
 
-    fn has_regression(&self) -> bool {
+    pub(crate) fn has_regression(&self) -> bool {
         !self.state().regressions.is_empty()
     }
 

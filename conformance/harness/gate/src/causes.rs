@@ -190,11 +190,10 @@ impl<'a> Gate<'a> {
         let count = |status| self.names(status).count();
         match (status, count(Status::Unexpected)) {
             (0, _) => outcome::nothing_unexpected(count(Status::Expected), "cause", "causes"),
-            (FAILED, 0) => "the clean-up is incomplete".to_owned(),
             (FAILED, unexpected) => counted(unexpected, "unexpected cause"),
             (NOT_JUDGED, _) => "not everything was judged".to_owned(),
             (INTERRUPTED, _) => "the run was interrupted".to_owned(),
-            _ => "the run ended early".to_owned(),
+            _ => "the run or its clean-up ended early".to_owned(),
         }
     }
 

@@ -64,7 +64,6 @@ pub struct Evidence {
     found: Vec<String>,
     inconclusive: Vec<String>,
     incidents: Incidents,
-    is_pending: bool,
 }
 
 /// An exit status, with the reasons why it is not 0.
@@ -115,11 +114,6 @@ impl Evidence {
         self.inconclusive.extend(reasons);
     }
 
-    /// Notes that a later invocation of the same command finishes the run, so that this one need not have judged anything.
-    pub fn set_pending(&mut self, is_pending: bool) {
-        self.is_pending = is_pending;
-    }
-
     /// The subjects that are missing, each with the reason and the remedy.
     pub fn missing(&self) -> impl Iterator<Item = [&str; 3]> {
         self.asked.iter().filter_map(|(subject, it)| match it {
@@ -136,7 +130,7 @@ impl Evidence {
             reasons.push(format!("not judged: {}", missing.join(", ")));
         }
         let has_judged = self.asked.iter().any(|it| it.1 == Coverage::Judged);
-        if reasons.is_empty() && !has_judged && !self.is_pending {
+        if reasons.is_empty() && !has_judged {
             reasons.push("nothing was judged".to_owned());
         }
         let status = match (self.found.is_empty(), reasons.is_empty()) {

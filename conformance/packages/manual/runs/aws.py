@@ -51,7 +51,7 @@ def catalogue(shell: Shell, record: Part, replay: Part, resume: Part) -> None:
     case = "--case restore/answer-says-creating"
     shell.run(record, 0, f"account {ACCOUNT}", ONE_PASSED, PASSED, wrote=["run.jsonl.gz"], options=case)
     shell.run(replay, 0, ONE_PASSED, PASSED)
-    shell.run(resume, 0, "pending", wrote=["run.json"], options="--case ttl/nothing-expires-while-it-is-off")
+    shell.run(resume, 3, "pending", wrote=["run.json"], options="--case ttl/nothing-expires-while-it-is-off")
 
 
 @example("aws", "lookback sweep")
@@ -71,7 +71,7 @@ def scheduled(shell: Shell, plan: Part, nightly: Part) -> None:
     """The test's folder stands for /var/lib/lookback."""
     tables.orders(shell.serve_as_aws("eu-west-1"), "drills")
     shell.replace("/var/lib/lookback", str(shell.folder))
-    shell.run(plan, 0, "This is only the plan")
+    shell.run(plan, 2, "this is only the plan")
     shell.run(nightly, 0, RESTORES, wrote=["orders.html"])
 
 
@@ -83,9 +83,9 @@ def at_the_instant(shell: Shell) -> tuple[Server, str]:
     return server, arn
 
 
-def drill(shell: Shell, part: Part, *printed: str, plan_status: int = 0, wrote: tuple[str, ...] = ()) -> None:
+def drill(shell: Shell, part: Part, *printed: str, wrote: tuple[str, ...] = ()) -> None:
     """Run a drill as it is written, which prints its plan, and then with its costs accepted."""
-    shell.run(part, plan_status, f"add {ACCEPT}")
+    shell.run(part, 2, f"add {ACCEPT}")
     shell.run(part, 0, *printed, wrote=wrote, options=ACCEPT)
 
 
@@ -99,7 +99,7 @@ def origins(shell: Shell, latest: Part, earlier: Part, backup: Part, limits: Par
     shell.export(BACKUP_ARN=made["BackupDetails"]["BackupArn"])
     tables.export(server, arn, "archive/orders")
     drill(shell, backup, RESTORES)
-    drill(shell, limits, "passed       time", RESTORES, plan_status=2)
+    drill(shell, limits, "passed       time", RESTORES)
 
 
 @example("drill-reference", "--copy orders")

@@ -14,6 +14,7 @@ use std::sync::Once;
 
 #[cfg(windows)]
 use job::ProcessTree;
+use lookback_reporting::incidents::{Incident, IncidentKind};
 pub use spec::LaunchSpec;
 #[cfg(unix)]
 use supervisor::ProcessTree;
@@ -139,10 +140,9 @@ impl Process {
     pub(crate) fn wait_for_end(&mut self) -> bool {
         self.tree.wait_for_end()
     }
-}
 
-impl Drop for Process {
-    fn drop(&mut self) {
+    /// Stops the service, and waits for its end. Returns an incident if it has aborted at SIGTERM.
+    pub fn stop(&mut self) -> Option<Incident> {
         if !self.tree.stop() {
             static WARNING: Once = Once::new();
             WARNING.call_once(|| {
@@ -152,6 +152,19 @@ impl Drop for Process {
                 )
             });
         }
+        self.tree.has_aborted().then(|| Incident {
+            printed: self.remarks(0, OUTPUT_LINES_MAX),
+            ..Incident::new(
+                IncidentKind::AbortAtStop,
+                "the service aborted when it was stopped",
+            )
+        })
+    }
+}
+
+impl Drop for Process {
+    fn drop(&mut self) {
+        self.stop();
     }
 }
 

@@ -257,6 +257,11 @@ impl Launcher {
         &self.history.incidents
     }
 
+    /// Stops every instance, and waits until all have ended. Only then are the [incidents](Self::incidents) complete.
+    pub async fn stop_all(&self) {
+        self.history.stop_all().await;
+    }
+
     /// Logs the crashes that no request has noticed, such as that of an idle instance.
     pub async fn look_for_crashes(&self) {
         for instance in self.history.instances() {

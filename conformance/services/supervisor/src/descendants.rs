@@ -4,6 +4,8 @@
 //! process gets SIGTERM from here only when it has no parent in the service: the first one at once, and another when its parent has gone.
 
 use std::collections::BTreeSet;
+use std::os::unix::process::ExitStatusExt as _;
+use std::process::ExitStatus;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::sleep;
 use std::time::Duration;
@@ -13,6 +15,8 @@ use crate::sys::{self, Pid};
 
 /// The exit status which tells Lookback that the service did not stop in time.
 const KILLED_AFTER_GRACE: i32 = 3;
+/// The exit status which tells Lookback that a process has aborted after SIGTERM.
+const ABORTED: i32 = 4;
 /// A process may fork while the others are killed, so the killing is repeated.
 const KILL_ROUNDS: u32 = 100;
 /// The pause between two rounds of signals.
@@ -20,6 +24,9 @@ const SIGNAL_INTERVAL: Duration = Duration::from_millis(50);
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 static IS_STOPPING: AtomicBool = AtomicBool::new(false);
+/// Set from SIGTERM until SIGKILL. A process that aborts because another was killed is not to blame.
+static IS_IN_GRACE: AtomicBool = AtomicBool::new(false);
+static HAS_ABORTED: AtomicBool = AtomicBool::new(false);
 static HAS_OUTLASTED_GRACE: AtomicBool = AtomicBool::new(false);
 
 /// The processes of a service.
@@ -38,11 +45,13 @@ impl Service {
         let was_stopping = IS_STOPPING.swap(true, Ordering::Relaxed);
         if !grace.is_zero() {
             if !was_stopping {
+                IS_IN_GRACE.store(true, Ordering::Relaxed);
                 std::thread::spawn(move || self.terminate());
             }
             sleep(grace);
             HAS_OUTLASTED_GRACE.store(true, Ordering::Relaxed);
         }
+        IS_IN_GRACE.store(false, Ordering::Relaxed);
         for _ in 0..KILL_ROUNDS {
             self.kill();
             sleep(SIGNAL_INTERVAL);
@@ -108,7 +117,20 @@ impl Service {
     }
 }
 
+/// Notes how a process has ended, and returns whether it has aborted after SIGTERM. Programs differ in their exit code for
+/// SIGTERM, so only a fatal signal counts, or the code by which a shell or a container's client passes one on.
+pub(crate) fn note_end(status: ExitStatus) -> bool {
+    let signal = status.signal().or(status.code().map(|code| code - 128));
+    let is_abort = IS_IN_GRACE.load(Ordering::Relaxed)
+        && signal.is_some_and(|it| sys::FATAL_SIGNALS.contains(&it));
+    HAS_ABORTED.fetch_or(is_abort, Ordering::Relaxed);
+    is_abort
+}
+
 pub(crate) fn exit() -> ! {
+    if HAS_ABORTED.load(Ordering::Relaxed) {
+        std::process::exit(ABORTED);
+    }
     match HAS_OUTLASTED_GRACE.load(Ordering::Relaxed) {
         true => std::process::exit(KILLED_AFTER_GRACE),
         false => std::process::exit(0),

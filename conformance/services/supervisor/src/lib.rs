@@ -106,9 +106,11 @@ fn supervise(
     });
     let mut first = Some(service.group);
     while let Ok((pid, status)) = sys::wait(sys::ANY_CHILD) {
-        if let Some(status) = on_status(pid, status)
-            && first.take_if(|first| *first == pid).is_some()
-        {
+        let Some(status) = on_status(pid, status) else {
+            continue;
+        };
+        let is_abort = descendants::note_end(status);
+        if first.take_if(|first| *first == pid).is_some() || is_abort {
             match status.code() {
                 Some(code) => println!("(exit status {code})"),
                 None => println!("({status})"),

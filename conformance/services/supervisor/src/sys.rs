@@ -16,6 +16,9 @@ pub(crate) const ANY_CHILD: Pid = -1;
 const SIGHUP: c_int = 1;
 const SIGINT: c_int = 2;
 const SIGQUIT: c_int = 3;
+/// The signals by which a program ends itself: SIGILL, SIGTRAP, SIGABRT, SIGBUS, SIGFPE and SIGSEGV.
+pub(crate) const FATAL_SIGNALS: [c_int; 6] = [4, 5, 6, SIGBUS, 8, 11];
+const SIGBUS: c_int = if cfg!(target_os = "linux") { 7 } else { 10 };
 pub(crate) const SIGKILL: c_int = 9;
 pub(crate) const SIGTERM: c_int = 15;
 /// `__WALL`: also wait for threads.

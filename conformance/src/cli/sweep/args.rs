@@ -15,7 +15,7 @@ Examples:
   lookback sweep --aws --region eu-west-1 --i-accept-costs --older-than 12h
   lookback sweep --endpoint http://127.0.0.1:8000 --older-than 0s
 
-Exit status: 0 nothing is left, 1 something could not be deleted, 2 the service could not be searched.";
+Exit status: 0 nothing is left, 2 something could not be deleted, or the service could not be searched.";
 
 /// The options of `lookback sweep`.
 #[derive(Clone, Debug, Args)]

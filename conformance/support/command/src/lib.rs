@@ -25,6 +25,7 @@ mod shell;
 mod signals;
 mod stack;
 mod warnings;
+mod watchdog;
 
 pub use bar::Bar;
 pub use error::{CommandError, EXIT_ERROR, INTERRUPTED, chain, report_error, report_usage_error};
@@ -46,3 +47,4 @@ pub use signals::is_interrupted;
 pub use signals::{Signals, listen};
 pub use stack::on_large_stack;
 pub use warnings::{json_with_warnings, warn, warnings};
+pub use watchdog::Watchdog;

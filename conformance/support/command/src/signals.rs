@@ -1,4 +1,4 @@
-//! Ctrl-C, SIGTERM and SIGHUP. Commands clean up after the first signal and stop immediately after the second.
+//! Ctrl-C, SIGTERM, SIGQUIT and SIGHUP. Commands clean up after the first signal and stop immediately after the second.
 
 use std::sync::Once;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -14,6 +14,8 @@ pub struct Signals {
     interrupt: tokio::signal::unix::Signal,
     #[cfg(unix)]
     terminate: tokio::signal::unix::Signal,
+    #[cfg(unix)]
+    quit: tokio::signal::unix::Signal,
     /// `None` under `nohup`.
     #[cfg(unix)]
     hang_up: Option<tokio::signal::unix::Signal>,
@@ -45,6 +47,7 @@ impl Signals {
         Ok(Self {
             interrupt: signal(SignalKind::interrupt())?,
             terminate: signal(SignalKind::terminate())?,
+            quit: signal(SignalKind::quit())?,
             hang_up: (!ignores_hang_up())
                 .then(|| signal(SignalKind::hangup()))
                 .transpose()?,
@@ -60,6 +63,7 @@ impl Signals {
         tokio::select! {
             _ = self.interrupt.recv() => {}
             _ = self.terminate.recv() => {}
+            _ = self.quit.recv() => {}
             Some(()) = async { hang_up?.recv().await } => {}
         }
         self.has_fired = true;

@@ -7,6 +7,7 @@
 //! | --- | --- |
 //! | a process that has served ends, although Lookback has not stopped it | yes, whether or not that happens again |
 //! | it does not come back from a restart that it claims to survive | yes |
+//! | it aborts when Lookback stops it by SIGTERM | yes |
 //! | a job, a table or an index is still unfinished after days | yes |
 //! | Lookback leaves out something that it cannot judge on any run | no, it is only counted |
 //!
@@ -33,6 +34,8 @@ pub enum IncidentKind {
     Crash,
     /// A started service has not come back from a restart.
     FailedRestart,
+    /// A process of a started service has aborted when it was stopped by SIGTERM.
+    AbortAtStop,
     /// Some work has not ended after days on all of the service's clocks.
     Unfinished,
     /// Lookback has left something out. That does not change the exit status.
@@ -91,9 +94,10 @@ impl Incident {
         self.kind != IncidentKind::NotJudged && self.excuse.is_none()
     }
 
-    /// Whether both may be the same defect. The title of an outage varies with the moment at which it strikes.
+    /// Whether both may be the same defect. The title of a service's end varies with the moment at which it comes, and with its name.
     fn is_like(&self, other: &Self) -> bool {
-        self.kind == other.kind && (self.is_outage() || self.title == other.title)
+        let is_end = self.is_outage() || self.kind == IncidentKind::AbortAtStop;
+        self.kind == other.kind && (is_end || self.title == other.title)
     }
 }
 

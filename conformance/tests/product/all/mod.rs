@@ -3,6 +3,8 @@
 #[cfg(unix)]
 mod action;
 mod asynchronous_service;
+#[cfg(unix)]
+mod campaign;
 pub mod compatibility;
 mod connection;
 mod docs;

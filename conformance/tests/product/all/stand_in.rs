@@ -114,7 +114,7 @@ async fn sweep_waits_for_restores_in_progress() {
     // With a short --max-wait, the output lists the remaining resources.
     let short_sweep = sweep(&service, "3");
     let output = short_sweep.wait_for_exit().await;
-    output.assert_exit(1, &["left: table lb-"]);
+    output.assert_exit(2, &["left: table lb-"]);
     service.speed_up();
     let output = sweep(&service, "600").wait_for_exit().await;
     output.assert_exit(0, &["deleting backup arn:"]);

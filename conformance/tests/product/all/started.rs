@@ -9,6 +9,8 @@ pub mod outages;
 mod repair;
 pub mod service;
 mod sharing;
+#[cfg(target_os = "linux")]
+mod signals;
 #[cfg(unix)]
 mod starts;
 mod tls;

@@ -106,6 +106,14 @@ fn a_run_that_judges_no_promise_does_not_pass() {
     assert!(!output.out.contains("kept"), "{}", output.out);
 }
 
+#[test]
+fn a_promise_of_which_nothing_was_judged_does_not_pass_beside_one_that_is_kept() {
+    let line = "check --profile promises --in-process --filter survival/";
+    let output = lookback(&Vec::from_iter(line.split(' ')));
+    assert!(output.out.contains("  kept\n"), "{}", output.out);
+    assert_eq!(output.status, Some(3), "{}", output.out);
+}
+
 /// `.ci/run` compares that table with runs on the emulators.
 #[test]
 fn the_readme_calls_nothing_kept_that_the_whole_catalogue_breaks_with_wrong_data() {

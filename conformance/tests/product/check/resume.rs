@@ -21,10 +21,11 @@ const CASES: [&str; 4] = [
 async fn run_to_completion(run: &Run, service: &Service) -> Invocation {
     for _ in 0..20 {
         let invocation = run.invoke(service);
-        assert!(matches!(invocation.status, 0 | 1), "{}", invocation.text);
         if run.state()["finished"] == true {
+            assert!(matches!(invocation.status, 0 | 1), "{}", invocation.text);
             return invocation;
         }
+        assert!(matches!(invocation.status, 1 | 3), "{}", invocation.text);
         let due_s = run.first_due_s().expect(&invocation.text);
         service.advance_to(due_s + 0.5).await;
     }
@@ -59,7 +60,7 @@ async fn resumed_verdicts_match_those_on_a_movable_clock() {
         let service = Service::start().await;
         let run = Run::new(&format!("verdicts-{loses_backups}"), &CASES);
         let first = run.invoke(&service);
-        assert_eq!(first.status, 0, "{}", first.text);
+        assert_eq!(first.status, 3, "{}", first.text);
         let verdict_counts = &first.report["figures"];
         assert_eq!(
             (&verdict_counts["pass"], &verdict_counts["pending"]),
@@ -395,7 +396,7 @@ async fn a_damaged_or_mismatched_state_file_is_rejected_and_left_unchanged() {
         "in use by another lookback process",
     );
     drop(lock);
-    assert_eq!(run.invoke(&service).status, 0);
+    assert_eq!(run.invoke(&service).status, 3);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -77,7 +77,7 @@ async fn each_drill_outcome_has_its_exit_status_and_message() {
         )
         .await;
     for (options, status, expected) in [
-        ("orders --aws --region us-east-1", 0, "add --i-accept-costs"),
+        ("orders --aws --region us-east-1", 2, "add --i-accept-costs"),
         (
             "orders --aws --region us-east-1 --max-restore-time 1h",
             2,
@@ -110,7 +110,7 @@ async fn each_drill_outcome_has_its_exit_status_and_message() {
         ("absent", 2, "there is no table absent"),
         (
             "orders --export s3://drills/kept --no-later-writes --dry-run",
-            0,
+            3,
             "warning: --no-later-writes has no effect",
         ),
     ] {
@@ -141,7 +141,7 @@ async fn each_drill_outcome_has_its_exit_status_and_message() {
         .each_ref()
         .map(|it| std::fs::read_to_string(it).unwrap());
     let notes = ["{}", "my notes", ""].map(str::to_owned);
-    for (table, status) in [("absent", 2), ("orders", 0)] {
+    for (table, status) in [("absent", 2), ("orders", 3)] {
         for (texts, remains) in [(&reports, false), (&notes, true)] {
             for (path, text) in paths.iter().zip(texts) {
                 std::fs::write(path, text).unwrap();

@@ -70,8 +70,7 @@ async fn an_interrupted_run_deletes_its_resources() {
         process.output().status
     });
     let status = status.await.unwrap();
-    // Exit status 3 means that the outcome is unknown.
-    assert_eq!(status.code(), Some(3));
+    assert_eq!(status.code(), Some(130));
     let target = endpoint(&running.url(), None).await;
     for (operation, member) in [
         ("ListTables", "/TableNames"),

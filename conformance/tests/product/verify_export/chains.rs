@@ -191,7 +191,7 @@ fn a_chain_is_not_verified_while_its_newest_export_has_not_finished() {
     export_day_changes(bucket.path(), 1, &table_on_day(0));
     // The finished exports began at hour 240.
     let id = |hour: i64| format!("{:014}-ffffffff", (FIRST_EXPORT_S + hour * HOUR_S) * 1_000);
-    for (name, status) in [(id(239), 0), (id(241), 2), ("last-night".to_owned(), 2)] {
+    for (name, status) in [(id(239), 0), (id(241), 3), ("last-night".to_owned(), 3)] {
         let unfinished = first.with_file_name(&name);
         fs::create_dir(&unfinished).unwrap();
         fs::write(unfinished.join("_started"), "").unwrap();

@@ -87,7 +87,7 @@ fn decompressed_data_files_are_inconclusive_unless_damaged() {
             fs::remove_file(&path).unwrap();
             fs::write(path.with_extension(extension), text.unwrap()).unwrap();
         }
-        assert_verify_output(bucket.path(), 2, "were decompressed");
+        assert_verify_output(bucket.path(), 3, "were decompressed");
         let largest = objects(&data)
             .into_iter()
             .max_by_key(|path| path.metadata().unwrap().len());

@@ -146,10 +146,10 @@ fn an_export_that_has_lost_its_manifests_or_is_packed_keeps_the_job_from_passing
     fs::write(&archive, "").unwrap();
     expect(bucket.path(), &[], 0, "sound");
     fs::remove_dir_all(&newest).unwrap();
-    expect(bucket.path(), &[], 2, name);
+    expect(bucket.path(), &[], 3, name);
     fs::remove_file(&archive).unwrap();
     fs::create_dir(&newest).unwrap();
-    expect(bucket.path(), &[], 2, name);
+    expect(bucket.path(), &[], 3, name);
 }
 
 #[test]
@@ -158,7 +158,7 @@ fn an_export_of_the_future_is_not_recent() {
     let (tomorrow, table) = (hour(0) + 24, table_of_size(20));
     full_export(bucket.path(), 0, Format::DynamoDbJson, tomorrow, &table);
     expect(bucket.path(), &[], 0, "sound");
-    expect(bucket.path(), RECENT, 2, "in the future");
+    expect(bucket.path(), RECENT, 3, "in the future");
 }
 
 #[cfg(unix)]
@@ -171,5 +171,5 @@ fn a_broken_link_to_an_export_is_not_skipped() {
     std::os::unix::fs::symlink(&moved, link).unwrap();
     expect(bucket.path(), &[], 0, "sound");
     fs::remove_dir_all(moved).unwrap();
-    expect(bucket.path(), &[], 2, "is a broken link");
+    expect(bucket.path(), &[], 3, "is a broken link");
 }

@@ -150,7 +150,7 @@ async fn a_table_is_compared_and_repaired() {
             );
         }
         verify(known_good, &table_with_parts, 0, "sound: no difference");
-        verify(known_good, &table_with_parts, 2, "no job has stored a part");
+        verify(known_good, &table_with_parts, 3, "no job has stored a part");
         verify(
             known_good,
             &format!("{table_with_parts}|--shard|0/1"),

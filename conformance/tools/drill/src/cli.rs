@@ -29,11 +29,10 @@ use args::DrillArgs;
 const LOG_PERIOD: Duration = Duration::from_secs(60);
 
 /// Prints the drill's [`Plan`] (its steps and estimated cost), runs it, and returns the exit status of its verdict. With
-/// `--dry-run`, or with `--aws` but without `--i-accept-costs`, it stops after the plan and returns 0.
+/// `--dry-run`, it stops after the plan, and has proved nothing.
 ///
 /// # Errors
-/// The plan cannot be made or exceeds the budget, or a report cannot be written. A missing `--i-accept-costs` is an error
-/// too if a report or a restore time limit is requested without `--dry-run`.
+/// The plan cannot be made or exceeds the budget, `--aws` lacks `--i-accept-costs`, or a report cannot be written.
 pub async fn run(mut args: DrillArgs) -> Result<u8, CommandError> {
     let mut copy_args = None;
     let result = run_drill(&mut args, &mut copy_args).await;
@@ -98,21 +97,12 @@ async fn run_drill(
     }
     if args.dry_run {
         print("This is only the plan: nothing was restored or checked.\n");
-        return Ok(0);
+        return Ok(Status::Unproved.exit_status());
     }
     if args.aws && !args.i_accept_costs {
-        let message = "nothing was changed or checked; add --i-accept-costs to run the drill";
-        // A CI job that sets a time limit or asks for a report must not pass if the drill did not run.
-        if args.json.is_some()
-            || args.junit.is_some()
-            || args.html.is_some()
-            || args.send_validation
-            || args.options().restore_time_max.is_some()
-        {
-            return Err(CommandError(message.to_owned()));
-        }
-        print(&format!("This is only the plan: {message}.\n"));
-        return Ok(0);
+        return Err(CommandError(
+            "this is only the plan, and nothing was changed or checked; add --i-accept-costs to run the drill".to_owned(),
+        ));
     }
     let sweep = sweep_commands(args, copy_args.as_ref(), plan.name());
     let drill = Drill::new(plan);

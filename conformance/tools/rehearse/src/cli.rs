@@ -44,8 +44,7 @@ pub struct RehearseArgs {
     /// A run that takes longer is stopped, and fails
     ///
     /// The polls between skipped sleeps do not count. The command gets SIGTERM, and two seconds to stop. Its children are killed after each run, except on Windows. One that
-    /// leaves the process group is found only on Linux, and only if it keeps its environment. If Lookback gets SIGKILL or
-    /// SIGHUP, the command keeps running.
+    /// leaves the process group is found only on Linux, and only if it keeps its environment.
     #[arg(long, default_value_t = DEFAULT_TIMEOUT_S, value_name = "SECONDS", value_parser = value_parser!(u32).range(1..))]
     timeout: u32,
     /// Operations, faults or choices to leave out: CreateTable,throttle,index_lag

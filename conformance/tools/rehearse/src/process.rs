@@ -4,7 +4,7 @@ use std::io;
 use std::process::{ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
-use lookback_command::{GroupSignal, ProcessGroup};
+use lookback_command::{GroupSignal, ProcessGroup, Watchdog};
 use tokio::io::{AsyncRead, AsyncReadExt};
 use tokio::process::{Child, Command};
 use tokio::time::{sleep, timeout};
@@ -36,9 +36,10 @@ pub(crate) async fn run(
     excused: impl Fn() -> Duration,
     cancelled: impl Future<Output = ()>,
 ) -> io::Result<(Ending, [String; 2])> {
-    ProcessGroup::separate(command.as_std_mut());
-    let strays = Strays::mark(&mut command);
+    let mut watchdog = Watchdog::new(command.as_std_mut());
+    let strays = Strays::with_mark(watchdog.mark());
     let mut child = command.stdin(Stdio::null()).kill_on_drop(true).spawn()?;
+    watchdog.watch(child.id());
     let (stdout, stderr) = (child.stdout.take(), child.stderr.take());
     let (mut out, mut err) = (Vec::new(), Vec::new());
     let ending = {

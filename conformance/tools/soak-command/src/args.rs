@@ -26,7 +26,7 @@ Examples:
 A violation is reported with the fewest facts that contradict each other (docs/tools/soak.md).
 
 Exit status: 0 no violation was found, 1 a violation (with a baseline: of the change alone), 2 the run could not be made, 3 no violation was found, \
-but something could not be judged.";
+but something could not be judged, 130 interrupted.";
 
 pub(super) const DEFAULT_MAX_WAIT_S: &str = "120";
 

@@ -76,10 +76,6 @@ impl Builds {
         };
         let (baseline, change) = with_progress(load.seconds, args.max_wait, &progress, both).await;
         let recordings = [baseline.map_err(of_baseline)?, change?];
-        for instance in recordings.iter().flat_map(|it| &it.soak_target.instance) {
-            // The next process may need its files.
-            instance.stop().await;
-        }
         let mut is_interrupted = false;
         let [baseline, change] = recordings.map(|recording| {
             is_interrupted |= !recording.completion.is_complete();

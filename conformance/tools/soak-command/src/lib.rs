@@ -58,6 +58,11 @@ pub async fn run(args: &SoakArgs) -> Result<u8, CommandError> {
         Some(profile) => sql::run(args, profile, &mut gate).await,
         None => run_loads(args, &mut gate).await,
     };
+    // An interrupted load is still checked and reported.
+    let ended = ended.map(|status| match lookback_command::is_interrupted() {
+        true => INTERRUPTED,
+        false => status,
+    });
     gate.results.close(ended)
 }
 
@@ -155,10 +160,7 @@ fn end_without_service(error: &CommandError, status: u8, gate: &mut SoakGate<'_>
     print_diagnostic(&format!("not judged: {error}"));
     gate.results
         .set_incomplete("the requested run was not begun");
-    match lookback_command::is_interrupted() {
-        true => INTERRUPTED,
-        false => worse_status(status, lookback_gate::outcome::NOT_JUDGED),
-    }
+    worse_status(status, lookback_gate::outcome::NOT_JUDGED)
 }
 
 fn chosen_contract(args: &SoakArgs) -> Result<Contract, CommandError> {

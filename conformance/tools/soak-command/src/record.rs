@@ -185,13 +185,17 @@ async fn log_unfinished_work(recorded: &Recorded, soak_target: &SoakTarget, log:
     }
 }
 
-/// The outage of a started service, if it has had one. The error says why its clock can no longer be trusted.
+/// Stops a started service, and returns its outage, if it has had one. The error says why its clock can no longer be trusted.
 async fn inspect_service(soak_target: &SoakTarget) -> Result<Option<Outage>, String> {
     let Some(instance) = &soak_target.instance else {
         return Ok(None);
     };
-    instance.prove_clock_again().await?;
-    Ok(instance.outage_behind_silence(0).await)
+    let outage = match instance.prove_clock_again().await {
+        Ok(()) => Ok(instance.outage_behind_silence(0).await),
+        Err(why) => Err(why),
+    };
+    instance.stop().await;
+    outage
 }
 
 /// The run in one line.

@@ -52,7 +52,9 @@ fn script(profile: &Profile, own_server: bool) -> String {
     format!(
         r#"cat
 for file in "$LB_DIR"/{PROCESS_GROUP_FILE} "$LB_DIR"/*/{PROCESS_GROUP_FILE}; do
-  [ -s "$file" ] && kill -s TERM -- "-$(cat "$file")" && sleep 1
+  [ -s "$file" ] && group="-$(cat "$file")" && kill -s TERM -- "$group" || continue
+  for _ in 1 2 3 4 5; do kill -s 0 -- "$group" && sleep 1; done
+  kill -s KILL -- "$group"
 done
 for LB_OUT in "$LB_DIR"/lookback_*; do
   export LB_OUT LB_NAME="${{LB_OUT##*/}}"

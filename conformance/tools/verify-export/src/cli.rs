@@ -40,7 +40,7 @@ Examples:
   lookback verify-export MONDAY --against dynamodb://orders \\
     --repair repair.jsonl
 
-Exit status: 0 intact (`sound`), 1 something is wrong, 2 it could not be verified.";
+Exit status: 0 intact (`sound`), 1 something is wrong, 2 the run could not be made, 3 it is not fully verified.";
 
 /// The text after the long help.
 pub const MORE_EXAMPLES: &str = "\
@@ -67,7 +67,7 @@ a full export and its incremental ones are checked for gaps and old images.
 A full export does not contain the key of its table. The key comes from an incremental export, if one is \
 given, or from --key; without it, items are compared as a whole.
 
-Exit status: 0 intact (`sound`), 1 something is wrong, 2 it could not be verified.";
+Exit status: 0 intact (`sound`), 1 something is wrong, 2 the run could not be made, 3 it is not fully verified.";
 
 /// AWS rejects the requests of a machine whose clock is further off.
 const CLOCK_SKEW_US_MAX: i64 = 15 * 60 * 1_000_000;
@@ -192,7 +192,7 @@ fn report_file(text: &str) -> Result<PathBuf, &'static str> {
     }
 }
 
-/// Verifies the export and returns the exit status: 0 intact, 1 damaged or different, 2 only partly
+/// Verifies the export and returns the exit status: 0 intact, 1 damaged or different, 3 only partly
 /// verified.
 ///
 /// # Errors
@@ -340,7 +340,7 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
     Ok(match (report.sound, report.is_damaged()) {
         (true, _) => 0,
         (false, true) => EXIT_DAMAGED,
-        (false, false) => lookback_command::EXIT_ERROR,
+        (false, false) => lookback_gate::outcome::NOT_JUDGED,
     })
 }
 

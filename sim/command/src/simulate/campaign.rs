@@ -73,11 +73,22 @@ pub fn run(args: &SimulateArgs, config: CampaignConfig) -> Result<u8, CommandErr
     shrink_and_save(args, &campaign, &interrupt)?;
     Ok(if interrupt.is_requested() {
         INTERRUPTED
-    } else if campaign.is_good() || (args.shard.is_some() && campaign.is_good_as_shard()) {
+    } else if args.shard.is_some() && campaign.is_good_as_shard() {
         0
     } else {
-        EXIT_FINDING
+        exit_status(&campaign)
     })
+}
+
+/// The exit status of a whole campaign.
+pub fn exit_status(campaign: &Campaign) -> u8 {
+    /// No seed has read a backup, or has reached some rare situation.
+    const NOT_JUDGED: u8 = 3;
+    match (campaign.failing().next(), campaign.is_good()) {
+        (Some(_), _) => EXIT_FINDING,
+        (None, false) => NOT_JUDGED,
+        (None, true) => 0,
+    }
 }
 
 /// Shrinks and saves the first seed of each distinct finding.

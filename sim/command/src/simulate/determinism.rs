@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Instant;
 
-use lookback_command::{CommandError, INTERRUPTED, counted, print};
+use lookback_command::{CommandError, INTERRUPTED, Watchdog, counted, print};
 use lookback_sim::RunOptions;
 use lookback_sim::campaign::{Interrupted, Kind as CampaignConfig};
 use lookback_simulate_options::SimulateArgs;
@@ -112,10 +112,8 @@ fn log_from_child_process(
             command.args(super::command::seed_options(config, seed));
         }
     }
-    // A separate process group keeps Ctrl-C from the child, so that its run finishes.
-    #[cfg(unix)]
-    std::os::unix::process::CommandExt::process_group(&mut command, 0);
-    let output = command.stderr(Stdio::null()).output();
+    // The child's own process group keeps Ctrl-C from it, so that its run finishes.
+    let output = Watchdog::output_of(command.stderr(Stdio::null()));
     let output = output.map_err(|error| CommandError(format!("--meta: {error}")))?;
     match output.status.code() {
         Some(0 | 1) => Ok(String::from_utf8_lossy(&output.stdout).into_owned()),

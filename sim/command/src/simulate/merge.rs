@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use lookback_command::{CommandError, columns, counted, print, write};
+use lookback_command::{CommandError, EXIT_ERROR, columns, counted, print, write};
 use lookback_sim::Campaign;
 use lookback_sim::campaign::{ResultFile, ShardedSeeds};
 use lookback_simulate_options::MergeArgs;
@@ -82,10 +82,10 @@ pub fn run(args: &MergeArgs) -> Result<u8, CommandError> {
             "this campaign is incomplete and fails: give the files of all shards, made with the same --from and --seeds\n",
         );
     }
-    Ok(if campaign.is_good() && gaps.is_empty() {
-        0
-    } else {
-        EXIT_FINDING
+    let is_complete = gaps.is_empty() && campaign.interrupted.is_none();
+    Ok(match super::campaign::exit_status(campaign) {
+        status if is_complete || status == EXIT_FINDING => status,
+        _ => EXIT_ERROR,
     })
 }
 

@@ -107,10 +107,10 @@ fn four_merged_shards_equal_an_unsharded_run() {
     let gap =
         "missing or incomplete: shards 1/4, 3/4 of --from 1 --seeds 6 (3 seeds without a result)\n";
     assert!(text(&incomplete.stdout).starts_with(gap));
-    assert_eq!(incomplete.status.code(), Some(1));
+    assert_eq!(incomplete.status.code(), Some(2));
     // The seeds 3 and 4 are consecutive, so only the files' record of the planned seeds shows the gap.
     let single_seeds = lookback(&["simulate", "merge", &shard_files[2], &shard_files[3]]);
-    assert_eq!(single_seeds.status.code(), Some(1));
+    assert_eq!(single_seeds.status.code(), Some(2));
     // Merging a shard twice is an error.
     let twice = lookback(&["simulate", "merge", &shard_files[0], &shard_files[0]]);
     assert_eq!(twice.status.code(), Some(2));
@@ -293,8 +293,8 @@ fn merge_seeds(folder: &TempDir, files: &[&[u64]]) -> Output {
 fn in_format_1_a_missing_shard_fails_the_merge_but_separate_ranges_pass() {
     let folder = TempDir::new("gaps");
     let status = |files: &[&[u64]]| merge_seeds(&folder, files).status.code();
-    assert_eq!(status(&[&[1, 4], &[2, 5]]), Some(1));
-    assert_eq!(status(&[&[1, 3, 5]]), Some(1));
+    assert_eq!(status(&[&[1, 4], &[2, 5]]), Some(2));
+    assert_eq!(status(&[&[1, 3, 5]]), Some(2));
     assert!(text(&merge_seeds(&folder, &[&[1, 3, 5]]).stdout).starts_with("a shard is missing"));
     assert_eq!(status(&[&[1, 2, 3], &[101, 102], &[200]]), Some(0));
     assert_eq!(status(&[&[1, 3], &[2, 4], &[101, 103], &[102]]), Some(0));

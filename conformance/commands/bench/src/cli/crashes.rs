@@ -6,7 +6,7 @@ use serde::Deserialize;
 use crate::field::Participant;
 use crate::report::VERSION;
 
-/// The crashes of a comparison without a gate.
+/// Stops the services, and returns the crashes of a comparison without a gate.
 pub fn of_all(participants: &mut [Participant]) -> Incidents {
     let log = IncidentLog::default();
     for participant in participants {
@@ -19,6 +19,9 @@ pub fn of_all(participants: &mut [Participant]) -> Incidents {
                 printed: process.output_tail().lines().map(str::to_owned).collect(),
                 ..Incident::new(IncidentKind::Crash, title)
             });
+        } else if let Some(abort) = process.stop() {
+            let title = format!("{}: {}", abort.title, participant.service.name);
+            log.add(Incident { title, ..abort });
         }
     }
     log.incidents()

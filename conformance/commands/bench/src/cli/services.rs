@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::process::{Command, Stdio};
+use std::process::Command;
 
 use lookback_command::CommandError;
 
@@ -103,13 +103,9 @@ fn emulator_launch_specs(names: &[String]) -> Result<Vec<LaunchSpec>, CommandErr
             "--peers needs {PEER_SCRIPT}: run it within a checkout of Lookback"
         ))
     })?;
-    let output = Command::new(&script)
-        .arg("recipe")
-        .args(names)
-        .stderr(Stdio::inherit())
-        .output();
-    let output = output
-        .map_err(|error| CommandError(format!("cannot run {}: {error}", script.display())))?;
+    let output =
+        lookback_command::Watchdog::output_of(Command::new(&script).arg("recipe").args(names))
+            .map_err(|error| CommandError(format!("cannot run {}: {error}", script.display())))?;
     if !output.status.success() {
         return Err(CommandError(
             "an emulator cannot be started: see above".to_owned(),

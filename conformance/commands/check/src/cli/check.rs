@@ -38,8 +38,8 @@ use lookback_service::owned::Completion;
 use lookback_service::setup::{self, TargetSetup};
 
 use super::args::CheckArgs;
+use super::profile;
 use super::profile::Profile;
-use super::{find_corpus, profile};
 use crate::check::{ExpectationFile, Selection};
 use crate::cli::progress::Progress;
 use crate::report::paths::TableOfPaths;
@@ -58,7 +58,7 @@ pub async fn run(
     soak: impl Future<Output = Result<u8, CommandError>>,
 ) -> Result<u8, CommandError> {
     let case_files = case_files::find(&args.case_files)?;
-    let corpus_source = find_corpus(args.corpus.as_deref())?;
+    let corpus_source = Source::find(args.corpus.as_deref())?;
     let (mut corpus, selection) = args.select(&corpus_source, &case_files)?;
     if let Some(id) = &args.explain {
         let named_alike = case_files.iter().filter(|it| it.root.is_none());
@@ -383,6 +383,7 @@ impl<'a> Check<'a> {
             false => Ok(String::new()),
         };
         let flaky = self.recount(setup, &mut results).await?;
+        setup.stop().await;
         own_cases::note_doubts(self.corpus, &mut results.runs).await;
         let report = self.report_of(&results.runs, Some(setup), results.took_s);
         let mut report = report.edited(|it| {
@@ -425,8 +426,11 @@ impl<'a> Check<'a> {
             .and(
                 replay_status,
                 "recorded histories do not have their known verdicts",
-            )
-            .and_shutdown_status(results.completion.status(0));
+            );
+        let outcome = match results.completion.problem() {
+            Some((status, why)) => outcome.and(status, why),
+            None => outcome,
+        };
         let outcome = match results.recorder.as_ref().and_then(|it| it.problem()) {
             Some(problem) => outcome.and(EXIT_ERROR, &problem),
             None => outcome,

@@ -5,7 +5,7 @@
 
 use lookback_cases::expectations::Standing;
 use lookback_cases::run::Verdict;
-use lookback_command::{EXIT_ERROR, INTERRUPTED, counted};
+use lookback_command::{INTERRUPTED, counted};
 use lookback_gate::evidence::Evidence;
 use lookback_gate::outcome::{self, nothing_unexpected, worse};
 use lookback_reporting::incidents::Incidents;
@@ -31,9 +31,6 @@ pub struct Outcome {
     pub status: u8,
     /// A description of the outcome.
     pub text: String,
-    /// Whether cases wait for a later invocation with `--resume`.
-    #[serde(skip)]
-    is_pending: bool,
     /// Whether the promises decide it, and not the cases.
     #[serde(skip)]
     pub(crate) is_of_promises: bool,
@@ -59,17 +56,12 @@ impl Outcome {
         let known_deviations = cases_with(Standing::Expected).filter(|case| {
             case.expected.is_some() && case.verdict != Verdict::Pass && !case.is_new()
         });
-        // An unfinished `--resume` run exits with 0, so that scripts continue it.
         let pending = report.figures.pending;
-        let mut success = match known_deviations.count() {
-            _ if pending > 0 => format!(
-                "{PENDING}: {} to be judged by a later start; nothing unexpected so far",
-                counted(pending, "case")
-            ),
-            known => {
-                nothing_unexpected(known, "verdict other than pass", "verdicts other than pass")
-            }
-        };
+        let mut success = nothing_unexpected(
+            known_deviations.count(),
+            "verdict other than pass",
+            "verdicts other than pass",
+        );
         if let new @ 1.. = report.cases.iter().filter(|case| case.is_new()).count() {
             success += &format!("; not counted: {}", counted(new, "new case"));
         }
@@ -94,7 +86,7 @@ impl Outcome {
         let all_data_cases_unsupported = data_cases.peek().is_some()
             && data_cases
                 .all(|case| case.verdict == Verdict::Unsupported && case.expected.is_none());
-        evidence.set_pending(pending > 0);
+        evidence.add_inconclusive(pending_cases(report));
         evidence.add_judged("cases", report.cases.iter().any(passed_or_failed));
         evidence.add_found((unexpected > 0).then(|| counted(unexpected, "unexpected verdict")));
         evidence.add_inconclusive((unsettled > 0).then(|| {
@@ -107,10 +99,7 @@ impl Outcome {
             _ => None,
         };
         evidence.add_inconclusive(unjudged.map(str::to_owned));
-        Self {
-            is_pending: pending > 0,
-            ..Self::decided(evidence, &success)
-        }
+        Self::decided(evidence, &success)
     }
 
     /// The outcome of a run that only has to reach `level`. The status of a soak that the level requires is added by the caller.
@@ -132,16 +121,11 @@ impl Outcome {
     }
 
     /// The outcome of a run that is about the promises.
-    pub(super) fn of_promises(mut evidence: Evidence, success: &str, is_pending: bool) -> Self {
-        evidence.set_pending(is_pending);
-        let success = match is_pending {
-            true => format!("{PENDING}: so far, {success}"),
-            false => success.to_owned(),
-        };
+    pub(super) fn of_promises(report: &Report, mut evidence: Evidence, success: &str) -> Self {
+        evidence.add_inconclusive(pending_cases(report));
         Self {
-            is_pending,
             is_of_promises: true,
-            ..Self::decided(evidence, &success)
+            ..Self::decided(evidence, success)
         }
     }
 
@@ -154,7 +138,6 @@ impl Outcome {
                 0 => success.to_owned(),
                 _ => decision.reasons().join("; "),
             },
-            is_pending: false,
             is_of_promises: false,
             evidence,
         }
@@ -207,16 +190,6 @@ impl Outcome {
         }
     }
 
-    /// Adds the exit status of an interruption or of the final clean-up.
-    #[must_use]
-    pub fn and_shutdown_status(self, status: u8) -> Self {
-        match status {
-            INTERRUPTED => self.and(status, "the run was interrupted"),
-            EXIT_ERROR => self.and(status, "the credentials have expired"),
-            _ => self.and(status, "the clean-up is incomplete"),
-        }
-    }
-
     /// Like [`Self::and`], but only if `applies`.
     pub(super) fn and_if(self, applies: bool, status: u8, text: &str) -> Self {
         if applies {
@@ -226,15 +199,10 @@ impl Outcome {
         }
     }
 
-    /// Whether the run is complete and successful.
-    pub(super) fn is_complete_success(&self) -> bool {
-        self.status == 0 && !self.is_pending
-    }
-
     /// A short label for the run, such as `failed`, and its style. A run that exits with 0 beside failures is not called good.
     pub(super) fn label(&self, report: &Report) -> (String, &'static str) {
         let (word, style) = match self.status {
-            0 if !self.is_complete_success() => (PENDING, "quiet"),
+            NOT_JUDGED if report.figures.pending > 0 => (PENDING, "quiet"),
             0 if report.figures.fail > 0 => return (counted(report.figures.fail, "failure"), ""),
             0 if mostly_unsupported(report).is_some() => ("partly judged", "quiet"),
             0 => ("as expected", "good"),
@@ -244,6 +212,13 @@ impl Outcome {
         };
         (word.to_owned(), style)
     }
+}
+
+/// Why a run of `--resume` is not over, if it is not.
+fn pending_cases(report: &Report) -> Option<String> {
+    let cases = counted(report.figures.pending, "case");
+    (report.figures.pending > 0)
+        .then(|| format!("{PENDING}: {cases} to be judged by a later start"))
 }
 
 /// The number of unsupported cases that no expectation lists, if they are at least half of the run.

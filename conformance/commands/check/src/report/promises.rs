@@ -7,7 +7,7 @@
 //! | has a [breach](breach) on strong evidence | broken |
 //! | that is not optional uses an operation that the service lacks | not offered |
 //! | was stopped by another defect or a time-out | not judged, which gives status 3 |
-//! | that is not optional needs what the test setup lacks, such as a movable clock | not judged |
+//! | that is not optional needs what the test setup lacks, such as a movable clock | not judged, which gives status 3 if no other case has judged a part of it |
 //!
 //! Otherwise the promise is kept, and its row names the optional cases that were left out. Of several cases with the same answer, the
 //! plainest gives the reason.
@@ -83,6 +83,16 @@ pub struct Row {
     /// What the service has done where the promise leaves it a choice.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub seen: Vec<&'static str>,
+    /// Whether it is not judged only because the test setup leaves out a part, and the rest is kept.
+    #[serde(skip)]
+    is_partly_kept: bool,
+}
+
+impl Row {
+    /// Whether it gives status 3.
+    fn is_inconclusive(&self) -> bool {
+        self.answer == Answer::NotJudged && !self.is_partly_kept
+    }
 }
 
 /// What one case shows of its promise. Of several, the first variant here decides.
@@ -157,6 +167,7 @@ fn row(corpus: &Corpus, report: &Judged, promise: &'static Promise) -> Row {
         Shown::Broken(how) if !how.is_count && sampled.when.is_none() => Some(how.words.clone()),
         _ => None,
     });
+    let has_kept_part = counted.iter().any(|(_, shown)| *shown == Shown::Kept);
     let deciding = counted.into_iter().min_by_key(|(_, shown)| shown.rank());
     let (answer, reason, case) = match deciding {
         Some((it, Shown::Broken(how))) => {
@@ -183,6 +194,7 @@ fn row(corpus: &Corpus, report: &Judged, promise: &'static Promise) -> Row {
         case,
         left_out,
         seen: choices(false),
+        is_partly_kept: answer == Answer::NotJudged && case.is_none() && has_kept_part,
     }
 }
 
@@ -278,11 +290,11 @@ pub fn outcome(report: &Judged, mut evidence: Evidence) -> Outcome {
     let rows = &report.promises;
     for row in rows {
         let why = row.reason.clone().unwrap_or_default();
-        let coverage = match (row.answer, row.case) {
-            (Answer::Kept | Answer::Broken, _) => Coverage::Judged,
-            (Answer::NotOffered, _) => Coverage::NotOffered,
-            (Answer::NotJudged, Some(_)) => Coverage::missing(why, ""),
-            (Answer::NotJudged, None) => Coverage::LeftOut(why),
+        let coverage = match row.answer {
+            Answer::Kept | Answer::Broken => Coverage::Judged,
+            Answer::NotOffered => Coverage::NotOffered,
+            Answer::NotJudged if row.is_inconclusive() => Coverage::missing(why, ""),
+            Answer::NotJudged => Coverage::LeftOut(why),
         };
         evidence.add(row.id, coverage);
     }
@@ -297,5 +309,5 @@ pub fn outcome(report: &Judged, mut evidence: Evidence) -> Outcome {
         true => format!("all {} promises are kept", rows.len()),
         false => format!("{}, and none is found broken", share(Answer::Kept)),
     };
-    Outcome::of_promises(evidence, &success, report.figures.pending > 0)
+    Outcome::of_promises(report, evidence, &success)
 }

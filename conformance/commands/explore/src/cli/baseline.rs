@@ -274,8 +274,13 @@ impl Session<'_> {
             entries,
             ..Comparison::default()
         };
-        services.change.setup.look_for_crashes().await;
-        services.baseline.setup.look_for_crashes().await;
+        for service in [&services.change, &services.baseline] {
+            // A regression fails the run anyway, and shrinking it needs both builds.
+            match builds.has_regression() {
+                true => service.setup.look_for_crashes().await,
+                false => service.setup.stop().await,
+            }
+        }
         // The evidence says what was judged, and lists incidents such as crashes. `resting_on` adds entries for those incidents and for
         // whatever was asked for but not judged, so that a run which has compared too little cannot pass.
         let mut evidence = Builds::evidence(&searched.recovery, searched.items.programs);

@@ -125,9 +125,9 @@ impl Session<'_> {
             save_result = monitor.watch(|| saver.progress(), saving).await;
         }
         let clock_error = clock_error(target, &explorer).await;
-        // The service may also have crashed during shrinking, or during the test of its clock just now. If so, the results that `report`
-        // has published are out of date, and are replaced.
-        target.setup.look_for_crashes().await;
+        // The service may also have crashed during shrinking, or during the test of its clock just now, or may abort at its stop. If so,
+        // the results that `report` has published are out of date, and are replaced.
+        target.setup.stop().await;
         let mut run = run.clone();
         let incidents = self.incidents_of(&run);
         if incidents != run.incidents {

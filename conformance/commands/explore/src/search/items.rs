@@ -67,6 +67,11 @@ pub async fn explore_saving(
             result.interrupted = true;
             break;
         };
+        // After Ctrl-C, Lookback itself stops a service that does not answer.
+        if program_result.lost.is_some() && control.ended.load(Ordering::Relaxed) {
+            result.interrupted = true;
+            break;
+        }
         // `lost` is set if the service has become unreachable. If a supervisor restarts it, the campaign continues.
         if program_result.lost.is_some() && pair.reconnects().await {
             program_result.lost = None;

@@ -88,6 +88,11 @@ impl ProcessTree {
         self.job.wait().is_ok()
     }
 
+    /// A kill leaves the service no time to abort.
+    pub fn has_aborted(&mut self) -> bool {
+        false
+    }
+
     /// Kills the service, and waits for its end. Returns true, because no grace has run out.
     pub fn stop(&mut self) -> bool {
         let _ = self.job.kill();

@@ -19,6 +19,8 @@ use crate::memory_file::MemoryFile;
 const PROGRAM: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/supervisor"));
 /// Its exit status if the service did not stop in time.
 const KILLED_AFTER_GRACE: i32 = 3;
+/// Its exit status if a process of the service has aborted after SIGTERM.
+const ABORTED: i32 = 4;
 
 /// A running supervisor, with the processes of its service below it.
 #[derive(Debug)]
@@ -58,6 +60,11 @@ impl ProcessTree {
     pub fn wait_for_end(&mut self) -> bool {
         let status = self.supervisor.wait().ok().and_then(|it| it.code());
         status != Some(KILLED_AFTER_GRACE)
+    }
+
+    /// Whether the service has ended, and has aborted while it was stopping.
+    pub fn has_aborted(&mut self) -> bool {
+        matches!(self.supervisor.try_wait(), Ok(Some(status)) if status.code() == Some(ABORTED))
     }
 
     /// Stops the service, unless a stop has begun, and waits for its end. Returns false if this stop had to kill it.

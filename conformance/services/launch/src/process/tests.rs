@@ -122,6 +122,33 @@ fn a_clean_stop_says_whether_the_service_had_to_be_killed() {
 }
 
 #[test]
+fn only_a_fatal_signal_or_its_code_is_an_abort() {
+    for (action, is_abort) in [
+        ("-", false),
+        ("exit 0", false),
+        ("exit 1", false),
+        ("exit 143", false),
+        ("exit 134", true),
+        ("kill -s ABRT $$", true),
+        ("kill -s SEGV $$", true),
+    ] {
+        let script =
+            format!("ulimit -c 0; trap '{action}' TERM; : > ready; while :; do sleep 0.01; done");
+        let test = |mut process: Process, folder: &Path| {
+            wait_until(|| folder.join("ready").exists());
+            assert!(stop_within(&mut process, HANG_S));
+            assert_eq!(process.stop().is_some(), is_abort, "{action}");
+        };
+        with_each_supervisor(&script, test);
+        // Behind a shell that dies first, only a supervisor that adopts orphans learns of the end.
+        if cfg!(target_os = "linux") {
+            let behind_shell = format!("sh -c {}; true", lookback_command::quote(&script));
+            with_supervisor(Supervisor::new(&["run"]).unwrap(), &behind_shell, test);
+        }
+    }
+}
+
+#[test]
 fn a_stop_that_is_abandoned_loses_its_long_grace() {
     let end = |mut process: Process| {
         drop(process.begin_stop(2 * HANG_S));

@@ -5,6 +5,7 @@ mod outage;
 mod recipe;
 mod restarts;
 mod start;
+mod stop;
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
@@ -48,7 +49,9 @@ pub struct Instance {
     last_incident: Mutex<Option<usize>>,
     /// The operation of the first request that has lost its connection since the last response.
     unanswered_operation: Mutex<Option<String>>,
-    /// Why it is down for good, if it has not come back from a restart.
+    /// After Ctrl-C: since when it has given no response.
+    silent_since: Mutex<Option<tokio::time::Instant>>,
+    /// Why it is down for good: it has not come back from a restart, or was given up after Ctrl-C.
     failed_start: OnceLock<String>,
     /// Held while its process is replaced.
     replacing: tokio::sync::Mutex<()>,
@@ -105,6 +108,7 @@ impl Instance {
             outages: Mutex::default(),
             last_incident: Mutex::default(),
             unanswered_operation: Mutex::default(),
+            silent_since: Mutex::default(),
             failed_start: OnceLock::new(),
             replacing: Default::default(),
             lists_tables,
@@ -180,27 +184,6 @@ impl Instance {
     pub fn avoid_keep_alive(&self) {
         self.recipe.link.avoid_keep_alive();
     }
-
-    /// Stops the process, and waits for its end.
-    pub async fn stop(&self) {
-        self.log_crash();
-        let running = lock(&self.running).take();
-        self.recipe.link.close_connections();
-        let _ = tokio::task::spawn_blocking(move || drop(running)).await;
-    }
-}
-
-impl Drop for Instance {
-    fn drop(&mut self) {
-        self.log_crash();
-        // A service may take seconds to stop, which must not delay the cases on other instances. The runtime waits for it.
-        let running = lock(&self.running).take();
-        let clock = self.recipe.clock.take();
-        self.recipe.link.close_connections();
-        if let Ok(runtime) = tokio::runtime::Handle::try_current() {
-            runtime.spawn_blocking(move || drop((running, clock)));
-        }
-    }
 }
 
 impl std::fmt::Debug for Instance {
@@ -232,6 +215,7 @@ impl lookback_client::wrapper::Wrapper for Instance {
             }
             if answer.is_ok() {
                 lock(&self.unanswered_operation).take();
+                lock(&self.silent_since).take();
             }
             if let (Err(Unreachable::Broken(_)), None) = (&answer, request.cut) {
                 lock(&self.unanswered_operation).get_or_insert_with(|| request.operation.clone());

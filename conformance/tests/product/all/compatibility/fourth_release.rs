@@ -76,6 +76,6 @@ pub async fn assert_resumes_drill(file: PathBuf) {
     let line =
         format!("drill --endpoint {url} --table orders --bucket drills --resume state --dry-run");
     let (status, output) = tokio::task::block_in_place(|| lookback_in(folder.path(), &line));
-    assert_eq!(status, 0, "{output}");
+    assert_eq!(status, 3, "{output}");
     assert!(output.contains(state["name"].as_str().unwrap()), "{output}");
 }

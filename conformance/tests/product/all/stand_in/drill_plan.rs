@@ -32,7 +32,7 @@ async fn a_missing_right_or_a_small_disk_ends_the_drill_before_the_restore() {
     account
         .drill("--dry-run")
         .await
-        .assert_exit(0, &["temporary files need about 160.00 PiB"]);
+        .assert_exit(3, &["temporary files need about 160.00 PiB"]);
     account
         .drill("")
         .await
@@ -54,7 +54,7 @@ async fn the_copy_gets_no_idle_write_capacity_and_the_estimate_uses_the_plans_du
         .lookback("drill --table orders --dry-run")
         .wait_for_exit()
         .await;
-    plan.assert_exit(0, &["takes about 7h 16m", "9.3 hours of the copy $0.16"]);
+    plan.assert_exit(3, &["takes about 7h 16m", "9.3 hours of the copy $0.16"]);
     account.drill("").await.assert_exit(0, &["on demand"]);
     let capped = json!({ "TableSizeBytes": 100_u64 << 30, "OnDemandThroughput": { "MaxReadRequestUnits": 100 } });
     account.describe_with(capped, json!({}));
@@ -85,7 +85,7 @@ async fn the_plan_says_where_the_copy_is_less_protected_and_an_export_takes_a_ke
         "NOT with the table's KMS key arn:key",
         "resource policy does not cover the copy",
     ];
-    account.drill("--dry-run").await.assert_exit(0, &gaps);
+    account.drill("--dry-run").await.assert_exit(3, &gaps);
     account
         .drill("--export-kms-key 0a1b2c3d-0a1b-4a1b-8a1b-0a1b2c3d0a1b")
         .await
@@ -111,17 +111,17 @@ async fn quotas_are_checked_before_the_restore_as_far_as_dynamodb_reports_them()
             Some(60_000),
             299,
             "--dry-run",
-            0,
+            3,
             "fit into the account's capacity",
         ),
         (
             Some(60_000),
             301,
             "--dry-run",
-            0,
+            3,
             "at least 301 exports running",
         ),
-        (None, 0, "--dry-run", 0, "capacity could not be read"),
+        (None, 0, "--dry-run", 3, "capacity could not be read"),
         (
             Some(60_000),
             300,
@@ -161,6 +161,6 @@ async fn quotas_are_checked_before_the_restore_as_far_as_dynamodb_reports_them()
     account
         .drill("--dry-run")
         .await
-        .assert_exit(0, &["at least 0 exports"]);
+        .assert_exit(3, &["at least 0 exports"]);
     account.assert_clean().await;
 }

@@ -89,6 +89,27 @@ fn a_crash_fails_every_command_although_it_never_comes_again() {
     });
 }
 
+#[test]
+#[cfg(unix)]
+fn an_abort_at_the_stop_fails_every_command_and_every_gate_unless_the_baseline_aborts_too() {
+    let [healthy, aborting] = &["protocol", "protocol aborts-at-the-stop"].map(service::command);
+    std::thread::scope(|scope| {
+        for words in [CHECK, ITEMS, SOAK, BENCH] {
+            scope.spawn(move || {
+                for (baseline, excuse) in [
+                    (&[][..], None),
+                    (&["--baseline-cmd", healthy], None),
+                    (&["--baseline-cmd", aborting], Some("baseline")),
+                ] {
+                    let options = [&["--start-cmd", aborting], baseline].concat();
+                    reports(tempdir().unwrap().path(), words, &options)
+                        .assert_has("abort-at-stop", excuse);
+                }
+            });
+        }
+    });
+}
+
 /// `bench` times several starts, and measures only the last process.
 #[test]
 fn a_crash_fails_a_comparison_of_speed_and_its_saved_report() {

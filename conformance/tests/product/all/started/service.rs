@@ -83,6 +83,17 @@ async fn serve() {
             std::process::exit(0);
         });
     }
+    #[cfg(unix)]
+    if front.traits.contains("aborts-at-the-stop") {
+        use tokio::signal::unix::{SignalKind, signal};
+        let mut signals = signal(SignalKind::terminate()).unwrap();
+        tokio::spawn(async move {
+            signals.recv().await;
+            println!("cannot flush the log");
+            // As a shell passes on SIGABRT, which would leave a core dump.
+            std::process::exit(134);
+        });
+    }
     let router = axum::Router::new()
         .fallback(accept)
         .with_state(Arc::new(front))
@@ -156,6 +167,12 @@ async fn answer(front: Arc<Front>, mut head: Parts, mut body: Bytes) -> Response
     {
         println!("cannot bear {operation}");
         std::process::exit(7);
+    }
+    let mut traits = front.traits.split(' ');
+    if traits.any(|it| it.strip_prefix("freezes-at=") == Some(&operation)) {
+        std::fs::write("frozen", "").unwrap();
+        // This is the only thread of the runtime.
+        std::thread::sleep(crate::hang::HANG_LIMIT);
     }
     let mut files = front
         .traits

@@ -29,7 +29,7 @@ Examples:
   lookback drill --aws --restore-job ID --bucket drills --send-validation
 
 Exit status: 0 passed, 1 the restore is wrong or too slow, 2 the drill could not finish, 3 the restore is not \
-proved right (drift, undecided keys, or a drill that was resumed too late). See docs/tools/drill.md.";
+proved right (drift, undecided keys, --dry-run, or a drill that was resumed too late). See docs/tools/drill.md.";
 
 // Headings in the help text.
 const COMPARISON: &str = "Comparison";

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use lookback_client::Target;
 use lookback_client::fault::Shutdown;
+use lookback_command::{GroupSignal, ProcessGroup, Watchdog};
 use lookback_launch::serving::{START_TIMEOUT, comes_back, until_away};
 use lookback_launch::started::Instance;
 use tokio::process::Command;
@@ -83,7 +84,9 @@ impl Restart {
 
     async fn run_command(&self) -> Result<(), String> {
         // No pipes: a server that the command starts in the background would keep them open.
-        let child = Command::new("sh")
+        let mut command = Command::new("sh");
+        let mut watchdog = Watchdog::new(command.as_std_mut());
+        let child = command
             .args(["-c", &self.command])
             .stdin(std::process::Stdio::null())
             .stdout(std::process::Stdio::null())
@@ -91,7 +94,14 @@ impl Restart {
             .kill_on_drop(true)
             .spawn();
         let mut child = child.map_err(|error| format!("could not be started: {error}"))?;
-        match tokio::time::timeout(self.timeout, child.wait()).await {
+        watchdog.watch(child.id());
+        let mut group = ProcessGroup::new(child.id(), GroupSignal::Terminate);
+        let ended = tokio::time::timeout(self.timeout, child.wait()).await;
+        if ended.is_ok() {
+            // What it leaves running is the user's service.
+            group.release();
+        }
+        match ended {
             Ok(Ok(status)) if status.success() => Ok(()),
             Ok(Ok(status)) => Err(describe_exit(status)),
             Ok(Err(error)) => Err(format!("could not be awaited: {error}")),

@@ -371,6 +371,7 @@ impl Check<'_> {
             return Ok(None);
         }
 
+        tokio::join!(builds.baseline.setup.stop(), builds.change.setup.stop());
         let took_s = started.elapsed().as_secs_f64();
         let change = args.start_cmd.as_ref().or(args.at.endpoint.as_ref());
         let mut comparison = Comparison {

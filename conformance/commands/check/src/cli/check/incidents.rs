@@ -55,7 +55,7 @@ impl Check<'_> {
         outcome: Outcome,
         status: u8,
     ) -> Result<u8, CommandError> {
-        setup.look_for_crashes().await;
+        setup.stop().await;
         let incidents = self.incidents.incidents();
         if incidents.outage_count() == 0 || outcome.incidents().outage_count() > 0 {
             return Ok(status);

@@ -77,7 +77,7 @@ pub fn text(
         let cases = counted(report.cases.len(), "case");
         let sample = format!("a sample of {cases}, {:.1} s", report.took_s);
         foot.line("result", &format!("{} ({sample})", outcome.text));
-        if outcome.status == 0 && report.figures.pending == 0 {
+        if outcome.status == 0 {
             foot.command("next", next);
         }
     }
@@ -122,10 +122,10 @@ pub fn junit_tests(report: &Judged, decide: bool) -> impl Iterator<Item = Test> 
         suite: PROFILE.to_owned(),
         class: row.id.to_owned(),
         name: row.text.to_owned(),
-        status: match (row.answer, row.case) {
-            (Answer::Kept, _) => Status::Passed,
-            (Answer::Broken, _) if decide => Status::Unexpected,
-            (Answer::NotJudged, Some(_)) if decide => Status::NotJudged,
+        status: match row.answer {
+            Answer::Kept => Status::Passed,
+            Answer::Broken if decide => Status::Unexpected,
+            _ if decide && row.is_inconclusive() => Status::NotJudged,
             _ => Status::Expected,
         },
         kind: row.answer.word().to_owned(),

@@ -51,6 +51,8 @@ impl std::fmt::Display for OutageKind {
 pub(in crate::started) struct History {
     pub incidents: IncidentLog,
     instances: Mutex<Vec<Weak<Instance>>>,
+    /// The stops of instances that were dropped.
+    pub(super) stops: Mutex<Vec<tokio::task::JoinHandle<()>>>,
     last_warning: Mutex<Option<Vec<String>>>,
     pub has_timed_out: AtomicBool,
     pub time_limit: Mutex<TimeLimit>,
@@ -68,6 +70,7 @@ impl History {
     /// Remembers a new instance for as long as it is in use.
     pub fn register(&self, instance: Instance) -> Arc<Instance> {
         let instance = Arc::new(instance);
+        instance.stop_if_silent_after_interrupt();
         let mut instances = lock(&self.instances);
         instances.retain(|it| it.strong_count() > 0);
         instances.push(Arc::downgrade(&instance));
@@ -153,9 +156,9 @@ impl Instance {
 
     /// Like [`Self::outage_after`], after a request has got no response. A process closes its port a moment before it has ended.
     pub async fn outage_behind_silence(&self, count: usize) -> Option<Outage> {
-        match self.witness().await {
-            Some(_) => self.outage_after(count),
-            None => timeout(ENDING_TIMEOUT, self.next_outage(count)).await.ok(),
+        match self.failed_start.get().is_some() || self.witness().await.is_some() {
+            true => self.outage_after(count),
+            false => timeout(ENDING_TIMEOUT, self.next_outage(count)).await.ok(),
         }
     }
 
@@ -226,9 +229,10 @@ impl Instance {
             Shutdown::Clean => CLEAN_STOP_S_MAX,
             Shutdown::Kill => 0,
         });
+        let incidents = self.history.incidents.clone();
         let mut end = tokio::task::spawn_blocking(move || {
             let is_clean = running.process.wait_for_end();
-            drop(running);
+            running.stop(&incidents);
             is_clean
         });
         let is_clean = tokio::select! {
