@@ -38,23 +38,36 @@ END
     run(&documented_profile(false), 0, "2 point-in-time-restore");
     run(&documented_profile(true), 0, "2 point-in-time-restore");
     run(
-        &pitr_profile(1, RESTORE_AS_SOURCE),
+        &pitr_profile(1, &format!("touch $LB_OUT/isolated; {RESTORE_AS_SOURCE}")),
         0,
         "1 point-in-time-restore",
     );
-    run(
-        &documented_profile(true).replace(r#"-o "$LB_ISOLATE""#, ""),
-        2,
-        "nothing was restored",
-    );
+    let counting_profile = documented_profile(true).replace("cp -R", "echo copy >> copies; cp -R");
+    let careless_profile = counting_profile.replace(r#"-o "$LB_ISOLATE""#, "");
+    let harmful_options =
+        "-c archive_mode=on -c archive_cleanup_command=ls -c max_logical_replication_workers=1";
+    for (profile, message) in [
+        (careless_profile.clone(), "does not isolate the copy"),
+        (
+            counting_profile.replace("$LB_ISOLATE", &format!("$LB_ISOLATE {harmful_options}")),
+            "does not isolate the copy",
+        ),
+        (
+            careless_profile.replace("pg_ctl start", "$(echo pg_ctl) start"),
+            "do not show that it is isolated",
+        ),
+    ] {
+        run(&profile, 2, message);
+    }
+    assert!(!server.path("copies").exists());
     // The archive holds only WAL of timeline 1, the source's: no copy has written to it.
     assert_eq!(server.sh("ls archive | sed '/^00000001/d'"), "");
 
-    // These options undo the isolation. The run must name each hazard, and stop after the first copy.
-    let harmful_options = "$LB_ISOLATE -c archive_mode=on -c archive_cleanup_command=ls -c max_logical_replication_workers=1";
-    let harmful_profile = documented_profile(true)
-        .replace("$LB_ISOLATE", harmful_options)
-        .replace("cp -R", "echo copy >> copies; cp -R");
+    // No reading of the commands shows that these options undo the isolation. The run must name each hazard, and stop after the
+    // first copy.
+    let harmful_profile = counting_profile
+        .replace("$LB_ISOLATE", "$LB_ISOLATE $more")
+        .replace("cp -R", &format!("more='{harmful_options}'; cp -R"));
     let output = run(&harmful_profile, 2, "recovery_target_timeline = 'current'");
     for hazard in ["archives its WAL", "deletes from", "subscriptions"] {
         assert!(output.contains(hazard), "{hazard}");
@@ -62,7 +75,7 @@ END
     assert_eq!(server.sh("cat copies"), "copy");
 
     let restore_as_standby = r#"pg_basebackup -d "$LB_URL" -D "$LB_OUT/data" -c fast -N -R
-        pg_ctl start -w -D "$LB_OUT/data" -l "$LB_OUT/log" -o "-k $LB_OUT -c archive_cleanup_command="
+        pg_ctl start -w -D "$LB_OUT/data" -l "$LB_OUT/log" -o "$(: "$LB_ISOLATE") -k $LB_OUT -c archive_cleanup_command="
         echo "{\"url\": \"host=$LB_OUT\"}""#;
     run(
         &(pitr_profile(1, restore_as_standby)

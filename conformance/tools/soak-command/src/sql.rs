@@ -10,7 +10,7 @@ use lookback_soak::Report;
 use lookback_soak::run::Progress;
 use lookback_sql::dry::dry_run;
 use lookback_sql::store::without_password;
-use lookback_sql::{Plan, Profile, soak};
+use lookback_sql::{Plan, Profile, check_commands, soak};
 use lookback_verdict::contract;
 use serde_json::json;
 
@@ -44,16 +44,19 @@ pub async fn run(
 ) -> Result<u8, CommandError> {
     let profile =
         Profile::load(profile_name).map_err(|error| CommandError(format!("--sql {error}")))?;
+    let contract_name = args.contract.clone().unwrap_or_else(|| profile.contract());
+    let contract = contract(Some(&contract_name), &Header::default())?;
     if args.dry_run {
-        let dry_run_result = dry_run(&profile);
+        let mut dry_run_result = dry_run(&profile);
+        dry_run_result
+            .wrong
+            .extend(check_commands(&profile, &contract).err());
         print(&dry_run_result.text);
         return match dry_run_result.wrong.is_empty() {
             true => Ok(0),
             false => Err(CommandError(dry_run_result.wrong.join("\n"))),
         };
     }
-    let contract_name = args.contract.clone().unwrap_or_else(|| profile.contract());
-    let contract = contract(Some(&contract_name), &Header::default())?;
     let seed = gate.seed;
     let plan = Plan {
         seed,

@@ -1,13 +1,17 @@
 //! Keeps restored PostgreSQL servers from harming the source server. A physical copy inherits its source's settings, but must
 //! not use the source's WAL archive, ports, primary, replication slots or subscriptions.
 
+mod commands;
+
 use std::path::Path;
 
+use lookback_checker::Contract;
 use tokio_postgres::Client;
 
 use crate::failure::Failure;
-use crate::profile::{ArtefactCommands, Profile};
+use crate::profile::Profile;
 use crate::store::{StoreError, connect};
+pub use commands::check_commands;
 
 /// A restore creates this file in `$LB_OUT` to declare that its copy has a WAL archive and replication peers of its own.
 pub const ISOLATED_MARKER: &str = "isolated";
@@ -15,6 +19,21 @@ pub const ISOLATED_MARKER: &str = "isolated";
 const ISOLATION_HINT: &str = "start it with pg_ctl start -o \"$LB_ISOLATE\"";
 const REPAIR_HINT: &str = "Check your archive for .history files of test restores: they make your next recovery fail unless it sets \
     recovery_target_timeline = 'current' (docs/tools/postgresql.md, \"Repair an archive\")";
+
+/// The settings with which a copy leaves its source's archive and peers alone.
+const ISOLATING_SETTINGS: [(&str, &str); 6] = [
+    ("archive_mode", "off"),
+    ("archive_cleanup_command", ""),
+    ("recovery_end_command", ""),
+    ("primary_conninfo", ""),
+    ("primary_slot_name", ""),
+    ("max_logical_replication_workers", "0"),
+];
+
+/// Returns a row if a physical copy of this server would inherit a way to harm it.
+const INHERITED_HAZARD: &str = "SELECT 1 FROM pg_settings WHERE name = 'archive_mode' AND setting <> 'off' \
+    OR name IN ('archive_cleanup_command', 'recovery_end_command', 'primary_conninfo') AND setting <> '' \
+    UNION ALL SELECT 1 FROM pg_subscription WHERE subenabled";
 
 /// The ways in which a copy can harm its source, each with a query that returns a row if it applies. The queries use
 /// `pg_settings`, since not every version has every setting.
@@ -49,9 +68,10 @@ pub fn options(output_folder: &Path) -> String {
         .ok()
         .and_then(|it| it.parse().ok())
         .unwrap_or(5432_u16);
+    let settings = ISOLATING_SETTINGS.map(|(name, value)| format!("-c {name}={value}"));
+    let settings = settings.join(" ");
     format!(
-        "-c archive_mode=off -c archive_cleanup_command= -c recovery_end_command= \
-         -c primary_conninfo= -c primary_slot_name= -c max_logical_replication_workers=0 -c synchronous_standby_names= \
+        "{settings} -c synchronous_standby_names= \
          -c listen_addresses= -c port={port} -c unix_socket_directories='{output_folder}' -c external_pid_file='{output_folder}/pid' \
          -c logging_collector=off"
     )
@@ -70,7 +90,8 @@ async fn query_value(client: &Client, query: &str) -> Option<String> {
         .ok()
 }
 
-/// Fails if a restored server is a physical copy of the source and shows one of the [`HAZARDS`].
+/// Fails if a restored server is a physical copy of the source and shows one of the [`HAZARDS`], in spite of what the profile's
+/// commands seemed to do.
 pub async fn check(copy: &Client, source_url: &str) -> Result<(), Failure> {
     let mut found = Vec::new();
     for (hazard, query) in HAZARDS {
@@ -100,71 +121,22 @@ async fn same_value(first: &Client, second: &Client, query: &str) -> Option<bool
     Some(query_value(first, query).await? == query_value(second, query).await?)
 }
 
-/// Rejects a profile whose restored copies would write to the source's WAL archive. This runs before the first restore,
-/// because a single stray timeline is enough to damage an archive.
-pub async fn check_profile(profile: &Profile, source_url: &str) -> Result<(), StoreError> {
-    let Some(commands) = profile
-        .artefacts
-        .iter()
-        .find(|it| keeps_alter_system_settings(it))
-    else {
+/// Rejects a profile that does not show how it isolates its copies, if they could harm this source. One stray timeline is
+/// enough to damage an archive.
+pub async fn check_unclear_commands(
+    profile: &Profile,
+    contract: &Contract,
+    source_url: &str,
+) -> Result<(), StoreError> {
+    let Some(kind) = commands::first_unclear(profile, contract) else {
         return Ok(());
     };
-    // For an unprivileged user `sourcefile` is NULL, so the setting may then come from postgresql.auto.conf.
-    let inherited_archiving_query = "SELECT 1 FROM pg_settings WHERE name = 'archive_mode' AND setting <> 'off' \
-        AND (sourcefile IS NULL OR sourcefile LIKE '%postgresql.auto.conf')";
-    match query_value(&connect(source_url).await?, inherited_archiving_query).await {
+    match query_value(&connect(source_url).await?, INHERITED_HAZARD).await {
         None => Ok(()),
         Some(_) => Err(StoreError::Statement(format!(
-            "restore of {}: nothing was restored, because the copy keeps postgresql.auto.conf and can write into this server's WAL archive; {ISOLATION_HINT}. {REPAIR_HINT}",
-            commands.kind
+            "restore of {kind}: nothing was restored, because a copy would inherit this server's archiving or replication, and \
+             the commands do not show that it is isolated; {ISOLATION_HINT}. If it is isolated in another way, add \
+             touch \"$LB_OUT/{ISOLATED_MARKER}\" to the command"
         ))),
-    }
-}
-
-/// Recognises commands that start a base backup after changing only `postgresql.conf`, so that settings made with
-/// ALTER SYSTEM still apply.
-fn keeps_alter_system_settings(commands: &ArtefactCommands) -> bool {
-    let scripts = commands
-        .prepare
-        .iter()
-        .chain(&commands.take)
-        .chain([&commands.restore]);
-    let mentions = |word: &&str| scripts.clone().any(|it| it.contains(word));
-    ["pg_basebackup", "postgresql.conf", "pg_ctl"]
-        .iter()
-        .all(mentions)
-        && ![
-            "LB_ISOLATE",
-            "archive_mode=off",
-            "archive-mode=off",
-            "archive_command=",
-            "auto.conf",
-            ISOLATED_MARKER,
-        ]
-        .iter()
-        .any(mentions)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn every_shipped_and_documented_copy_is_isolated() {
-        let shipped =
-            ["postgres", "pgbackrest", "barman"].map(|name| Profile::shipped(name).unwrap());
-        for text in shipped.into_iter().chain([include_str!(
-            "../../../../docs/data/postgresql-profile.toml"
-        )]) {
-            let starts: Vec<_> = text
-                .lines()
-                .filter(|it| it.starts_with("pg_ctl start") && it.contains("$LB_OUT"))
-                .collect();
-            assert!(
-                !starts.is_empty() && starts.iter().all(|it| it.contains("-o \"$LB_ISOLATE")),
-                "{starts:?}"
-            );
-        }
     }
 }

@@ -24,5 +24,6 @@ pub mod run;
 mod schedule;
 pub mod store;
 
+pub use isolation::check_commands;
 pub use profile::Profile;
 pub use run::{Plan, soak};

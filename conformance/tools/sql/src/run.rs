@@ -142,9 +142,10 @@ async fn validate_plan(plan: &Plan) -> Result<(), StoreError> {
             )));
         }
     }
+    isolation::check_commands(profile, &plan.contract).map_err(StoreError::Statement)?;
     for url in &plan.urls {
         connection::settings(url)?;
-        isolation::check_profile(profile, url).await?;
+        isolation::check_unclear_commands(profile, &plan.contract, url).await?;
     }
     Ok(())
 }

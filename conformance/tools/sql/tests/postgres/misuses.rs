@@ -154,7 +154,7 @@ wait
     backup.restore = r#"
 rm "$LB_OUT/data/backup_label"
 pg_resetwal -f "$LB_OUT/data"
-pg_ctl start -w -D "$LB_OUT/data" -l "$LB_OUT/log" -o "-c archive_mode=off -k '$LB_OUT'"
+pg_ctl start -w -D "$LB_OUT/data" -l "$LB_OUT/log" -o "$LB_ISOLATE"
 at="host=$LB_OUT&user=lookback"
 echo "{\"url\": [\"postgresql:///postgres?$at\", \"postgresql:///second?$at\"]}"
 "#
