@@ -339,8 +339,7 @@ fn a_file_of_another_form_is_one_finding_in_plain_words() {
         ("{\"Item\":{\"pk\":\"a\"}}\n".repeat(2), "at column"),
     ] {
         let (_bucket, export) = export(0);
-        let listed_count = if text.starts_with('[') { 1 } else { 2 };
-        rewrite_data_file(&export, 0, &text, listed_count);
+        rewrite_data_file(&export, 0, &text, 2);
         let report = run_verify(&options(&export)).unwrap();
         assert_eq!(report.finding_counts.values().sum::<u64>(), 1, "{report:?}");
         let what = &report.findings[0].what;

@@ -28,14 +28,15 @@ impl InvalidLines {
 
     /// Adds the findings. Call it when the whole file has been read.
     pub fn report(mut self, findings: &Findings) {
-        if self.count > 1
-            && self.count == self.file_lines
+        if self.count == self.file_lines
             && let Some(mut first) = self.first.pop_first()
         {
-            first.what = format!(
-                "none of its {} lines is a valid record. The first: {}",
-                self.count, first.what
-            );
+            if self.count > 1 {
+                first.what = format!(
+                    "none of its {} lines is a valid record. The first: {}",
+                    self.count, first.what
+                );
+            }
             return findings.add(first);
         }
         findings.count(Check::Record, self.count - self.first.len() as u64);
