@@ -151,7 +151,7 @@ class Shell:
         # The check of the claims has to work without the wheel.
         from lookback_dynamodb import Server
 
-        defaults: dict[str, Any] = {"clock": "real", "reject_early_export_time": False}
+        defaults: dict[str, Any] = {"clock": "real"}
         server = self.stack.enter_context(Server(**defaults | options))
         self.hold(server.endpoint_url, page_port)
         return server

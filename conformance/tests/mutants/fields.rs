@@ -11,7 +11,7 @@ use lookback_cases::run::{CaseResult, Options, Verdict, judge_program};
 use lookback_cases::target::model::Model as ModelTarget;
 use lookback_client::Target;
 use lookback_machine::Plan;
-use lookback_reference::{ChoiceKind, Choices, Settings};
+use lookback_reference::{Choices, Settings};
 use lookback_reproduce::{Failure, Limits, reproduce, with_check};
 
 use crate::hooks::modified_target::{ModifiedTarget, edit_data_lines, edit_texts};
@@ -469,8 +469,8 @@ async fn any_legal_service_passes() {
         (Choices::exact(), program()),
         (
             Choices {
-                applies_to: [ChoiceKind::SystemBackupExpiry].into_iter().collect(),
-                ..Choices::typical()
+                keeps_system_backups_35_days: true,
+                ..Choices::exact()
             },
             program(),
         ),

@@ -419,7 +419,10 @@ pub fn mutated_backend(behaviour: &Behaviour) -> ModifiedBackend {
 pub fn stacked_backend(behaviour: &Behaviour, inner: &[Behaviour]) -> ModifiedBackend {
     let mut inner = Vec::from_iter(inner.iter().map(|it| (it.clone(), BTreeMap::new())));
     let behaviour = Arc::clone(behaviour);
-    let service = Service::new(Settings::default()).with_buckets(Buckets::Served);
+    let mut settings = Settings::default();
+    // A mutant can end a backup early, but cannot bring back one that the model has dropped.
+    settings.choices.keeps_system_backups_35_days = true;
+    let service = Service::new(settings).with_buckets(Buckets::Served);
     let (mut ahead_us, mut restores, mut memory) = (0, BTreeMap::new(), BTreeMap::new());
     ModifiedBackend::new(service, move |call| {
         let mut model = Model {

@@ -36,7 +36,7 @@ impl Service {
             if export.is_content_pinned() {
                 storage.unpin(export.store, export.content.pin());
             }
-            self.exports_running.remove(&(export.ends_us, export.arn));
+            self.exports_running.remove(&(export.due_us, export.arn));
         }
         system_backup::take_due_system_backups(
             tenant,

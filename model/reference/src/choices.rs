@@ -49,8 +49,9 @@ pub struct Choices {
     pub exact_export_us: i64,
     /// How far LatestRestorableDateTime lags, unless the mode is adversarial.
     pub restorable_lag_us: i64,
-    /// Whether an ExportTime after the latest restorable time is rejected until that time begins to move.
-    pub rejects_early_export_time: bool,
+    /// Whether a SYSTEM backup is kept for the documented 35 days even if its table's recovery period is shorter. By
+    /// default it expires after that period, as DynamoDB's was recorded to (SYSTEM-BACKUP-005, record 6.2.7, A-17).
+    pub keeps_system_backups_35_days: bool,
     /// Whether adversarial restores take up to the hour that users report, instead of the recorded 13 minutes.
     pub has_long_restores: bool,
     /// Whether every adversarial delay is the longest that is recorded or documented.
@@ -84,7 +85,7 @@ impl Choices {
             typical_restore_us: 200 * SECOND_US,
             exact_export_us: SECOND_US,
             restorable_lag_us: 300 * SECOND_US,
-            rejects_early_export_time: false,
+            keeps_system_backups_35_days: false,
             has_long_restores: false,
             takes_longest: false,
             is_instant: false,
@@ -102,11 +103,13 @@ impl Choices {
         }
     }
 
-    /// The worst behaviour that the documentation permits, with delays and read times derived from `seed`.
+    /// The worst behaviour that the documentation permits, with delays and read times derived from `seed`. Odd
+    /// seeds keep SYSTEM backups for 35 days, so that a few seeds show both lifetimes.
     pub fn adversarial(seed: u64) -> Self {
         Self {
             mode: Mode::Adversarial,
             seed,
+            keeps_system_backups_35_days: seed % 2 == 1,
             ..Self::exact()
         }
     }
@@ -150,9 +153,8 @@ impl Choices {
 
     /// Whether ExportTime may be later than the latest restorable time. AWS accepts it, but one recorded rejection may
     /// say otherwise, so adversarial mode gives both responses (EXPORT-FULL-008; C8 in `corpus/records/conflicts.json`).
-    pub(crate) fn allows_recent_export_time(&self, serial: u64, is_window_new: bool) -> bool {
-        let usual = i64::from(!(self.rejects_early_export_time && is_window_new));
-        self.choose("recent export", serial, usual, usual, (0, 1)) == 1
+    pub(crate) fn allows_recent_export_time(&self, serial: u64) -> bool {
+        self.choose("recent export", serial, 1, 1, (0, 1)) == 1
     }
 
     /// Whether an incremental export includes a key that was rewritten with the same content. This is undocumented
@@ -165,12 +167,6 @@ impl Choices {
     /// and removed when it ends (record S5).
     pub(crate) fn restore_lowers_capacity(&self) -> bool {
         self.mode_of(ChoiceKind::RestoreTime) == Mode::Typical
-    }
-
-    /// Whether a SYSTEM backup expires after its table's recovery period, as was recorded, instead of after the
-    /// documented 35 days (SYSTEM-BACKUP-005, record 6.2.7, A-17).
-    pub(crate) fn system_backup_follows_period(&self) -> bool {
-        self.mode_of(ChoiceKind::SystemBackupExpiry) != Mode::Exact
     }
 
     /// Whether ListImports reports the S3KeyPrefix of an import. It is documented, and no recorded summary has it

@@ -5,6 +5,7 @@ mod filter;
 mod kms_key;
 mod output;
 mod registry;
+mod stages;
 
 use std::collections::BTreeMap;
 
@@ -25,6 +26,7 @@ pub(crate) use filter::{Filter, check_filter_form};
 pub(crate) use kms_key::missing_kms_key_failure;
 pub use output::{BegunExport, DueExport, ExportProgress, PartialExport};
 pub(crate) use registry::{Exports, export_arn};
+pub use stages::ExportStages;
 
 /// How long the description of an export is kept after its end (EXPORT-API-015).
 const DESCRIPTION_LIFETIME_US: i64 = 90 * DAY_US;
@@ -70,8 +72,9 @@ pub(crate) struct Export {
     pub export_time_us: i64,
     /// The table's size according to its statistics, for which a full export is billed (EXPORT-FULL-016).
     pub table_bytes: u64,
-    /// EndTime. The export is due to be written at this time.
-    pub ends_us: i64,
+    pub stages: ExportStages,
+    /// When the host next has work to do for it.
+    pub due_us: i64,
     /// A failure that was detected at the start and is reported at the end (EXPORT-FULL-013).
     pub pending_failure: Option<Failure>,
     /// The version history of the exported table.
@@ -83,7 +86,7 @@ pub(crate) struct Export {
 impl Export {
     /// When the description expires.
     pub fn expires_us(&self) -> i64 {
-        self.ends_us.saturating_add(DESCRIPTION_LIFETIME_US)
+        self.stages.ends_us.saturating_add(DESCRIPTION_LIFETIME_US)
     }
 
     /// Whether it counts towards the limit on concurrent exports.
@@ -143,7 +146,7 @@ impl Export {
     pub fn describe_completed(&self, totals: ExportTotals) -> ExportDescription {
         ExportDescription {
             export_status: Some("COMPLETED".to_owned()),
-            end_time: Some(Timestamp(self.ends_us)),
+            end_time: Some(Timestamp(self.stages.ends_us)),
             export_manifest: Some(self.layout().manifest_summary()),
             item_count: Some(i64::try_from(totals.items).unwrap_or(i64::MAX)),
             billed_size_bytes: Some(i64::try_from(totals.billed_bytes).unwrap_or(i64::MAX)),

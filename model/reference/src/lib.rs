@@ -31,6 +31,8 @@
 //!    service.
 //! 3. Report the result with [`Service::export_written`].
 //!
+//! A host whose buckets clients can watch also calls [`Service::with_staged_exports`].
+//!
 //! For imports:
 //!
 //! 1. Call [`Service::next_due_import`] to learn which source to read.
@@ -64,11 +66,11 @@ mod storage;
 mod table;
 mod tenant;
 
-pub use access_policy::{Access, AccessPolicy};
+pub use access_policy::{Access, AccessPolicy, STATEMENT_MEMBERS};
 pub use aws_backup::{JobFaults, SCHEDULED_BACKUP, SCHEDULED_COPY};
 pub use caller::Caller;
 pub use choices::{ChoiceKind, ChoiceKinds, Choices, Mode};
-pub use export::{BegunExport, DueExport, ExportProgress, PartialExport};
+pub use export::{BegunExport, DueExport, ExportProgress, ExportStages, PartialExport};
 pub use failure::Failure;
 pub use http::{Answer, BODY_BYTES_MAX, CONTENT_TYPE, END_US, answer_headers, request_id};
 pub use import::DueImport;

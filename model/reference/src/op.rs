@@ -53,6 +53,7 @@ use lookback_protocol::error::{ApiError, ErrorCode, ServiceError};
 use lookback_protocol::wire::{OperationInput, Request, Response, is_known_operation_name};
 
 use crate::service::{Call, Service};
+use crate::table::authorize;
 pub(crate) use next_token::NextTokens;
 pub(crate) use start_restore::{RestorePlan, check_target_name_is_free, start_restore};
 pub(crate) use transact_write_items::TransactionTokens;
@@ -160,6 +161,9 @@ fn run_json<I: OperationInput, E: Into<ApiError>>(
     }
     let input = input?;
     let call = service.begin_call(call.now_us, call.caller, I::OPERATION)?;
+    if service.has_table_denials {
+        authorize(service, &call, I::OPERATION, body)?;
+    }
     let output = handler(service, &call, input).map_err(Into::into)?;
     let mut body = Vec::with_capacity(RESPONSE_CAPACITY_BYTES);
     I::write_output(&output, &mut body);

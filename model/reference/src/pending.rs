@@ -13,7 +13,7 @@ pub struct PendingTransfer<'a> {
     pub table: &'a str,
     /// The bucket that it writes or reads.
     pub bucket: &'a str,
-    /// When the transfer is due, in microseconds since the Unix epoch.
+    /// When its next stage is due, in microseconds since the Unix epoch.
     pub due_us: i64,
     /// True for an import, false for an export.
     pub is_import: bool,
@@ -63,7 +63,7 @@ impl Service {
                 owner,
                 table: export.table_arn.rsplit('/').next().unwrap_or_default(),
                 bucket: &export.request.s3_bucket,
-                due_us: export.ends_us,
+                due_us: export.due_us,
                 is_import: false,
                 will_create_table: false,
             });

@@ -1,4 +1,5 @@
-//! Account and table quotas. [`Throttling`] selects which of them are enforced.
+//! Account and table quotas. Those on changes of capacity and of the table class always apply, and [`Throttling`] selects
+//! the others.
 //!
 //! These documented quotas are never enforced, because a reference server does not reach them: 50 TB of concurrent
 //! restores and 100 TB of concurrent exports (RATE-007, RATE-008), 15 TB and 5,000 objects of imports (RATE-009,
@@ -9,7 +10,6 @@ use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::time::{DAY_US, SECOND_US};
 
 use crate::calendar::with_weekday;
-use crate::choices::Mode;
 use crate::promises::rate_limits::Throttling;
 use crate::service::{Call, Service};
 use crate::table::{Status, Table, ThroughputChanges};
@@ -124,12 +124,6 @@ pub(crate) fn check_import_quota(service: &Service, call: &Call<'_>) -> Result<(
     Err(limit_exceeded(format_args!(
         "Only {IMPORTS_MAX} imports can be done simultaneously"
     )))
-}
-
-/// Whether decreases of capacity and switches to on-demand are rationed. DynamoDB does that (AWS records 22.21 and 22.24
-/// in `corpus/records`), but a test that changes its table again and again should not have to wait for a day by default.
-pub(crate) fn enforces_capacity_quotas(service: &Service) -> bool {
-    service.throttling() != Throttling::Off || service.choices.mode == Mode::Typical
 }
 
 /// Checks that the capacity of a table or index with this history may be lowered now (TABLE-022).

@@ -15,7 +15,7 @@ use crate::ids::table_id;
 use crate::op;
 use crate::promises::rate_limits::{Throttle, Throttling};
 use crate::storage::{ItemTotals, Position, Storage, Store};
-use crate::table::{Definition, RestoreOrigin, Table, TableInit, Tags};
+use crate::table::{Definition, RestoreOrigin, Table, TableInit, Tags, authorize};
 use crate::tenant::Tenant;
 
 /// The configuration of a service.
@@ -84,8 +84,14 @@ pub struct Service {
     pub(crate) exports_awaiting_start_marker: VecDeque<String>,
     /// The ids of exports that the buckets hold from earlier runs. New exports must not reuse them.
     pub(crate) reserved_export_ids: BTreeSet<String>,
-    /// Running exports, by due time and ARN.
+    /// Exports whose records the host has not fetched yet, by due time and ARN.
     pub(crate) exports_running: BTreeSet<(i64, String)>,
+    /// Exports that are written in part, by the time of their next stage and ARN.
+    pub(crate) exports_paused: BTreeSet<(i64, String)>,
+    /// See [`Service::with_staged_exports`].
+    pub(crate) stages_exports: bool,
+    /// Whether any table or stream has had a policy with a `Deny`. Until then, no request needs to be inspected.
+    pub(crate) has_table_denials: bool,
     /// Imports whose source was not read yet: when each comes due, and its ARN.
     pub(crate) imports_waiting: BTreeSet<(i64, String)>,
     /// The account and region that `catch_up_next_tenant` visited last in its round-robin.
@@ -153,6 +159,11 @@ impl Service {
         request: Request,
     ) -> Result<Response, ServiceError> {
         let call = self.begin_call(now_us, caller, request.operation().name())?;
+        if self.has_table_denials {
+            let mut body = Vec::new();
+            request.to_json(&mut body);
+            authorize(self, &call, request.operation().name(), &body)?;
+        }
         op::dispatch(self, &call, request)
     }
 
@@ -212,10 +223,19 @@ impl Service {
         self.storage.background_step()
     }
 
+    /// The time at which a request at `now_us` would run, since time never goes backwards.
+    pub fn latest_us(&self, now_us: i64) -> i64 {
+        self.now_us.max(now_us)
+    }
+
     /// Whether the embedding program has export files to write or import files to read at `now_us`.
     pub fn files_due(&self, now_us: i64) -> bool {
-        let now_us = self.now_us.max(now_us);
-        let earliest_transfers = [self.exports_running.first(), self.imports_waiting.first()];
+        let now_us = self.latest_us(now_us);
+        let earliest_transfers = [
+            self.exports_running.first(),
+            self.exports_paused.first(),
+            self.imports_waiting.first(),
+        ];
         let has_due_transfer = earliest_transfers
             .into_iter()
             .flatten()

@@ -4,6 +4,7 @@ mod background;
 mod capacity;
 mod create;
 mod definition;
+mod denials;
 mod describe;
 mod encryption;
 mod integrations;
@@ -30,6 +31,7 @@ pub(crate) use capacity::{
 };
 pub(crate) use create::{GLOBAL_INDEXES_MAX, attribute_types, check_table_class, index, stream};
 pub(crate) use definition::{Billing, Definition, Encryption, GlobalIndex, Index, Throughput};
+pub(crate) use denials::{authorize, authorize_action};
 pub(crate) use encryption::{MANAGED_KEY, encryption};
 pub(crate) use integrations::{Insights, KinesisDestination, Transition};
 pub(crate) use key_schema::{global_key_schema, key_schema_to_wire};

@@ -109,9 +109,6 @@ pub struct Args {
     /// Inject the faults and choices of a failure that `lookback rehearse` has saved; the default clock is then auto
     #[arg(long, value_name = "FILE", conflicts_with_all = ["choices", "seed", "backup_ms", "restore_ms"])]
     pub replay: Option<PathBuf>,
-    /// Reject an ExportTime after LatestRestorableDateTime in the first five minutes of a table's recovery; AWS accepts it
-    #[arg(long, help_heading = LIMITS_HEADING)]
-    pub reject_early_export_time: bool,
     /// Under --clock auto, polls do not skip what takes minutes: the client has to move the clock. Adversarial restores take up to an hour
     #[arg(long, conflicts_with = "replay", help_heading = LIMITS_HEADING)]
     pub long_waits: bool,
@@ -193,7 +190,6 @@ pub async fn run(args: &Args) -> ExitCode {
     if let Some(session) = &session {
         session.configure(&mut config);
     }
-    config.settings.choices.rejects_early_export_time = args.reject_early_export_time;
     let service = Box::new(args.service(config.settings.clone()));
     let started = Server::start_on(Some(threads), config, service, session);
     let server = match started.await {

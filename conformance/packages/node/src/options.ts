@@ -48,8 +48,6 @@ export interface Options {
   restoreMs?: number;
   throttle?: "off" | "documented" | "observed";
   historyHours?: number;
-  /** Default `true`: in the first five minutes of a table's recovery, a recent `ExportTime` is rejected. AWS accepts it. */
-  rejectEarlyExportTime?: boolean;
   /** Added when the server has started. */
   faults?: Fault[];
   /** The default region of clients; default `us-east-1`. */
@@ -66,8 +64,6 @@ export function flags(options: Options): string[] {
     // A whole second, so that timestamps are rounded alike in every run. `Date` may be fake.
     given.start ??= Math.floor((performance.timeOrigin + performance.now()) / 1000);
   }
-  // A released default, on which tests rely.
-  if (!given.replay && given.choices !== "adversarial") given.rejectEarlyExportTime ??= true;
   if (given.start && typeof given.start === "object") given.start = Math.floor(given.start.getTime() / 1000);
   return Object.entries(given).flatMap(([name, value]) => {
     if (value === undefined || value === null || value === false) return [];

@@ -11,7 +11,8 @@ const { DynamoDB } = require("@aws-sdk/client-dynamodb");
 const { S3 } = require("@aws-sdk/client-s3");
 const { STS } = require("@aws-sdk/client-sts");
 const { program } = require("lookback-dynamodb");
-const { fixture } = require("lookback-dynamodb/dist/fixture");
+const internal = require("./internal.cjs");
+const { fixture } = require(internal("fixture"));
 
 const steps = require("./doors.json");
 

@@ -7,8 +7,9 @@ const { after, before, test } = require("node:test");
 const { DynamoDB } = require("@aws-sdk/client-dynamodb");
 const { S3 } = require("@aws-sdk/client-s3");
 const { Server } = require("lookback-dynamodb");
-const { fixture } = require("lookback-dynamodb/dist/fixture");
-const { bucketOf, isDefaultHost } = require("lookback-dynamodb/dist/redirect");
+const internal = require("./internal.cjs");
+const { fixture } = require(internal("fixture"));
+const { bucketOf, isDefaultHost } = require(internal("redirect"));
 
 const { useShell, tables, createTable } = require("./shop.cjs");
 

@@ -5,7 +5,7 @@ const { mkdtempSync, rmSync, writeFileSync } = require("node:fs");
 const { tmpdir } = require("node:os");
 const { dirname, join } = require("node:path");
 const { after, test } = require("node:test");
-const { program } = require("lookback-dynamodb/dist/program");
+const { program } = require("lookback-dynamodb");
 
 const script = (name, path) => join(dirname(require.resolve(`${name}/package.json`)), path);
 const RUNNERS = {

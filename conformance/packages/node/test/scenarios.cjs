@@ -132,8 +132,6 @@ module.exports = ({ afterAll, beforeAll, describe, expect, test, timers, useLook
     await s3.createBucket({ Bucket: "nightly" });
     await write("good");
     request.ExportTime = new Date();
-    await expect(db.exportTableToPointInTime(request)).rejects.toThrow("not available for specified export time");
-    await lookback.advance({ minutes: 5 });
     const { ExportArn } = (await db.exportTableToPointInTime(request)).ExportDescription;
     expect((await db.describeExport({ ExportArn })).ExportDescription.ItemCount).toBe(1);
   });

@@ -7,8 +7,9 @@ const { dirname } = require("node:path");
 const { after, before, test } = require("node:test");
 const { DynamoDBClient, ListTablesCommand } = require("@aws-sdk/client-dynamodb");
 const { Server, program } = require("lookback-dynamodb");
+const internal = require("./internal.cjs");
 
-const wrapper = require.resolve("lookback-dynamodb/dist/command.js");
+const wrapper = internal("command");
 
 let server;
 before(async () => {

@@ -77,14 +77,6 @@ def test_the_marker_chooses(lookback):
     assert db.describe_table(TableName="music")["Table"]["TableStatus"] == "ACTIVE"
 
 
-def test_other_choices_begin_anew_at_the_same_place(lookback):
-    url = lookback.endpoint_url
-    music(lookback.client())
-    lookback.set_choices("adversarial", seed=7)
-    assert lookback.endpoint_url == url
-    assert lookback.client().list_tables()["TableNames"] == []
-
-
 def test_exports_go_to_buckets_on_the_same_port(lookback):
     s3 = lookback.client("s3")
     s3.create_bucket(Bucket="exports")

@@ -32,7 +32,6 @@ class TestMarkers:
         ]
 
 
-@pytest.mark.lookback(reject_early_export_time=False)
 def test_an_export_of_now_right_after_the_enabling(lookback):
     shop.s3.create_bucket(Bucket="nightly")
     request = {"TableArn": shop.deploy(), "S3Bucket": "nightly", "ExportTime": lookback.advance(seconds=3)}

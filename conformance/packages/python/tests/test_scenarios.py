@@ -99,9 +99,7 @@ def test_exports(lookback):
     shop.write("good")
     sleep(3)
     instant = shop.now()
-    with pytest.raises(shop.db.exceptions.InvalidExportTimeException):
-        shop.db.export_table_to_point_in_time(**request, ExportTime=instant)
-    for when in ({}, {"ExportTime": instant}):
+    for when in ({"ExportTime": instant}, {}):
         arn = shop.db.export_table_to_point_in_time(**request, **when)["ExportDescription"]["ExportArn"]
         assert shop.db.describe_export(ExportArn=arn)["ExportDescription"]["ItemCount"] == 1
         lookback.advance(minutes=5)

@@ -23,7 +23,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::server::faults::{self, Entry};
 pub use choice::Choice;
-use choice::{LONG_WAITS, TIME_ZONE};
+use choice::{LONG_WAITS, SYSTEM_BACKUP_35_DAYS, TIME_ZONE};
 pub(crate) use session::skip_to_awaited_event;
 pub use session::{Activity, Session};
 pub(crate) use set_ups::Mark;
@@ -95,6 +95,7 @@ struct File<F> {
     #[serde(default)]
     description: Vec<String>,
     seed: u64,
+    #[serde(deserialize_with = "choice::read_list")]
     choices: Vec<Choice>,
     faults: Vec<F>,
 }
@@ -238,6 +239,7 @@ impl Scenario {
                 .filter_map(|choice| choice.kind)
                 .collect(),
             has_long_restores: self.has_long_waits(),
+            keeps_system_backups_35_days: self.choices.contains(&SYSTEM_BACKUP_35_DAYS),
             ..Choices::adversarial(self.seed)
         }
     }
@@ -263,6 +265,20 @@ mod tests {
         let path = folder.path().join("found.json");
         scenario.save(&path).unwrap();
         assert_eq!(Scenario::load(&path).unwrap(), scenario);
+    }
+
+    #[test]
+    fn only_its_own_choice_keeps_a_system_backup_for_35_days() {
+        for (choices, is_kept) in [
+            ("", false),
+            // Release 0.9.0 saved this name.
+            (r#""system_backup_expiry","backup_cut""#, false),
+            (r#""system_backup_35_days""#, true),
+        ] {
+            let file = format!(r#"{{"version":2,"seed":1,"choices":[{choices}],"faults":[]}}"#);
+            let choices = Scenario::parse(&file).unwrap().model_choices();
+            assert_eq!(choices.keeps_system_backups_35_days, is_kept, "{file}");
+        }
     }
 
     #[test]

@@ -136,6 +136,7 @@ pub fn new_service(settings: Settings) -> Service {
     Service::new(settings)
         .with_buckets(Buckets::Served)
         .with_deferred_restores()
+        .with_staged_exports()
 }
 
 /// Starts reference servers.

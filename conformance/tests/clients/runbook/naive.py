@@ -151,13 +151,13 @@ def system_backup() -> object:
 
 
 @script
-def system_backup_expiry() -> object:
+def system_backup_35_days() -> object:
     shop()
     one_day = {"PointInTimeRecoveryEnabled": True, "RecoveryPeriodInDays": 1}
     db.call("UpdateContinuousBackups", **ORDERS, PointInTimeRecoverySpecification=one_day)
     db.call("DeleteTable", **ORDERS)
     advance_clock(3 * 86400)
-    return db.call("ListBackups", BackupType="SYSTEM")["BackupSummaries"]
+    return not db.call("ListBackups", BackupType="SYSTEM")["BackupSummaries"]
 
 
 @script
@@ -178,6 +178,19 @@ def restore_time() -> object:
     restore()
     advance_clock(10)
     return count("copy") == 0
+
+
+@script
+def export_stages() -> object:
+    """Take an export for finished as soon as one of its data files is there."""
+    shop()
+    write()
+    export()
+    listing = b""
+    while b".json.gz" not in listing:
+        advance_clock(5)
+        listing = s3.call("GetObject", Bucket="files")["Body"].read()  # Without a key, this lists the bucket.
+    return b"manifest-files.json" in listing
 
 
 @script

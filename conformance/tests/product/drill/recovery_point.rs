@@ -280,6 +280,14 @@ async fn a_table_that_another_account_has_imported_is_judged_there() {
         "moved/AWSDynamoDB/{}/data/",
         arn.rsplit('/').next().unwrap()
     );
+    let open = json!({ "Statement": { "Effect": "Allow", "Principal": "*", "Action": "s3:*", "Resource": "*" } });
+    let target = service.target();
+    target
+        .buckets()
+        .unwrap()
+        .put_policy("drills", open.to_string().into())
+        .await
+        .unwrap();
     let import = json!({
         "ClientToken": "move", "InputFormat": "DYNAMODB_JSON", "InputCompressionType": "GZIP",
         "S3BucketSource": { "S3Bucket": "drills", "S3KeyPrefix": prefix, "S3BucketOwner": "111122223333" },

@@ -64,13 +64,14 @@ fn every_fault_and_choice_fails_a_script_that_works_without_it() {
 }
 
 #[test]
-fn any_seed_fails_a_runbook_that_needs_a_system_backup_after_its_recovery_period() {
+fn some_seed_fails_a_reader_that_starts_at_the_first_data_file() {
     let script = format!("{RUNBOOK_FOLDER}/naive.py");
-    let command = [PYTHON.as_str(), "-BS", &script, "system_backup_expiry"];
-    let others = "lose_request,lose_answer,throttle,server_error,short_page";
-    let options = format!("--seeds 1 --without {others}");
+    let command = [PYTHON.as_str(), "-BS", &script, "export_stages"];
+    let faults =
+        "lose_request,lose_answer,throttle,server_error,short_page,unprocessed,access_denied";
+    let options = format!("--seeds 12 --without {faults}");
     let output = run_to_end(rehearse(&tempdir().unwrap(), &options).args(command));
-    assert_output(&output, 1, "expired after its table's recovery period");
+    assert_output(&output, 1, "(export_stages)");
 }
 
 #[test]

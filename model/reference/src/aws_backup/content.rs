@@ -8,7 +8,7 @@ use crate::backup::SIZE_REFRESH_US;
 use crate::promises::backup_band::backup_snapshot;
 use crate::service::{Call, Service};
 use crate::storage::{Pin, Snapshot, Storage, StoreId};
-use crate::table::Definition;
+use crate::table::{Definition, authorize_action};
 
 /// Each value holds one pin, so it is shared by [`Self::share`] and ends in [`Self::release`].
 #[derive(Debug)]
@@ -30,6 +30,12 @@ impl Content {
         serial: u64,
     ) -> Result<Self, Ending> {
         let snapshot = backup_snapshot(service, call, serial);
+        let action = match service.aws_backup.of(call.caller).settings.is_advanced() {
+            true => "StartAwsBackupJob",
+            false => "CreateBackup",
+        };
+        authorize_action(service, call, action, name, None)
+            .map_err(|error| Ending::denied(error.message.unwrap_or_default()))?;
         let (tenant, storage) = service.tenant_and_storage(call.caller);
         let Some(table) = tenant.tables.get(name).filter(|it| it.deletion.is_none()) else {
             let arn = table_arn(call.caller, name);

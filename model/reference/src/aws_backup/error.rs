@@ -3,7 +3,7 @@
 use lookback_protocol::error::ServiceError;
 use serde_json::json;
 
-use crate::arn::partition;
+use crate::access_policy::denial_message;
 use crate::caller::Caller;
 use crate::http::Answer;
 
@@ -53,15 +53,7 @@ impl Error {
 
     /// Rule 65.
     pub fn denied_by_policy(caller: &Caller, action: &str, resource: &str) -> Self {
-        let user = format!(
-            "arn:{}:iam::{}:root",
-            partition(&caller.region),
-            caller.account
-        );
-        let message = format!(
-            "User: {user} is not authorized to perform: {action} on resource: {resource} with an explicit deny in a resource-based policy"
-        );
-        Self::new(ACCESS_DENIED, message)
+        Self::new(ACCESS_DENIED, denial_message(caller, action, resource))
     }
 
     /// The same error about a rule of a plan (rule 69).

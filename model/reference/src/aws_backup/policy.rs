@@ -2,11 +2,12 @@
 
 use serde_json::json;
 
-use super::Reply;
 use super::error::Error;
 use super::input::Input;
 use super::vault::{named, vault_arn};
+use super::{AwsBackup, Reply};
 use crate::access_policy::{Access, AccessPolicy};
+use crate::caller::Caller;
 use crate::service::{Call, Service};
 
 /// Rejects a call that names a vault or one of its points, if the vault's policy denies it.
@@ -48,26 +49,28 @@ pub(super) fn authorize(
     }
 }
 
+/// Whether the policy of a vault denies its owner the call by which a plan would start a job.
+pub(super) fn denies_job(state: &mut AwsBackup, owner: &Caller, vault: &str, action: &str) -> bool {
+    let access = Access {
+        account: &owner.account,
+        role: None,
+        action,
+        resources: &[&vault_arn(owner, vault)],
+    };
+    let vault = state.of(owner).vaults.get(vault);
+    vault
+        .and_then(|it| it.policy.as_ref())
+        .is_some_and(|it| it.denies(&access))
+}
+
 pub(super) fn put(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let vault = named(service, call, input)?;
     let invalid =
         "Provided Policy is not valid. Please input a valid policy and retry the request.";
     let policy =
         AccessPolicy::parse(input.text("Policy")?).ok_or_else(|| Error::invalid_value(invalid))?;
-    let name = vault.name.clone();
-    let denies_jobs = ["backup:StartBackupJob", "backup:StartCopyJob"]
-        .into_iter()
-        .any(|action| {
-            policy.denies(&Access {
-                account: &call.caller.account,
-                role: None,
-                action,
-                resources: &[&vault_arn(call.caller, &name)],
-            })
-        });
-    let of_plans =
-        denies_jobs.then_some("a plan starts its jobs without a call that could be denied");
-    let reason = policy.unenforced().or(of_plans);
+    policy.check_denials().map_err(Error::invalid_value)?;
+    let (name, reason) = (vault.name.clone(), policy.unenforced());
     vault.policy = Some(policy);
     if let Some(reason) = reason {
         service.aws_backup.remark_in(

@@ -80,12 +80,6 @@ impl Service {
         }
     }
 
-    pub(crate) fn note_resource_policy(&mut self, arn: &str) {
-        self.aws_backup.remarks.log(format!(
-            "the resource policy of {arn} is not enforced: it neither denies nor allows a request"
-        ));
-    }
-
     /// The latest remarks.
     pub fn aws_backup_remarks(&self) -> &[String] {
         &self.aws_backup.remarks.latest

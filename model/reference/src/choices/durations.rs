@@ -210,6 +210,20 @@ impl Choices {
             .max(self.backup_read_tolerance_us())
     }
 
+    /// The time from the first data file of an export to its end. In a published listing of a real export, the
+    /// manifests came 71 s after that file.
+    pub(crate) fn export_writing_us(&self, serial: u64) -> i64 {
+        let (exact_us, permitted_us) =
+            (self.exact_export_us / 2, (20 * SECOND_US, 600 * SECOND_US));
+        self.choose(
+            "export stages",
+            serial,
+            exact_us,
+            72 * SECOND_US,
+            permitted_us,
+        )
+    }
+
     /// The timing of an import. On the live service the table appears after about 30 s and is ACTIVE some minutes
     /// later. The import ends about 6 s after that (IMPORT-007, -009, record 5.8).
     pub(crate) fn import_times(&self, serial: u64) -> ImportTimes {
@@ -224,12 +238,14 @@ impl Choices {
         let read_us = self.choose(
             "import read",
             serial,
-            SECOND_US,
+            900 * MILLISECOND_US,
             120 * SECOND_US,
             (SECOND_US, 900 * SECOND_US),
         );
+        // Not zero, because the counts are still zero when the table becomes ACTIVE (IMPORT-009, -011).
+        let (exact_us, permitted_us) = (100 * MILLISECOND_US, (0, 10 * SECOND_US));
         let after_active_us =
-            self.choose("import rest", serial, 0, 6 * SECOND_US, (0, 10 * SECOND_US));
+            self.choose("import rest", serial, exact_us, 6 * SECOND_US, permitted_us);
         ImportTimes {
             appears_us,
             active_us: appears_us + read_us,

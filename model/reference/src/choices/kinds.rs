@@ -51,8 +51,8 @@ pub enum ChoiceKind {
     JobRules,
     /// The order, the pages and the lag of the listings of AWS Backup.
     PointListing,
-    /// Whether a SYSTEM backup expires after its table's recovery period, instead of after 35 days.
-    SystemBackupExpiry,
+    /// For how long the bucket holds only a part of an export.
+    ExportStages,
 }
 
 impl ChoiceKind {
@@ -67,6 +67,7 @@ impl ChoiceKind {
             "lag" => Self::RestorableLag,
             "restore" => Self::RestoreTime,
             "export" => Self::ExportTime,
+            "export stages" => Self::ExportStages,
             "recent export" | "rewrites" => Self::ExportRules,
             "import table" | "import read" | "import rest" => Self::ImportTime,
             "create" => Self::CreationTime,
@@ -91,6 +92,7 @@ impl ChoiceKind {
                 | Self::SystemBackup
                 | Self::RestoreTime
                 | Self::ExportTime
+                | Self::ExportStages
                 | Self::ImportTime
                 | Self::CreationTime
                 | Self::DeletionTime

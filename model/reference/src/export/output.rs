@@ -12,7 +12,7 @@ use lookback_protocol::key::{Key, KeySchema};
 use lookback_protocol::wire::export::ExportDescription;
 
 use super::content::{ChangeRecord, Records};
-use super::{Export, ExportStage};
+use super::{Export, ExportStage, ExportStages};
 use crate::arn::owner_of;
 use crate::caller::Caller;
 use crate::catch_up::pop_due;
@@ -41,6 +41,8 @@ pub struct DueExport {
     pub key: KeySchema,
     /// Whether most lines begin with a space if the format is Ion.
     pub indents_ion: bool,
+    /// When its objects are to appear.
+    pub stages: ExportStages,
     records: Records,
 }
 
@@ -110,6 +112,37 @@ impl ExportRecords for DueExport {
 }
 
 impl Service {
+    /// Makes each export due at its first data file instead of at its end. The host must then keep to
+    /// [`DueExport::stages`], with [`Service::pause_export`] between them. Call this before the first request.
+    #[must_use]
+    pub fn with_staged_exports(mut self) -> Self {
+        self.stages_exports = true;
+        self
+    }
+
+    /// Reports that the host has nothing to do for an export that it is writing until `until_us`.
+    pub fn pause_export(&mut self, arn: &str, until_us: i64) {
+        if let Some(export) = self.export_mut(arn) {
+            export.due_us = until_us;
+        }
+        self.exports_paused.insert((until_us, arn.to_owned()));
+    }
+
+    /// Returns the ARN of the next export whose pause is over. `now_us` is as for [`Service::apply`].
+    pub fn next_resumed_export(&mut self, now_us: i64) -> Option<String> {
+        let now_us = self.advance_to(now_us);
+        pop_due(&mut self.exports_paused, now_us)
+    }
+
+    /// The first instant after `now_us` at which an export has a further stage.
+    pub fn next_export_stage_us(&self, now_us: i64) -> Option<i64> {
+        let queued = self.exports_running.iter().chain(&self.exports_paused);
+        queued
+            .map(|(due_us, _)| *due_us)
+            .filter(|it| *it > now_us)
+            .min()
+    }
+
     /// Keeps new exports from receiving these ids. Ids are derived from the seed and the clock, so a service that is
     /// restarted with the same clock time would otherwise overwrite the files of its earlier exports.
     pub fn reserve_export_ids(&mut self, ids: impl IntoIterator<Item = String>) {
@@ -172,7 +205,7 @@ impl Service {
         }
         loop {
             let arn = self.take_due_export()?;
-            if self.apply_pending_failure(&arn) {
+            if self.postpone_failure(&arn) || self.apply_pending_failure(&arn) {
                 continue;
             }
             if let Some(export) = self.export_mut(&arn) {
@@ -210,6 +243,7 @@ impl Service {
             description: export.describe_completed(totals),
             key: export.schema.clone(),
             indents_ion,
+            stages: export.stages,
             records: partial.records,
         }))
     }
@@ -247,6 +281,20 @@ impl Service {
     fn take_due_export(&mut self) -> Option<String> {
         let now_us = self.commit_position().instant_us;
         pop_due(&mut self.exports_running, now_us)
+    }
+
+    /// Queues an export again for its end, if it is going to fail and that is still ahead. Returns whether it did.
+    fn postpone_failure(&mut self, arn: &str) -> bool {
+        let now_us = self.commit_position().instant_us;
+        let is_early =
+            |it: &&mut Export| it.pending_failure.is_some() && now_us < it.stages.ends_us;
+        let Some(export) = self.export_mut(arn).filter(is_early) else {
+            return false;
+        };
+        let ends_us = export.stages.ends_us;
+        export.due_us = ends_us;
+        self.exports_running.insert((ends_us, arn.to_owned()));
+        true
     }
 
     /// Fails the export and unpins its data if a failure is pending. Returns whether it did.

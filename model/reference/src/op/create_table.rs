@@ -6,7 +6,6 @@ use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::time::MILLISECOND_US;
 use lookback_protocol::wire::table::{CreateTableInput, CreateTableOutput};
 
-use crate::arn::table_arn;
 use crate::op::describe_table::description;
 use crate::op::tag::merge_and_validate_tags;
 use crate::op::update_table::in_use_error;
@@ -53,9 +52,7 @@ pub(crate) fn create_table(
         tags: Tags::new(tags),
     };
     service.add_table(call, table);
-    if policy.is_some() {
-        service.note_resource_policy(&table_arn(call.caller, &name));
-    }
+    service.has_table_denials |= policy.as_ref().is_some_and(|it| it.has_denials());
     let table = service.tenant(call.caller).table_in_any_state(&name)?;
     table.warm = warm_throughput;
     table.policy = Policy::new(policy.map(|document| PolicyRevision {

@@ -15,7 +15,7 @@ use super::restore_table_to_point_in_time::recovery_disabled_error;
 use crate::calendar::{truncate_to_milliseconds, truncate_to_seconds};
 use crate::client_tokens::TokenLookup;
 use crate::export::{
-    Export, ExportContent, ExportStage, Filter, check_filter_form, export_arn,
+    Export, ExportContent, ExportStage, ExportStages, Filter, check_filter_form, export_arn,
     missing_kms_key_failure,
 };
 use crate::ids::generated_token;
@@ -79,10 +79,7 @@ pub(crate) fn export_table_to_point_in_time(
         (ExportScope::Instant(instant_us), _) => {
             let earliest_us = window.earliest_us(call.now_us);
             let mut latest_us = window.latest_us(call.now_us);
-            if service
-                .choices
-                .allows_recent_export_time(serial, latest_us <= earliest_us)
-            {
+            if service.choices.allows_recent_export_time(serial) {
                 latest_us = call.now_us;
             }
             let instant_us = validate_export_time(
@@ -116,7 +113,7 @@ pub(crate) fn export_table_to_point_in_time(
     let is_empty = table_store.is_empty();
     // The pin protects the exported item versions from garbage collection.
     service.storage.pin(store, content.pin());
-    let ends_us = call.now_us + service.choices.export_us(serial, is_empty);
+    let stages = stages(service, call, serial, is_empty);
     let mut request = input.clone();
     let token = input.client_token.clone();
     let token = token.unwrap_or_else(|| generated_token(seed, serial));
@@ -146,7 +143,8 @@ pub(crate) fn export_table_to_point_in_time(
         started_us,
         export_time_us,
         table_bytes: totals.bytes,
-        ends_us,
+        stages,
+        due_us: stages.first_file_us,
         pending_failure,
         store,
         content,
@@ -157,11 +155,26 @@ pub(crate) fn export_table_to_point_in_time(
         .tokens
         .remember(call.now_us, token, request, arn.clone());
     exports.add(export);
-    service.exports_running.insert((ends_us, arn.clone()));
+    service
+        .exports_running
+        .insert((stages.first_file_us, arn.clone()));
     service.queue_start_marker(&arn);
-    service.schedule_status_change(ends_us);
+    service.schedule_status_change(stages.ends_us);
     service.schedule_status_change(expires_us);
     build_response(service, call, &arn)
+}
+
+/// The stages of an export that begins now. They all fall on its end if the host writes an export in one go.
+fn stages(service: &Service, call: &Call<'_>, serial: u64, is_table_empty: bool) -> ExportStages {
+    let choices = &service.choices;
+    let writing_us = match service.stages_exports {
+        true => choices.export_writing_us(serial),
+        false => 0,
+    };
+    // No file can be written before the last item has been read.
+    let shortest_us = choices.backup_read_tolerance_us() + writing_us;
+    let duration_us = choices.export_us(serial, is_table_empty).max(shortest_us);
+    ExportStages::ending_at(call.now_us + duration_us, writing_us)
 }
 
 /// Returns the ARN of the export that an earlier identical request started, if its client token has not expired

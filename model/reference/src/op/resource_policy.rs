@@ -12,6 +12,7 @@ use lookback_protocol::wire::policy::{
 use super::tag::{check_arn_prefix, invalid_resource_arn, stream_not_found};
 use super::update_table::in_use_error;
 use crate::Throttling;
+use crate::access_policy::AccessPolicy;
 use crate::arn::Arn;
 use crate::calendar::iso_8601_millis;
 use crate::service::{Call, Service};
@@ -28,11 +29,19 @@ pub(crate) fn put_resource_policy(
     let resource = find_resource(service, call, &input.resource_arn)?;
     let document = canonical_policy(&input.policy, call.caller)?;
     resource.check_revision(input.expected_revision_id.as_deref())?;
+    let has_denials = document.has_denials();
     let changed_ms = match resource.policy.latest() {
-        Some(latest) if latest.document.as_ref() == Some(&document) => latest.changed_ms,
+        Some(latest)
+            if latest
+                .document
+                .as_ref()
+                .is_some_and(|it| it.text == document.text) =>
+        {
+            latest.changed_ms
+        }
         _ => store_revision(service, call, &input.resource_arn, Some(document))?,
     };
-    service.note_resource_policy(&input.resource_arn);
+    service.has_table_denials |= has_denials;
     Ok(PutResourcePolicyOutput {
         revision_id: Some(changed_ms.to_string()),
     })
@@ -48,7 +57,7 @@ pub(crate) fn get_resource_policy(
         .visible(call.now_us)
     {
         Some(revision) if revision.document.is_some() => Ok(GetResourcePolicyOutput {
-            policy: revision.document.clone(),
+            policy: revision.document.as_ref().map(|it| it.text.clone()),
             revision_id: Some(revision.changed_ms.to_string()),
         }),
         _ => Err(policy_not_found(&input.resource_arn)),
@@ -151,7 +160,7 @@ fn store_revision(
     service: &mut Service,
     call: &Call<'_>,
     resource_arn: &str,
-    document: Option<String>,
+    document: Option<AccessPolicy>,
 ) -> Result<i64, ServiceError> {
     let serial = service.next_serial();
     let visible_us = call.now_us + service.choices.policy_propagation_us(serial);

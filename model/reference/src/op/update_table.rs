@@ -17,7 +17,6 @@ use super::update_indexes::{
 use crate::promises::rate_limits::Throttling;
 use crate::quotas::{
     TableOperation, check_class_change_quota, check_protection_change_interval, check_table_quotas,
-    enforces_capacity_quotas,
 };
 use crate::service::{Call, Service};
 use crate::table::{
@@ -67,7 +66,6 @@ pub(crate) fn update_table(
     let encrypted_us = call.now_us + service.choices.encryption_change_us(serial);
     let index_updated_us = call.now_us + service.choices.index_update_us(serial);
     let throttling = service.throttling();
-    let has_capacity_quotas = enforces_capacity_quotas(service);
     let quota_check = check_table_quotas(service, call, TableOperation::Change);
     let table = service
         .tenant(call.caller)
@@ -122,9 +120,7 @@ pub(crate) fn update_table(
     let added_indexes = change_indexes(&mut definition, input, updates, index_times)?;
     definition.check_index_names_and_projections()?;
     let warm_throughput = table.warm.updated(input, &definition, warm_times)?;
-    if has_capacity_quotas {
-        check_capacity_quotas(table, &definition, call.now_us)?;
-    }
+    check_capacity_quotas(table, &definition, call.now_us)?;
     check_change_quotas(throttling, table, &definition, call.now_us)?;
     // An index that changes together with its table is UPDATING for as long as the table (record 21.9).
     let index_end_us = if keeps_table_status(input) {

@@ -17,16 +17,16 @@ use lookback_protocol::time::SECOND_US;
 use crate::caller::Caller;
 
 /// Selects the rate limits and quotas to enforce. Quotas that are both documented and observed always apply, such as 50
-/// concurrent restores (RATE-007).
+/// concurrent restores (RATE-007) and those on changes of capacity (TABLE-022).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Throttling {
     /// No throttling. Emulators need not implement rate limits.
     #[default]
     Off,
-    /// The documented requests per second, the quotas on changes of capacity, and the documented quotas that AWS was
+    /// The documented requests per second, and the documented quotas that AWS was
     /// never seen to enforce: concurrent table operations and the number of tables.
     Documented,
-    /// Only the limits observed on the live service: its rates on one connection, the quotas on changes of capacity, and
+    /// Only the limits observed on the live service: its rates on one connection, and
     /// 15 seconds between changes of deletion protection or of a resource policy.
     Observed,
 }

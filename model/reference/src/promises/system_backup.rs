@@ -1,10 +1,10 @@
-//! Deleting a table with point-in-time recovery leaves a SYSTEM backup for 35 days.
+//! Deleting a table with point-in-time recovery leaves a SYSTEM backup for its recovery period, by default 35 days.
 //!
 //! - It contains exactly the writes committed before DeleteTable, and is listed within seconds
 //!   (SYSTEM-BACKUP-001, -009).
 //! - Disabling recovery in the first moments of the deletion prevents it (SYSTEM-BACKUP-010).
 //! - It cannot be deleted. It disappears at the expiry that it reports (SYSTEM-BACKUP-004, -006).
-//! - With a shorter recovery period, [`Choices`] decides whether it lasts 35 days or that period (SYSTEM-BACKUP-005).
+//! - [`Choices`] can keep it for the documented 35 days even if the period is shorter (SYSTEM-BACKUP-005).
 //!
 //! Tested in `tests/service/staleness.rs` and `tests/service/pitr_property.rs`.
 
@@ -49,10 +49,10 @@ pub(crate) fn take_due_system_backups(
         let (deletion, store) = (*deletion, table.store);
         // The period counts as it is now, and not as it was at DeleteTable (record 6.2.7).
         if let Some(window) = table.pitr.window() {
-            let lifetime_days = if choices.system_backup_follows_period() {
-                window.period_days
-            } else {
+            let lifetime_days = if choices.keeps_system_backups_35_days {
                 LIFETIME_DAYS_MAX
+            } else {
+                window.period_days
             };
             let totals = [now_us, now_us + crate::backup::SIZE_REFRESH_US]
                 .map(|at_us| storage.store(store).statistics(at_us));

@@ -1,4 +1,4 @@
-//! Resource policies: their validation and canonical form (POLICY-003, POLICY-004). They are never evaluated.
+//! Resource policies: their validation and canonical form (POLICY-003, POLICY-004). `denials` enforces them.
 
 use std::collections::BTreeSet;
 use std::fmt::Display;
@@ -6,7 +6,9 @@ use std::fmt::Display;
 use lookback_protocol::error::ServiceError;
 use serde_json::{Map, Value};
 
+use super::denials::check_enforceable;
 use super::propagated::Propagated;
+use crate::access_policy::{AccessPolicy, STATEMENT_MEMBERS};
 use crate::arn::partition;
 use crate::caller::Caller;
 
@@ -14,19 +16,6 @@ const POLICY_BYTES_MAX: usize = 20 * 1024;
 
 /// The members of a policy, in the order in which they are returned.
 const POLICY_MEMBERS: [&str; 3] = ["Version", "Id", "Statement"];
-
-/// The members of a statement, in the order in which they are returned.
-const STATEMENT_MEMBERS: [&str; 9] = [
-    "Sid",
-    "Effect",
-    "Principal",
-    "NotPrincipal",
-    "Action",
-    "NotAction",
-    "Resource",
-    "NotResource",
-    "Condition",
-];
 
 /// The policy of a table or a stream. `None` means that no policy was ever attached.
 pub(crate) type Policy = Propagated<Option<PolicyRevision>>;
@@ -37,11 +26,11 @@ pub(crate) struct PolicyRevision {
     /// The time of the change, which is also the RevisionId (AWS record 18.5 in `corpus/records`).
     pub changed_ms: i64,
     /// The canonical document, or `None` after a deletion.
-    pub document: Option<String>,
+    pub document: Option<AccessPolicy>,
 }
 
-/// Validates a policy document and returns it as GetResourcePolicy does.
-pub(crate) fn canonical_policy(text: &str, caller: &Caller) -> Result<String, ServiceError> {
+/// Validates a policy document. The result has the text that GetResourcePolicy returns.
+pub(crate) fn canonical_policy(text: &str, caller: &Caller) -> Result<AccessPolicy, ServiceError> {
     if text.len() > POLICY_BYTES_MAX {
         return Err(ServiceError::invalid_parameter(format_args!(
             "Maximum policy size of {POLICY_BYTES_MAX} bytes exceeded"
@@ -66,14 +55,12 @@ pub(crate) fn canonical_policy(text: &str, caller: &Caller) -> Result<String, Se
         statements
             .push(canonical.map_err(|error| invalid(format_args!("statement {number}: {error}")))?);
     }
-    if statements.is_empty() {
-        return Err(invalid("it needs at least one Statement"));
-    }
     let head = members_in_order(&policy, &POLICY_MEMBERS);
-    Ok(format!(
-        "{{{head},\"Statement\":[{}]}}",
-        statements.join(",")
-    ))
+    let text = format!("{{{head},\"Statement\":[{}]}}", statements.join(","));
+    let policy =
+        AccessPolicy::parse(&text).ok_or_else(|| invalid("it needs at least one Statement"))?;
+    check_enforceable(&policy)?;
+    Ok(policy)
 }
 
 /// Validates one statement and returns its canonical JSON. `sids` collects the statement ids (Sid) used so far.

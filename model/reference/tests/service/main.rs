@@ -31,6 +31,7 @@ mod request_edges;
 mod round_trip;
 mod staleness;
 mod statistics;
+mod table_denials;
 mod throttling;
 mod transaction_atomicity;
 mod unspecified_responses;

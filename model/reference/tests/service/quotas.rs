@@ -1,6 +1,6 @@
 //! Quotas. Those that AWS documents but was not seen to enforce apply only with `Throttling::Documented`, and those
-//! that it enforces without documenting only with `Throttling::Observed`. The limits on table class changes and on
-//! concurrent restores always apply, and those on changes of capacity in both modes.
+//! that it enforces without documenting only with `Throttling::Observed`. The limits on table class changes, on
+//! changes of capacity and on concurrent restores always apply.
 
 use lookback_reference::Throttling;
 use serde_json::{Value, json};
@@ -204,18 +204,18 @@ fn capacity_can_be_lowered_four_times_a_day_and_then_once_per_hour() {
 
 /// Records 22.21 and 22.24.
 #[test]
-fn decreases_and_switches_to_on_demand_are_unlimited_only_without_throttling() {
-    for (throttling, count) in [(Throttling::Off, 6), (Throttling::Observed, 4)] {
+fn decreases_and_switches_to_on_demand_are_limited_with_and_without_throttling() {
+    for throttling in [Throttling::Off, Throttling::Observed] {
         let mut aws = fixture_with_provisioned_table(throttling);
         aws.now_us = 1_700_006_400_000_000; // 2023-11-15T00:00:00Z
-        assert_eq!(accepted_count(6, |_| decrease(&mut aws)), count);
+        assert_eq!(accepted_count(6, |_| decrease(&mut aws)), 4);
         let there_and_back = |_| {
             update(&mut aws, json!({"BillingMode": "PAY_PER_REQUEST"}))?;
             let back =
                 json!({"BillingMode": "PROVISIONED", "ProvisionedThroughput": capacity(1, 1)});
             update(&mut aws, back)
         };
-        assert_eq!(accepted_count(6, there_and_back), count);
+        assert_eq!(accepted_count(6, there_and_back), 4);
     }
 }
 

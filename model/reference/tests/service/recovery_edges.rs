@@ -32,16 +32,10 @@ fn an_export_time_of_now_is_accepted_and_excludes_later_writes() {
 
 /// Record 19.11.
 #[test]
-fn an_early_export_time_is_rejected_on_request_and_a_later_one_is_rounded() {
-    let mut aws = TestService::with_buckets(Choices {
-        rejects_early_export_time: true,
-        ..Choices::exact()
-    });
+fn an_export_time_of_now_is_accepted_at_once_and_rounded() {
+    let mut aws = TestService::with_buckets(Choices::exact());
     aws.create_table_with_pitr("music");
     aws.now_us = START_US + 10 * SECOND_US;
-    let error = aws.expect_export_error("music", export_time(aws.now_us));
-    assert_eq!(error.code, "InvalidExportTimeException");
-    aws.advance_s(390);
     for (requested_us, reported_us) in [(-400, 0), (-600, -1_000), (0, 0)] {
         let export = aws.start_export("music", export_time(aws.now_us + requested_us));
         assert_eq!(

@@ -118,13 +118,14 @@ fn a_system_backup_is_listed_within_seconds_and_its_expiry_does_not_lag() {
 
 /// SYSTEM-BACKUP-005, record 6.2.7: the period counts even if recovery is enabled just after DeleteTable.
 #[test]
-fn a_system_backup_lasts_for_the_recovery_period_except_in_exact_mode() {
+fn a_system_backup_lasts_for_the_recovery_period_unless_35_days_are_chosen() {
     for period_days in [1, 7, 35] {
         let services = [
-            (Choices::exact(), 35, false),
+            (Choices::exact(), period_days, false),
             (Choices::typical(), period_days, false),
             (Choices::typical(), period_days, true),
-            (Choices::adversarial(1), period_days, false),
+            (Choices::adversarial(1), 35, false),
+            (Choices::adversarial(2), period_days, false),
         ];
         for (choices, lifetime_days, is_enabled_late) in services {
             let settings = Settings {

@@ -115,11 +115,16 @@ impl System for Reference {
     }
 
     fn start(&self, context: &RunContext) -> Rc<dyn Store> {
+        let choices = match self.choices {
+            ChoiceMode::Exact => Choices::exact(),
+            ChoiceMode::Typical => Choices::typical(),
+            ChoiceMode::Adversarial => Choices::adversarial(context.plan.seed),
+        };
         let settings = Settings {
-            choices: match self.choices {
-                ChoiceMode::Exact => Choices::exact(),
-                ChoiceMode::Typical => Choices::typical(),
-                ChoiceMode::Adversarial => Choices::adversarial(context.plan.seed),
+            choices: Choices {
+                // The checker has to accept both lifetimes, so the runs with exact choices have the documented one.
+                keeps_system_backups_35_days: matches!(self.choices, ChoiceMode::Exact),
+                ..choices
             },
             throttling: match self.throttling {
                 RateLimits::Documented => Throttling::Documented,

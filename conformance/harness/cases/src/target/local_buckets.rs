@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use futures::future::{BoxFuture, ready};
 use lookback_client::s3::{Buckets, FetchedObject, ListedObject, S3Error};
+use lookback_reference::AccessPolicy;
 use lookback_reference_server::storage::{Store, StoreError};
 
 /// Converts an error of the in-process store.
@@ -22,6 +23,8 @@ pub struct LocalBuckets {
     pub store: Arc<Store>,
     /// The account that owns newly created buckets.
     pub owner: String,
+    /// Their region.
+    pub region: String,
 }
 
 impl Buckets for LocalBuckets {
@@ -93,9 +96,19 @@ impl Buckets for LocalBuckets {
         })
     }
 
-    /// Policies have no effect in this store.
-    fn put_policy<'a>(&'a self, _: &'a str, _: Vec<u8>) -> BoxFuture<'a, Result<(), S3Error>> {
-        Box::pin(ready(Ok(())))
+    fn put_policy<'a>(
+        &'a self,
+        bucket: &'a str,
+        policy: Vec<u8>,
+    ) -> BoxFuture<'a, Result<(), S3Error>> {
+        Box::pin(async move {
+            let policy = AccessPolicy::parse(&String::from_utf8_lossy(&policy));
+            let policy = policy.ok_or_else(|| S3Error::Refused("MalformedPolicy".to_owned()))?;
+            policy.check_denials().map_err(S3Error::Refused)?;
+            let partition = lookback_client::partition::of(&self.region).name;
+            self.store.set_policy(bucket, partition, Some(policy));
+            Ok(())
+        })
     }
 
     fn get<'a>(

@@ -59,6 +59,7 @@ impl Model {
         let local_buckets = LocalBuckets {
             store: Arc::new(Store::memory()),
             owner: description.identities.access_key.clone(),
+            region: description.identities.region.clone(),
         };
         Self {
             description,
@@ -90,6 +91,7 @@ impl Model {
     #[must_use]
     pub fn with_identities(mut self, identities: Identities) -> Self {
         self.local_buckets.owner.clone_from(&identities.access_key);
+        self.local_buckets.region.clone_from(&identities.region);
         self.description.identities = identities;
         self
     }

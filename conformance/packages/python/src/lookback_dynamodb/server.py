@@ -100,10 +100,7 @@ class Server:
             if "replay" not in options and options.setdefault("clock", "auto") != "real":
                 # A whole second, so that timestamps are rounded alike in every run.
                 options.setdefault("start", datetime.now(timezone.utc))
-            if "replay" not in options and options.get("choices") != "adversarial":
-                # A released default, on which tests rely.
-                options.setdefault("reject_early_export_time", True)
-            elif "replay" not in options and self._syncs_clock:
+            if "replay" not in options and options.get("choices") == "adversarial" and self._syncs_clock:
                 # Only sleeps that move the clock can outlast a restore.
                 options.setdefault("long_waits", True)
             self._process = Process(options)
@@ -259,14 +256,6 @@ class Server:
                 f"the test did not reach these faults of {self._options['replay']}: {'; '.join(unreached)}. "
                 "If the code has changed, run `lookback rehearse` again."
             )
-
-    def set_choices(self, choices: Choices, seed: int = 0) -> None:
-        """Restart the server on the same port, empty, with other choices."""
-        if self._is_rehearsal or self._application_clock:
-            raise RuntimeError("the server cannot restart under `lookback rehearse` or sync_clock: pass `choices`")
-        self.stop()
-        self._options.update(choices=choices, seed=seed, port=None, listen=urlsplit(self.endpoint_url).netloc)
-        self._start()
 
     def _sync(self) -> None:
         if self._application_clock:

@@ -9,7 +9,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 /// One way in which the service may legally deviate from its simplest (*exact*) behaviour.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Choice {
-    /// `None` if the choice is not the model's.
+    /// `None` if the choice is no [`Kind`] of the model.
     pub(super) kind: Option<Kind>,
     pub(super) name: &'static str,
     description: &'static str,
@@ -24,17 +24,19 @@ pub(super) const TIME_ZONE: Choice = Choice {
     description: "the command's time zone was not UTC",
 };
 
-/// Every seed enables this choice, because DynamoDB was recorded to make it, and it hides no other.
-const SYSTEM_BACKUP_EXPIRY: Choice = Choice {
-    kind: Some(Kind::SystemBackupExpiry),
-    name: "system_backup_expiry",
-    description: "a SYSTEM backup expired after its table's recovery period, instead of 35 days",
+pub(super) const SYSTEM_BACKUP_35_DAYS: Choice = Choice {
+    kind: None,
+    name: "system_backup_35_days",
+    description: "a SYSTEM backup stayed for 35 days, although its table's recovery period was shorter",
 };
+
+/// Stored scenarios may name this choice. What it enabled is how the server behaves without any choice.
+const STORED_DEFAULT: &str = "system_backup_expiry";
 
 /// Each choice's kind, name and description. Partial batch results are not listed: they are injected as faults, which
 /// identify the affected call.
 #[rustfmt::skip]
-const CHOICES: [(Kind, &str, &str); 19] = [
+const CHOICES: [(Kind, &str, &str); 20] = [
     (Kind::BackupCut, "backup_cut", "backups and exports read each item up to a minute before or after the request"),
     (Kind::BackupTime, "backup_time", "backups took 1 to 5 minutes"),
     (Kind::BackupSettings, "backup_settings", "backups recorded an OnDemandThroughput that was up to 5 minutes old"),
@@ -44,6 +46,7 @@ const CHOICES: [(Kind, &str, &str); 19] = [
     (Kind::WindowDays, "window_days", "the undocumented PointInTimeRecoveryWindowDays was missing"),
     (Kind::RestoreTime, "restore_time", "restores took up to 13 minutes"),
     (Kind::ExportTime, "export_time", "exports took 1 to 30 minutes"),
+    (Kind::ExportStages, "export_stages", "the data files of an export appeared over up to 10 minutes, before its manifests"),
     (Kind::ExportRules, "export_rules", "exports rejected a recent ExportTime, or omitted items rewritten without a change"),
     (Kind::ImportTime, "import_time", "imports took up to 17 minutes"),
     (Kind::CreationTime, "creation_time", "a new table was CREATING for up to 8 seconds"),
@@ -66,17 +69,15 @@ const AWS_BACKUP_CHOICES: [(Kind, &str, &str); 4] = [
 ];
 
 impl Choice {
-    /// In the order of their drawing. New ones come last, so that a seed keeps its other choices.
+    /// In the order of their drawing.
     fn all() -> impl Iterator<Item = Self> {
         let choice = |(kind, name, description)| Self {
             kind: Some(kind),
             name,
             description,
         };
-        let earlier = CHOICES.into_iter().map(choice).chain([TIME_ZONE]);
-        earlier
-            .chain(AWS_BACKUP_CHOICES.map(choice))
-            .chain([SYSTEM_BACKUP_EXPIRY])
+        let of_kinds = CHOICES.into_iter().chain(AWS_BACKUP_CHOICES).map(choice);
+        of_kinds.chain([TIME_ZONE, SYSTEM_BACKUP_35_DAYS])
     }
 
     pub(super) fn is_of_aws_backup(&self) -> bool {
@@ -92,9 +93,10 @@ impl Choice {
     pub(super) fn random_subset(seed: u64) -> Vec<Self> {
         let mut rng = Rand64::new(seed.into());
         // `Visibility` is picked rarely, because an SDK waiter that does not find its table sleeps for 20 real seconds.
+        // The longer lifetime hides what the recorded one does to a runbook, so it is the exception.
         let probability = |choice: &Self| match choice.kind {
             Some(Kind::Visibility) => 0.05,
-            Some(Kind::SystemBackupExpiry) => 1.0,
+            _ if *choice == SYSTEM_BACKUP_35_DAYS => 0.25,
             _ => 0.75,
         };
         Self::all()
@@ -124,12 +126,15 @@ impl Serialize for Choice {
     }
 }
 
-impl<'de> Deserialize<'de> for Choice {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        String::deserialize(deserializer)?
-            .parse()
-            .map_err(serde::de::Error::custom)
-    }
+/// Reads the list of choices in a scenario's file.
+pub(super) fn read_list<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Vec<Choice>, D::Error> {
+    let names = Vec::<String>::deserialize(deserializer)?;
+    let names = names.iter().filter(|name| *name != STORED_DEFAULT);
+    names
+        .map(|name| name.parse().map_err(serde::de::Error::custom))
+        .collect()
 }
 
 #[cfg(test)]
@@ -141,11 +146,7 @@ mod tests {
         let page = include_str!("../../../../../corpus/choices.md");
         for choice in Choice::all() {
             let seeds = (1..=200).filter(|seed| Choice::random_subset(*seed).contains(&choice));
-            let expected = match choice {
-                SYSTEM_BACKUP_EXPIRY => 200..=200,
-                _ => 3..=189,
-            };
-            assert!(expected.contains(&seeds.count()), "{choice}");
+            assert!((3..=189).contains(&seeds.count()), "{choice}");
             assert!(
                 page.contains(&format!("| `{}` | {} |", choice.name, choice.description)),
                 "{choice}"

@@ -1,4 +1,4 @@
-//! Writes the files of one export.
+//! Writes the files of one export, stage by stage.
 
 use std::io::Write;
 use std::num::NonZero;
@@ -43,11 +43,41 @@ pub fn begin(store: &Store, new_export: &BegunExport, runtime: &Handle) -> Resul
         .map_err(|error| error.failure())
 }
 
-/// Writes the data files in parallel and, if all succeed, the manifests.
+/// How much of an export has been written.
+#[derive(Debug, Default)]
+pub(super) struct Written {
+    /// The manifest entries of the first data files.
+    entries: Vec<FileEntry>,
+    has_manifests: bool,
+}
+
+/// Writes all that is left after [`begin`] at once: the data files in parallel and, if all succeed, the manifests.
 ///
 /// # Errors
 /// The export's FailureCode and FailureMessage. No manifest is left behind (EXPORT-FULL-013, EXPORT-FORMAT-026).
 pub fn write(store: &Store, due_export: &DueExport, runtime: &Handle) -> Result<(), Failure> {
+    write_due_stages(
+        store,
+        due_export,
+        &mut Written::default(),
+        i64::MAX,
+        runtime,
+    )
+    .map(drop)
+}
+
+/// Writes the objects that are due at `now_us`. Returns the time of the next stage, unless the export has ended.
+///
+/// # Errors
+/// As for [`write()`].
+pub(super) fn write_due_stages(
+    store: &Store,
+    due_export: &DueExport,
+    written: &mut Written,
+    now_us: i64,
+    runtime: &Handle,
+) -> Result<Option<i64>, Failure> {
+    let stages = due_export.stages;
     let description = &due_export.description;
     let plan = ExportPlan::new(description, &due_export.key);
     let plan = plan.map_err(|error| Failure::new("UNKNOWN", error.to_string()))?;
@@ -64,15 +94,29 @@ pub fn write(store: &Store, due_export: &DueExport, runtime: &Handle) -> Result<
         store,
         account: account_of_arn(arn),
         encryption: Some(&encryption),
-        modified_us: description.end_time.map(|time| time.0),
+        modified_us: Some(stages.manifests_us),
         bucket,
         runtime,
     };
     let owner = description.s3_bucket_owner.as_deref();
-    check_bucket_owner(store, bucket, writer.account, owner)
-        .and_then(|()| writer.write_data_files(&plan, due_export))
-        .and_then(|entries| writer.write_manifests(&plan, &entries))
-        .map_err(|error| error.failure())
+    let file_count = plan.data_files().len();
+    let files_us = (0..file_count).map(|number| stages.data_file_us(number, file_count));
+    let due_files = written.entries.len()..files_us.clone().filter(|it| *it <= now_us).count();
+    let are_manifests_due = !written.has_manifests && stages.manifests_us <= now_us;
+    if !due_files.is_empty() || are_manifests_due {
+        let entries = check_bucket_owner(store, bucket, writer.account, owner)
+            .and_then(|()| writer.write_data_files(&plan, due_export, due_files));
+        written
+            .entries
+            .extend(entries.map_err(|error| error.failure())?);
+    }
+    if are_manifests_due {
+        let manifests = writer.write_manifests(&plan, &written.entries);
+        manifests.map_err(|error| error.failure())?;
+        written.has_manifests = true;
+    }
+    let mut stages_us = files_us.chain([stages.manifests_us, stages.ends_us]);
+    Ok(stages_us.find(|it| *it > now_us))
 }
 
 pub(super) fn account_of_arn(arn: &str) -> &str {
@@ -133,7 +177,7 @@ impl ExportWriter<'_> {
         write: impl FnOnce(&mut dyn Write) -> std::io::Result<T>,
     ) -> Result<(T, Md5), StoreError> {
         self.store
-            .authorize(self.account, "PutObject", self.bucket, key)?;
+            .authorize_transfer(self.account, "PutObject", self.bucket, key)?;
         let mut upload = self
             .store
             .upload(self.bucket, key)?
@@ -172,20 +216,29 @@ impl ExportWriter<'_> {
         let to_error = |error: FormatError| StoreError::Broken(error.to_string());
         let key = plan.data_files().get(number).map_or("", String::as_str);
         let records = due_export.within(range);
-        let (count, md5) = self.put(key, |out| plan.write_data_file(records, out))?;
+        let writer = Self {
+            modified_us: Some(
+                due_export
+                    .stages
+                    .data_file_us(number, plan.data_files().len()),
+            ),
+            ..*self
+        };
+        let (count, md5) = writer.put(key, |out| plan.write_data_file(records, out))?;
         plan.entry(number, count, md5).map_err(to_error)
     }
 
-    /// Writes all data files, on up to one thread per core.
+    /// Writes the data files with these numbers, on up to one thread per core.
     fn write_data_files(
         &self,
         plan: &ExportPlan,
         due_export: &DueExport,
+        numbers: Range<usize>,
     ) -> Result<Vec<FileEntry>, StoreError> {
         // One range of record indexes for each data file.
         let ranges = plan.parts(due_export);
-        let next_file_number = AtomicUsize::new(0);
-        let thread_count = match ranges
+        let next_file_number = AtomicUsize::new(numbers.start);
+        let thread_count = match numbers
             .len()
             .min(due_export.count() / RECORDS_PER_THREAD_MIN)
         {
@@ -196,7 +249,7 @@ impl ExportWriter<'_> {
             let mut written = Vec::new();
             loop {
                 let number = next_file_number.fetch_add(1, Ordering::Relaxed);
-                let Some(range) = ranges.get(number) else {
+                let Some(range) = ranges.get(number).filter(|_| number < numbers.end) else {
                     return Ok(written);
                 };
                 let entry = self.write_data_file(plan, due_export, number, range.clone())?;

@@ -78,7 +78,7 @@ fn list_source(store: &Store, due: &DueImport, runtime: &Handle) -> Result<Sourc
     let prefix = source.and_then(|source| source.s3_key_prefix.as_deref());
     let arn = description.import_arn.as_deref().unwrap_or_default();
     check_bucket_owner(store, &bucket, account_of_arn(arn), owner)?;
-    store.authorize(account_of_arn(arn), "ListBucket", &bucket, "")?;
+    store.authorize_transfer(account_of_arn(arn), "ListBucket", &bucket, "")?;
     runtime.block_on(store.apply_lifecycle(&bucket, description.start_time.map(|it| it.0)))?;
     if let Some(why) = store.lost_replica(&bucket, Keys::Prefix(prefix.unwrap_or_default())) {
         return Err(StoreError::Broken(why));
@@ -93,7 +93,7 @@ fn list_source(store: &Store, due: &DueImport, runtime: &Handle) -> Result<Sourc
     let keys = Vec::from_iter(objects.map(|object| object.key));
     // Another S3 applies its own rules.
     for key in keys.iter().filter(|_| store.is_local()) {
-        store.authorize(account_of_arn(arn), "GetObject", &bucket, key)?;
+        store.authorize_transfer(account_of_arn(arn), "GetObject", &bucket, key)?;
         // An import has no customer's key (IMPORT-050), and restores nothing from an archive.
         let protection = runtime.block_on(Protection::load(store, &bucket, key));
         if protection.is_ok_and(|it| it.is_archived() || it.customer_key_md5.is_some()) {

@@ -23,6 +23,7 @@ use object_store::{GetOptions, GetRange, ObjectMeta, ObjectStore, ObjectStoreExt
 use super::annotations::Annotations;
 use super::error::StoreError;
 use super::location::Location;
+use super::transfers::PausedExports;
 use super::upload::{Encryption, Upload};
 
 pub use buckets::Bucket;
@@ -45,6 +46,7 @@ pub struct Store {
     /// The latest reading of the service's clock, or -1 if there is none.
     clock_us: AtomicI64,
     rules: rules::RulesByBucket,
+    pub(super) paused_exports: PausedExports,
 }
 
 /// Object metadata.
@@ -92,6 +94,7 @@ impl Store {
             times: annotations(".lookback-times"),
             clock_us: AtomicI64::new(-1),
             rules: rules::RulesByBucket::default(),
+            paused_exports: PausedExports::default(),
             buckets,
         }
     }

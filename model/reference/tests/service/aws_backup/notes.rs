@@ -48,21 +48,6 @@ fn a_key_is_noted_wherever_it_is_accepted_unless_aws_manages_it() {
 }
 
 #[test]
-fn the_resource_policy_of_a_table_is_noted() {
-    let mut aws = TestService::with_fixed_delays().with_vault();
-    let deny =
-        json!({"Effect": "Deny", "Principal": "*", "Action": "dynamodb:Scan", "Resource": "*"});
-    let policy = json!({"Version": "2012-10-17", "Statement": [deny]}).to_string();
-    aws.ok(
-        "PutResourcePolicy",
-        json!({"ResourceArn": MUSIC, "Policy": policy}),
-    );
-    assert_noted(&mut aws, "table/Music is not enforced", 1);
-    aws.create_table_with("Closed", json!({"ResourcePolicy": policy}));
-    assert_noted(&mut aws, "table/Closed is not enforced", 1);
-}
-
-#[test]
 fn an_idle_plan_does_not_silence_its_namesakes() {
     let mut aws = TestService::with_fixed_delays();
     for (account, region) in [
@@ -89,8 +74,8 @@ fn rule_65_the_note_on_a_policy_says_what_applies() {
         (json!({"Resource": "*"}), "not enforced", 0),
         (json!({}), "without Resource", 1),
         (
-            json!({"Resource": "*", "Effect": "Deny"}),
-            "checked by its role",
+            json!({"Resource": "*", "Condition": {"StringEquals": {"aws:PrincipalOrgID": "o-1"}}}),
+            "whatever its conditions are",
             1,
         ),
     ] {

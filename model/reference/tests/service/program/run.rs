@@ -78,7 +78,7 @@ impl ProgramRunner {
             Mode::Adversarial => TtlLag::AtMost(2 * DAY_US),
         };
         let mut run = Self {
-            system_backup_follows_period: settings.choices.mode != Mode::Exact,
+            system_backup_follows_period: !settings.choices.keeps_system_backups_35_days,
             aws: TestService::new(settings, start_us),
             tally: Tally::default(),
             ttl_lag,

@@ -7,6 +7,7 @@
 //! | --- | --- |
 //! | polls a status with `Describe*` | jumps to the end of that status |
 //! | repeats DescribeContinuousBackups without a write in between | advances five minutes |
+//! | repeats a listing of a bucket in that way | jumps to the next file of an export, or to an earlier event |
 //! | repeats another read in that way, such as GetObject for a manifest | jumps to the next pending event, up to an hour ahead |
 //! | sleeps for a second or more after a call | advances by that time, and the sleep returns at once |
 //! | computes, or sleeps in another way | follows real time, in steps of at least a second |
@@ -242,6 +243,16 @@ pub(crate) fn skip_to_awaited_event(model: &mut Model, operation: &str, jump_us_
     let now_us = model.clock.now_us();
     let awaited_us = match operation {
         "DescribeContinuousBackups" => Some(now_us + RESTORABLE_STEP_US),
+        "ListObjects" | "ListObjectsV2" => {
+            let stage_us = model
+                .backend
+                .files()
+                .and_then(|it| it.next_export_stage_us(now_us));
+            stage_us
+                .into_iter()
+                .chain(model.backend.next_due(now_us))
+                .min()
+        }
         _ => model.backend.next_due(now_us),
     };
     if let Some(awaited_us) = awaited_us.filter(|it| it - now_us <= jump_us_max)

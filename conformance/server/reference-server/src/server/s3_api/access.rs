@@ -34,9 +34,8 @@ const SETTINGS: [(&str, &str); 13] = [
 /// What a policy calls an operation, on an object's current version or on one that the request names.
 pub fn action(operation: &str, names_version: bool) -> Option<String> {
     let action = match operation {
-        // The owner's root user can always repair a policy, and DeleteObjects is judged key by key.
-        "CreateBucket" | "ListBuckets" | "GetBucketPolicy" | "PutBucketPolicy"
-        | "DeleteBucketPolicy" | "DeleteObjects" => return None,
+        // DeleteObjects is judged key by key. Only the root user may always change a policy, and no runbook runs as root.
+        "CreateBucket" | "ListBuckets" | "DeleteObjects" => return None,
         "HeadBucket" | "ListObjects" | "ListObjectsV2" => "ListBucket",
         "ListObjectVersions" => "ListBucketVersions",
         "ListMultipartUploads" => "ListBucketMultipartUploads",

@@ -1,19 +1,8 @@
-//! Rejects a bucket policy that S3 rejects. A misspelt statement would otherwise be stored, and deny nothing.
+//! Rejects a bucket policy that S3 rejects, or whose `Deny` cannot be enforced. Either would otherwise be stored, and deny nothing.
 
+use lookback_reference::{AccessPolicy, STATEMENT_MEMBERS};
 use s3s::{S3Result, s3_error};
 use serde_json::Value;
-
-const ELEMENTS: [&str; 9] = [
-    "Sid",
-    "Effect",
-    "Principal",
-    "NotPrincipal",
-    "Action",
-    "NotAction",
-    "Resource",
-    "NotResource",
-    "Condition",
-];
 
 /// A policy may give one value in place of a list.
 fn listed(value: &Value) -> &[Value] {
@@ -36,12 +25,16 @@ pub fn validate(body: &[u8]) -> S3Result<()> {
             return Err(s3_error!(MalformedPolicy, "Statement {} {}", number, fault));
         }
     }
-    Ok(())
+    let policy = AccessPolicy::parse(&String::from_utf8_lossy(body));
+    policy.map_or(Ok(()), |it| {
+        it.check_denials()
+            .map_err(|why| s3_error!(NotImplemented, "{}", why))
+    })
 }
 
 fn fault(statement: &Value) -> Option<String> {
     let mut names = statement.as_object().into_iter().flat_map(|it| it.keys());
-    if let Some(name) = names.find(|it| !ELEMENTS.contains(&it.as_str())) {
+    if let Some(name) = names.find(|it| !STATEMENT_MEMBERS.contains(&it.as_str())) {
         return Some(format!("has the unknown field {name:?}"));
     }
     if !matches!(

@@ -171,6 +171,9 @@ async fn objects_and_buckets_are_dated_by_the_clock_also_after_a_restart() {
         assert_eq!(round_trip(server.addr(), &clock).await.status, 200);
     };
     send(&server, "PUT /files", &[], b"").await;
+    let open =
+        br#"{"Statement":{"Effect":"Allow","Principal":"*","Action":"s3:*","Resource":"*"}}"#;
+    send(&server, "PUT /files?policy", &[], open).await;
     create_table(&server).await;
     advance(86_400).await;
     let recovery = json!({"TableName": "music", "PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": true}});

@@ -177,7 +177,7 @@ async fn the_server_says_once_what_it_does_not_enforce() {
     notes::collect();
     let files = Files::open(Location::Memory).await;
     files.put("/noted", &[], "").await;
-    let policy = json!({"Statement": {"Effect": "Deny", "Principal": "*", "Action": "*", "Condition": {"Bool": {"aws:SecureTransport": "false"}}}});
+    let policy = json!({"Statement": {"Effect": "Allow", "Principal": "*", "Action": "*", "Condition": {"Bool": {"aws:SecureTransport": "true"}}}});
     for (name, body) in [
         ("policy", &*policy.to_string()),
         ("replication", REPLICATION),
@@ -394,7 +394,10 @@ async fn a_policy_names_actions_as_iam_does() {
         ),
     ] {
         for (element, is_denied) in [("Action", true), ("NotAction", false)] {
-            let policy = json!({"Statement": {"Effect": "Deny", "Principal": "*", element: format!("s3:{action}"), "Resource": "*"}});
+            let mut actions = vec![format!("s3:{action}")];
+            // The next policy must still be accepted.
+            actions.extend((!is_denied).then(|| "s3:PutBucketPolicy".to_owned()));
+            let policy = json!({"Statement": {"Effect": "Deny", "Principal": "*", element: actions, "Resource": "*"}});
             files.put("/files?policy", &[], &policy.to_string()).await;
             assert_eq!(
                 files.status(line, &[]).await == 403,
@@ -420,4 +423,76 @@ async fn a_misspelt_policy_is_rejected() {
         let raw = send(&files.0, "PUT /files?policy", &[], policy.as_bytes()).await;
         assert!(raw.text().contains("MalformedPolicy"), "{policy}");
     }
+}
+
+#[tokio::test]
+async fn a_denial_that_cannot_be_enforced_is_refused_and_not_stored() {
+    let files = Files::open(Location::Memory).await;
+    let user = json!({"AWS": "arn:aws:iam::111122223333:user/ann"});
+    let insecure = json!({"Bool": {"aws:SecureTransport": "false"}});
+    for (member, value) in [("Principal", user), ("Condition", insecure)] {
+        let mut statement =
+            json!({"Effect": "Deny", "Principal": "*", "Action": "s3:*", "Resource": "*"});
+        statement[member] = value;
+        let policy = json!({ "Statement": statement }).to_string();
+        let raw = send(&files.0, "PUT /files?policy", &[], policy.as_bytes()).await;
+        assert_eq!(raw.status, 501, "{policy}");
+        assert!(
+            raw.text().contains("the Deny of statement 1"),
+            "{}",
+            raw.text()
+        );
+        assert_eq!(files.status("GET /files?policy", &[]).await, 404);
+    }
+}
+
+#[tokio::test]
+async fn a_denial_also_guards_the_policy_itself() {
+    let files = Files::open(Location::Memory).await;
+    let policy = json!({"Statement": {"Effect": "Deny", "Principal": "*", "Action": "s3:DeleteBucketPolicy", "Resource": "*"}});
+    files.put("/files?policy", &[], &policy.to_string()).await;
+    assert_eq!(files.status("DELETE /files?policy", &[]).await, 403);
+}
+
+/// Each different state of an export into this bucket, in steps of 5 ms: its data files, its manifests and its status.
+async fn stages_of_an_export(files: &Files, bucket: &str) -> Vec<(usize, usize, String)> {
+    let table = files.import("new").await["TableArn"].take();
+    let recovery = json!({"TableName": "new", "PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": true}});
+    files.call("UpdateContinuousBackups", recovery).await;
+    let export = json!({"TableArn": table, "S3Bucket": bucket, "ClientToken": "once"});
+    files.call("ExportTableToPointInTime", export).await;
+    let mut stages = Vec::new();
+    for step in 1..=200 {
+        let advance = request("POST /_lookback/clock", &[], br#"{"advance_s": 0.005}"#);
+        round_trip(files.0.addr(), &advance).await;
+        let keys = send(&files.0, "GET /files?list-type=2", &[], b"")
+            .await
+            .text();
+        let exports = files.call("ListExports", json!({})).await;
+        let status = exports["ExportSummaries"][0]["ExportStatus"]
+            .as_str()
+            .unwrap();
+        assert_eq!(status == "IN_PROGRESS", step < 200, "it takes a second");
+        let count = |text| keys.matches(text).count();
+        stages.push((count(".json.gz<"), count("/manifest-"), status.to_owned()));
+    }
+    stages.dedup();
+    stages
+}
+
+#[tokio::test]
+async fn an_export_writes_its_data_files_one_by_one_then_its_manifests_and_then_ends() {
+    let files = Files::open(Location::Memory).await;
+    let running = [(0, 0), (1, 0), (2, 0), (3, 0), (4, 0), (4, 4)];
+    let mut expected =
+        Vec::from(running.map(|(data, manifests)| (data, manifests, "IN_PROGRESS".to_owned())));
+    expected.push((4, 4, "COMPLETED".to_owned()));
+    assert_eq!(stages_of_an_export(&files, "files").await, expected);
+}
+
+#[tokio::test]
+async fn an_export_without_a_bucket_fails_only_at_its_end() {
+    let files = Files::open(Location::Memory).await;
+    let expected = ["IN_PROGRESS", "FAILED"].map(|status| (0, 0, status.to_owned()));
+    assert_eq!(stages_of_an_export(&files, "missing").await, expected);
 }

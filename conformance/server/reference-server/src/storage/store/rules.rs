@@ -43,7 +43,8 @@ impl Store {
         }
     }
 
-    pub(crate) fn set_policy(&self, bucket: &str, partition: &str, policy: Option<AccessPolicy>) {
+    /// Replaces or deletes the policy of a bucket. `partition` is that of its ARN, such as `aws`.
+    pub fn set_policy(&self, bucket: &str, partition: &str, policy: Option<AccessPolicy>) {
         if let Some(reason) = policy.as_ref().and_then(AccessPolicy::unenforced) {
             self.note_unenforced(bucket, "policy", reason);
         }
@@ -59,6 +60,39 @@ impl Store {
         bucket: &str,
         key: &str,
     ) -> Result<(), StoreError> {
+        // Two access keys that have different accounts here may well belong to one account on AWS.
+        if !self.is_granted(account, action, bucket, key)? {
+            let reason = format!("on AWS it has to allow s3:{action} to the account {account}");
+            self.note_unenforced(bucket, "policy", &reason);
+        }
+        Ok(())
+    }
+
+    /// Like [`Self::authorize`], for an export or an import. It has named the bucket's owner, so another account needs an `Allow`.
+    pub(crate) fn authorize_transfer(
+        &self,
+        account: &str,
+        action: &str,
+        bucket: &str,
+        key: &str,
+    ) -> Result<(), StoreError> {
+        if self.is_granted(account, action, bucket, key)? {
+            return Ok(());
+        }
+        tracing::info!(
+            "the policy of the bucket {bucket} has to allow s3:{action} to the account {account}"
+        );
+        Err(StoreError::Denied(bucket.to_owned()))
+    }
+
+    /// Whether the account owns the bucket, or the policy allows it the action. Fails if the policy denies it.
+    fn is_granted(
+        &self,
+        account: &str,
+        action: &str,
+        bucket: &str,
+        key: &str,
+    ) -> Result<bool, StoreError> {
         let mut is_allowed = false;
         if let Some((policy, arn)) = self.rules().get(bucket).and_then(|it| it.policy.as_ref()) {
             let arn = if key.is_empty() {
@@ -78,10 +112,6 @@ impl Store {
             is_allowed = policy.allows(&access);
         }
         let owner = self.bucket(bucket).ok().and_then(|it| it.owner);
-        if !is_allowed && owner.is_some_and(|it| it != account) {
-            let reason = format!("on AWS it has to allow s3:{action} to the account {account}");
-            self.note_unenforced(bucket, "policy", &reason);
-        }
-        Ok(())
+        Ok(is_allowed || owner.is_none_or(|it| it == account))
     }
 }

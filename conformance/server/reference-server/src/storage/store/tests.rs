@@ -49,3 +49,22 @@ async fn a_listing_does_not_replace_the_etag_of_an_upload_that_is_ending() {
     assert_eq!(store.head("files", "a").await.unwrap().etag, etag);
     assert_eq!(listed[0].etag, etag);
 }
+
+#[test]
+fn a_transfer_of_another_account_needs_an_allow() {
+    let (store, owner, other) = (Store::memory(), "111122223333", "444455556666");
+    store.create_bucket("files", Some(owner)).unwrap();
+    let may = |account, action| {
+        store
+            .authorize_transfer(account, action, "files", "a")
+            .is_ok()
+    };
+    assert!(may(owner, "PutObject") && !may(other, "PutObject"));
+    let policy = r#"{"Statement": {"Effect": "Allow", "Principal": {"AWS": "444455556666"}, "Action": "s3:PutObject", "Resource": "*"}}"#;
+    store.set_policy(
+        "files",
+        "aws",
+        lookback_reference::AccessPolicy::parse(policy),
+    );
+    assert!(may(other, "PutObject") && !may(other, "GetObject"));
+}
