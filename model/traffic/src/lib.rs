@@ -4,7 +4,9 @@
 //! - [`artefact`] has the call sequences of backups, restores and exports.
 //! - [`dataset`] generates data that storage layers and serialisers tend to get wrong ("hard" data).
 //! - [`program`] generates sequential programs, for comparing two services step by step.
-//! - [`recovery`] generates sequential programs of writes, backups, restores, exports and imports.
+//! - [`recovery`] generates sequential programs of writes, backups, restores, exports and imports, for the simulation and for the
+//!   cases about situations.
+//! - [`story`] generates the cases in which each key of a small table stands for one way of writing it.
 //!
 //! [`Profile::drawn`] implements swarm testing: each seed disables some families of operations and boosts others, which
 //! finds defects that a balanced mix hides. Requests never depend on responses.

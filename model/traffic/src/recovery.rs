@@ -1,17 +1,13 @@
-//! Random recovery programs: writes, backups, restores, exports and imports over weeks of time.
+//! Recovery programs over whole [datasets](crate::dataset): writes, backups, restores, exports and imports over weeks of time.
 //!
-//! [`Programs`] is a proptest strategy. It draws each [`Step`] from a state machine, so that later steps can use the
-//! backups, exports and restored tables of earlier ones. A [`Program`] can be interpreted step by step, as the
-//! simulation does, or turned into a [`Script`]: a conformance test case that asserts only what the *contract*
-//! specifies. The contract is the set of clauses on a service in `corpus/clauses`.
+//! [`Programs`] draws each [`Step`] from a state machine, so that later steps can use the backups, exports and restored tables of earlier
+//! ones. The simulation interprets such a [`Program`] step by step, and shrinks it with [`Program::simplifications`].
 //!
-//! proptest-state-machine is not used because it cannot remove a step together with the steps that depend on it, and tries
-//! one candidate at a time. When waits take real time, several shrink candidates have to run at once, so that their
-//! waits overlap.
+//! [`Program::crossing`] takes one path through some [situations](situation). The catalogue turns that into a [`Script`]: a test case that
+//! asserts only what the *contract* specifies, which is the set of clauses in `corpus/clauses`.
 
 mod definition;
 mod generate;
-mod probe;
 pub mod races;
 mod script;
 mod shared_waits;
@@ -24,9 +20,8 @@ mod timeline;
 pub use generate::Programs;
 pub use script::RECOVERY_CLAUSES;
 pub use script::{Origin, Script};
-pub use shrink::RecoveryValueTree;
 pub use step::JOB_OPERATIONS;
-pub use step::{Burst, Change, Feature, Format, Id, NewTable, Overrides, Place, Scope, Step};
+pub use step::{Burst, Change, Format, Id, NewTable, Overrides, Place, Scope, Step};
 
 use state::State;
 
@@ -49,21 +44,6 @@ impl Program {
     /// The steps in order.
     pub fn steps(&self) -> &[Step] {
         &self.steps
-    }
-
-    /// The program without the steps that need a missing feature, and without those that depend on them.
-    #[must_use]
-    pub fn without(&self, is_missing: impl Fn(Feature) -> bool) -> Self {
-        let mut kept_in_a_row = 0;
-        let is_offered = |step: &&Step| {
-            let is_kept = match step {
-                Step::Crossed { steps, .. } => kept_in_a_row >= usize::from(*steps),
-                _ => !step.features().into_iter().any(&is_missing),
-            };
-            kept_in_a_row = if is_kept { kept_in_a_row + 1 } else { 0 };
-            is_kept
-        };
-        Self::new(self.steps.iter().filter(is_offered).cloned())
     }
 
     /// The program up to and including the step at `last`.

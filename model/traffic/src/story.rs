@@ -1,8 +1,7 @@
 //! Stories: small tables in which every key stands for one combination of how it was written, when, and what it holds
 //! (corpus/situations.md). One restore then proves hundreds of facts, and the wrong keys say what the defect is.
 //!
-//! These stories are released, and expectations identify their steps by position. A new one is a list of the operations of
-//! `lookback-machine`, so that random programs have them too.
+//! The catalogue runs them as cases. A scenario that random programs should have too belongs into `lookback-machine` instead.
 //!
 //! - `keys` and `hard_keys` generate the combinations, and `writes` their requests;
 //! - `teller` and `recoveries` turn a plot into the steps of a case, and keep track of what each table holds;

@@ -5,48 +5,39 @@
 mod activities;
 mod crossing;
 
-use proptest::prelude::Rng;
-use proptest::strategy::{NewTree, Strategy};
-use proptest::test_runner::TestRunner;
-
 use super::situation::{Pair, Path, Situation};
 use super::state::{State, Table};
 use super::timeline::*;
-use super::{Id, NewTable, Overrides, Program, RecoveryValueTree, Step};
+use super::{Id, NewTable, Overrides, Program, Step};
 use crate::dataset::{Dataset, Kind};
 use crate::rng::SeededRng;
 use activities::ACTIVITIES;
 use crossing::Data;
 
-/// A proptest strategy for recovery programs, and its parameters.
+/// The generator of random recovery programs, and its parameters.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct Programs {
-    /// The number of steps after which no further activity starts.
-    pub length: usize,
-    /// The maximum total wait. The default stays below the 90 days for which export descriptions are retained.
-    pub wait_s_max: u64,
     /// Whether every table has just a few items. Otherwise all kinds of datasets occur, with up to about 10,000 items
     /// or items of up to 400 KB.
     pub has_small_data: bool,
-    /// Whether programs also recover items while other things go on (corpus/situations.md). Without that, a seed gives the
-    /// programs of the releases that had no situations.
-    pub has_situations: bool,
-    /// Whether the states before and after a situation are recovered too. Without that, a seed gives the programs of 07437955.
+    /// Whether the states before and after a situation are recovered too, which makes a program much longer.
     pub has_every_state: bool,
 }
 
 impl Default for Programs {
     fn default() -> Self {
         Self {
-            length: 40,
-            wait_s_max: 80 * DAY_S,
             has_small_data: false,
-            has_situations: true,
             has_every_state: true,
         }
     }
 }
+
+/// The number of steps after which no further activity starts.
+const LENGTH: usize = 40;
+/// The maximum total wait. It stays below the 90 days for which export descriptions are retained.
+pub(super) const WAIT_S_MAX: u64 = 80 * DAY_S;
 
 /// Each kind of dataset with its weight.
 const DATASET_KINDS: [(Kind, u64); 8] = [
@@ -77,21 +68,11 @@ impl Programs {
                 .map_or(Kind::Mixed, |(kind, _)| *kind),
             full_wait_per_mille: rng.pick(1_000, &[1_000, 900, 500]),
             has_every_state: self.has_every_state,
-            ..Generator::new(rng, self.wait_s_max)
+            ..Generator::new(rng)
         };
         let data = self.data_of_crossings();
-        // The activities would use up a short time, so then every third program has a crossing instead of them.
-        let is_short = self.wait_s_max < DAY_S;
-        if self.has_situations && is_short && number % 3 == 2 {
-            for pair in pairs_from(seed.wrapping_add(number / 3 * 2)) {
-                generator.cross(pair, data);
-                if !generator.steps.is_empty() {
-                    return generator.finish();
-                }
-            }
-        }
         // An activity may add nothing, so the attempts are bounded too.
-        for _ in 0..self.length {
+        for _ in 0..LENGTH {
             let table = generator.pick_table();
             let activity = generator
                 .rng
@@ -100,15 +81,13 @@ impl Programs {
             if let Some((activity, _)) = activity {
                 activity(&mut generator, table);
             }
-            if generator.steps.len() >= self.length {
+            if generator.steps.len() >= LENGTH {
                 break;
             }
         }
-        if self.has_situations && !is_short {
-            // Two consecutive seeds share their pairs, because the simulation gives only one of them a reliable object store.
-            for pair in pairs_from((seed / 2).wrapping_add(number).wrapping_mul(2)).take(2) {
-                generator.cross(pair, data);
-            }
+        // Two consecutive seeds share their pairs, because the simulation gives only one of them a reliable object store.
+        for pair in pairs_from((seed / 2).wrapping_add(number).wrapping_mul(2)).take(2) {
+            generator.cross(pair, data);
         }
         generator.finish()
     }
@@ -133,23 +112,12 @@ impl Program {
     /// A program that takes one path through each of these situations that is possible on it.
     pub fn crossing(path: Path, situations: &[Situation], seed: u64) -> Self {
         let stream = situations.first().map_or(0, |it| *it as u64);
-        let mut generator = Generator::new(SeededRng::new(seed, stream), 80 * DAY_S);
+        let mut generator = Generator::new(SeededRng::new(seed, stream));
         let pairs = situations.iter().map(|&situation| Pair { situation, path });
         for pair in pairs.filter(|it| it.is_possible()) {
             generator.cross(pair, Data::Plain);
         }
         generator.finish()
-    }
-}
-
-impl Strategy for Programs {
-    type Tree = RecoveryValueTree;
-    type Value = Program;
-
-    fn new_tree(&self, runner: &mut TestRunner) -> NewTree<Self> {
-        Ok(RecoveryValueTree::new(
-            self.draw(runner.rng().next_u64(), 0),
-        ))
     }
 }
 
@@ -162,12 +130,11 @@ struct Generator {
     dataset_kind: Kind,
     /// The chance that [`Self::wait_out_tolerance`] waits for the whole tolerance.
     full_wait_per_mille: u32,
-    wait_s_max: u64,
     has_every_state: bool,
 }
 
 impl Generator {
-    fn new(rng: SeededRng, wait_s_max: u64) -> Self {
+    fn new(rng: SeededRng) -> Self {
         Self {
             rng,
             state: State::default(),
@@ -175,7 +142,6 @@ impl Generator {
             merged_steps: 0,
             dataset_kind: Kind::Mixed,
             full_wait_per_mille: 1_000,
-            wait_s_max,
             has_every_state: true,
         }
     }
@@ -260,7 +226,7 @@ impl Generator {
 
     fn can_wait(&self, duration_s: u64) -> bool {
         // `s_min` is the elapsed time if all steps are instant. `s_max` assumes that all are as slow as allowed.
-        self.state.now.s_min + duration_s <= self.wait_s_max
+        self.state.now.s_min + duration_s <= WAIT_S_MAX
     }
 
     fn wait(&mut self, duration_s: u64) -> Option<()> {

@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
-use super::situation::{Pair, Path, Situation};
+use super::situation::{Pair, Situation};
 use super::state::{Prediction, Reason, State};
 use super::timeline::{BACKUP_TOLERANCE_S, JOB_S_MAX, RESTORABLE_LAG_S_MAX, Version, VersionRange};
 use super::{Id, Program, Step};
@@ -29,10 +29,8 @@ pub struct Script {
     needs: BTreeSet<&'static str>,
     /// For each kind of overlap and the position of a call, how many of the next steps overlap with it.
     overlaps: BTreeMap<&'static str, BTreeMap<usize, usize>>,
-    /// Whether a service that cannot bring a situation about ends the case as unsupported, instead of failing it.
-    excuses_missing_features: bool,
-    /// If set, only these recovered tables are read in every way. The others get one Scan, which costs a service far less.
-    thoroughly_read: Option<BTreeSet<Id>>,
+    /// Only these recovered tables are read in every way. The others get one Scan, which costs a service far less.
+    thoroughly_read: BTreeSet<Id>,
 }
 
 /// The clauses that programs cite for the steps that are needed to recover items.
@@ -69,20 +67,11 @@ pub struct Origin {
     pub may_be_empty: bool,
     /// The pair of situation and path whose comparison is complete with this step.
     pub pair: Option<Pair>,
-    /// The path by which the items are being recovered.
-    pub path: Option<Path>,
-    /// The step that has first compared the items that this one reads again.
-    pub first_read: Option<usize>,
 }
 
 impl Program {
-    /// The program as a case. Steps whose outcome the contract does not determine are omitted.
-    pub fn script(&self) -> Script {
-        self.append_to(Script::default())
-    }
-
-    /// Like [`Self::script`], for crossings in the catalogue. They share their waits, and other cases judge the features that they
-    /// need.
+    /// The program as a case. Steps whose outcome the contract does not determine are omitted, and crossings share their waits. A service
+    /// that cannot bring a situation about ends the case as unsupported, because other cases judge the features that it needs.
     pub fn catalogue_script(&self) -> Script {
         // A token has no bearing on how a copy can be read.
         let results = self.steps.iter().filter_map(|step| match step {
@@ -92,10 +81,15 @@ impl Program {
             _ => None,
         });
         self.with_shared_waits().append_to(Script {
-            excuses_missing_features: true,
-            thoroughly_read: Some(results.collect()),
+            thoroughly_read: results.collect(),
             ..Script::default()
         })
+    }
+
+    /// The case of any program, with all its waits.
+    #[cfg(test)]
+    pub(super) fn script(&self) -> Script {
+        self.append_to(Script::default())
     }
 
     fn append_to(&self, mut script: Script) -> Script {
@@ -178,9 +172,7 @@ impl Writer<'_> {
                 self.write(table, previous?, json!({ "expiring_at": "${now}" }))?
             }
             Step::WriteAs { table, activity } => {
-                if let (Activity::Replay(number), true) =
-                    (activity, self.script.excuses_missing_features)
-                {
+                if let Activity::Replay(number) = activity {
                     self.require_tokens(table, number)?;
                 }
                 self.write(table, previous?, json!({ "activity": activity }))?
@@ -257,9 +249,8 @@ impl Writer<'_> {
     }
 
     /// Like [`Self::set_origin`], for steps that are needed to recover items.
-    fn set_recovery_origin(&mut self, path: Path, subject: &str, clause: &'static str) {
+    fn set_recovery_origin(&mut self, subject: &str, clause: &'static str) {
         self.set_origin(subject, clause);
-        self.origin.path = Some(path);
         self.origin.is_needed_for_recovery = true;
     }
 

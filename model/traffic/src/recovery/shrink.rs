@@ -1,7 +1,5 @@
 //! Shrinks recovery programs: fewer steps, less data, simpler tables and shorter waits.
 
-use proptest::strategy::ValueTree;
-
 use super::state::{Prediction, State};
 use super::timeline::{BACKUP_TOLERANCE_S, DAY_S, EXPORT_PERIOD_S_MIN, PITR_TOLERANCE_S};
 use super::{Format, NewTable, Overrides, Program, Scope, Step};
@@ -60,7 +58,7 @@ impl Program {
     }
 
     /// Whether both programs end with the same kind of step and expect the same outcome of it.
-    pub fn ends_like(&self, other: &Self) -> bool {
+    fn ends_like(&self, other: &Self) -> bool {
         let kind = |program: &Self| {
             let last = program.steps.last()?.parts().last();
             last.map(std::mem::discriminant)
@@ -203,43 +201,4 @@ fn simpler_steps(step: &Step) -> Vec<Step> {
         target.name = target.id;
     }
     steps.into_iter().filter(|it| it != step).collect()
-}
-
-/// Shrinks a program for proptest.
-#[derive(Clone, Debug)]
-pub struct RecoveryValueTree {
-    /// The smallest program that is known to fail.
-    failing: Program,
-    candidate: Option<Program>,
-    untried: std::vec::IntoIter<Program>,
-}
-
-impl RecoveryValueTree {
-    /// The tree of a failing program.
-    pub fn new(failing: Program) -> Self {
-        Self {
-            failing,
-            candidate: None,
-            untried: Vec::new().into_iter(),
-        }
-    }
-}
-
-impl ValueTree for RecoveryValueTree {
-    type Value = Program;
-
-    fn current(&self) -> Program {
-        self.candidate.as_ref().unwrap_or(&self.failing).clone()
-    }
-
-    fn simplify(&mut self) -> bool {
-        self.failing = self.current();
-        self.untried = self.failing.simplifications().into_iter();
-        self.complicate()
-    }
-
-    fn complicate(&mut self) -> bool {
-        self.candidate = self.untried.next();
-        self.candidate.is_some()
-    }
 }

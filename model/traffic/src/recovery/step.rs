@@ -289,59 +289,6 @@ impl Burst {
     }
 }
 
-/// A capability that a service may lack.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
-pub enum Feature {
-    Backups,
-    SystemBackups,
-    PointInTimeRecovery,
-    Exports,
-    IncrementalExports,
-    FilteredExports,
-    ListExports,
-    Imports,
-    IonExports,
-    IonImports,
-    CsvImports,
-    IndexChanges,
-    TimeToLive,
-    Streams,
-    Transactions,
-    CapacityChanges,
-    OtherRegions,
-    OtherAccounts,
-}
-
-impl Feature {
-    /// Every feature with its name in reports. A feature comes after those that it builds on.
-    pub const ALL: &[(Self, &str)] = &[
-        (Self::Backups, "backups"),
-        (Self::PointInTimeRecovery, "point-in-time recovery"),
-        (Self::SystemBackups, "SYSTEM backups"),
-        (Self::Exports, "exports"),
-        (Self::IncrementalExports, "incremental exports"),
-        (Self::FilteredExports, "filtered exports"),
-        (Self::IonExports, "exports as Ion"),
-        (Self::ListExports, "listings of exports"),
-        (Self::Imports, "imports"),
-        (Self::IonImports, "imports of Ion"),
-        (Self::CsvImports, "imports of CSV"),
-        (Self::IndexChanges, "changes of indexes"),
-        (Self::TimeToLive, "time to live"),
-        (Self::Streams, "streams"),
-        (Self::Transactions, "transactions"),
-        (Self::CapacityChanges, "changes of capacity"),
-        (Self::OtherRegions, "other regions"),
-        (Self::OtherAccounts, "other accounts"),
-    ];
-
-    /// Whether only situations need the feature.
-    pub fn is_for_situations(self) -> bool {
-        self >= Self::Transactions
-    }
-}
-
 impl Step {
     /// The steps that this one consists of: itself, unless it is `Together` or `Repeated`.
     pub(super) fn parts(&self) -> &[Self] {
@@ -349,77 +296,6 @@ impl Step {
             Self::Together(steps) => &**steps,
             Self::Repeated(step) => std::slice::from_ref(step),
             _ => std::slice::from_ref(self),
-        }
-    }
-
-    /// The features that the step needs.
-    pub fn features(&self) -> Vec<Feature> {
-        use Feature::*;
-        match self {
-            Self::DeleteTable {
-                system_backup: Some(_),
-                ..
-            } => vec![Backups, SystemBackups],
-            Self::SetRecovery { .. }
-            | Self::RestoreToTime { .. }
-            | Self::Burst {
-                burst: Burst::DescribeContinuousBackups,
-                ..
-            } => vec![PointInTimeRecovery],
-            Self::CreateBackup { .. }
-            | Self::DeleteBackup { .. }
-            | Self::RestoreBackup { .. }
-            | Self::ListBackups { .. }
-            | Self::Burst { .. } => vec![Backups],
-            Self::Export { format, scope, .. } => {
-                let mut features = vec![PointInTimeRecovery, Exports];
-                features.extend((*format == Format::Ion).then_some(IonExports));
-                features.extend(match scope {
-                    Scope::Full { .. } => None,
-                    Scope::Filtered => Some(FilteredExports),
-                    Scope::Incremental { .. } => Some(IncrementalExports),
-                });
-                features
-            }
-            Self::ListExports { .. } => vec![Exports, ListExports],
-            Self::ImportFiles {
-                format: Format::Ion,
-                ..
-            } => vec![Imports, IonImports],
-            Self::ImportFiles {
-                format: Format::Csv,
-                ..
-            } => vec![Imports, CsvImports],
-            Self::ImportFiles { .. } | Self::ImportExport { .. } => vec![Imports],
-            Self::Change { change, .. } => vec![match change {
-                Change::ToggleIndex(_) => IndexChanges,
-                Change::ToggleTimeToLive => TimeToLive,
-                Change::ToggleStream => Streams,
-                Change::Provision => CapacityChanges,
-            }],
-            Self::WriteAs {
-                activity: Activity::Replay(_),
-                ..
-            } => vec![Transactions],
-            Self::Twin { place, .. } => vec![match place {
-                Place::OtherRegion => OtherRegions,
-                Place::OtherAccount => OtherAccounts,
-            }],
-            Self::Together(_) | Self::Repeated(_) => {
-                self.parts().iter().flat_map(Self::features).collect()
-            }
-            Self::CreateTable { .. }
-            | Self::DeleteTable { .. }
-            | Self::Write { .. }
-            | Self::WriteExpiring { .. }
-            | Self::Read { .. }
-            | Self::ReadExport { .. }
-            | Self::Wait { .. }
-            | Self::WriteAs { .. }
-            | Self::MarkAfter { .. }
-            | Self::WaitForLag
-            | Self::Crossed { .. }
-            | Self::Mark { .. } => Vec::new(),
         }
     }
 }

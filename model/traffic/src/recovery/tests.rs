@@ -1,13 +1,9 @@
 //! Tests of recovery programs: random sequences of writes, backups, restores, exports and imports.
 //!
-//! A feature's *probe* is the minimal program that uses it. A program's *script* is the test case generated from it,
+//! A program's *script* is the test case generated from it,
 //! whose *origins* say for each step where it comes from and what it checks.
 
 use std::collections::BTreeSet;
-
-use proptest::prelude::*;
-use proptest::strategy::ValueTree as _;
-use proptest::test_runner::{TestError, TestRunner};
 
 use super::situation::{Pair, Path, Situation};
 use super::state::{Prediction, State};
@@ -22,16 +18,14 @@ fn a_program_is_determined_by_its_seed_and_number() {
 }
 
 #[test]
-fn every_step_feature_and_rejection_occurs() {
-    let (mut steps, mut features, mut reasons) =
-        (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
+fn every_step_and_rejection_occurs() {
+    let (mut steps, mut reasons) = (BTreeSet::new(), BTreeSet::new());
     for number in 0..500 {
         let mut state = State::default();
         for step in Programs::default().draw(1, number).steps() {
             match state.apply(step).unwrap() {
                 Prediction::Succeeds => {
                     steps.insert(format!("{:?}", std::mem::discriminant(step)));
-                    features.extend(step.features());
                 }
                 Prediction::Rejected(reason) => drop(reasons.insert(reason)),
                 Prediction::Indeterminate => {}
@@ -39,10 +33,7 @@ fn every_step_feature_and_rejection_occurs() {
         }
     }
     // `Step` has 27 variants and `Reason` has 6.
-    assert_eq!(
-        (steps.len(), features.len(), reasons.len()),
-        (27, Feature::ALL.len(), 6)
-    );
+    assert_eq!((steps.len(), reasons.len()), (27, 6));
 }
 
 #[test]
@@ -158,77 +149,15 @@ fn sharing_waits_loses_no_step_and_fits_two_paths_into_a_minute() {
     }
 }
 
-/// Expectations of `explore` rely on this. The hashes are those of commit 07437955.
-#[test]
-fn a_seed_still_gives_its_released_programs() {
-    for (wait_s_max, expected) in [
-        (Programs::default().wait_s_max, 17_649_862_624_950_427_677),
-        (90, 9_170_477_584_092_219_979),
-        (2_000, 6_783_903_602_902_579_962),
-    ] {
-        let programs = Programs {
-            wait_s_max,
-            has_every_state: false,
-            ..Programs::default()
-        };
-        let steps = Vec::from_iter((0..160).map(|it| programs.draw(7, it).steps));
-        let text = serde_json::to_vec(&steps).unwrap();
-        let hash = text.iter().fold(0_u64, |hash, it| {
-            hash.wrapping_mul(31).wrapping_add(u64::from(*it))
-        });
-        assert_eq!(hash, expected, "{wait_s_max}");
-    }
-}
-
-#[test]
-fn a_missing_feature_leaves_out_only_the_situations_that_need_it() {
-    let situations = [
-        Situation::IndexBackfilling,
-        Situation::TokenReplayed,
-        Situation::Neighbour,
-    ];
-    let program = Program::crossing(Path::Backup, &situations, 1);
-    let reached = pairs_of(&program.without(|it| it == Feature::Transactions));
-    let reached = Vec::from_iter(reached.iter().map(|it| it.situation));
-    assert_eq!(reached, [Situation::IndexBackfilling, Situation::Neighbour]);
-}
-
-#[test]
-fn situations_only_add_to_the_program_of_a_seed() {
-    let released = Programs {
-        has_situations: false,
-        ..Programs::default()
-    };
-    for number in 0..20 {
-        let (before, now) = (
-            released.draw(7, number),
-            Programs::default().draw(7, number),
-        );
-        assert!(now.steps().starts_with(before.steps()) && pairs_of(&before).is_empty());
-    }
-}
-
 #[test]
 fn a_program_waits_no_longer_than_allowed() {
-    let programs = Programs {
-        wait_s_max: 80,
-        ..Programs::default()
-    };
+    let programs = Programs::default();
     for number in 0..200 {
         let mut state = State::default();
         for step in programs.draw(1, number).steps() {
             state.apply(step);
         }
-        assert!(state.now.s_min <= 80);
-    }
-}
-
-#[test]
-fn each_feature_probe_ends_with_a_step_that_needs_the_feature() {
-    for &(feature, name) in Feature::ALL {
-        let probe = feature.probe();
-        let last = probe.script().origins().last().unwrap().step;
-        assert!(probe.steps()[last].features().contains(&feature), "{name}");
+        assert!(state.now.s_min <= generate::WAIT_S_MAX);
     }
 }
 
@@ -268,37 +197,19 @@ fn only_writes_within_61_seconds_of_a_backup_may_or_may_not_be_in_it() {
 }
 
 #[test]
-fn comparing_an_empty_table_does_not_count_as_checking_items() {
-    let checks_items = |feature: Feature| {
-        feature
-            .probe()
-            .script()
+fn shrinking_reduces_steps_data_indexes_and_waits() {
+    let restores_a_time = |program: &Program| {
+        let script = program.script();
+        script
             .origins()
             .iter()
-            .any(|it| it.compares_items && !it.may_be_empty)
+            .any(|it| it.subject == "point in time")
     };
-    assert!(
-        !checks_items(Feature::Backups)
-            && !checks_items(Feature::Exports)
-            && checks_items(Feature::Imports)
-    );
-}
-
-#[test]
-fn shrinking_reduces_steps_data_indexes_and_waits() {
-    let result = TestRunner::deterministic().run(&Programs::default(), |program| {
-        let script = program.script();
-        prop_assert!(
-            script
-                .origins()
-                .iter()
-                .all(|it| it.subject != "point in time")
-        );
-        Ok(())
-    });
-    let Err(TestError::Fail(_, program)) = result else {
-        panic!("{result:?}")
-    };
+    let mut programs = (0..).map(|number| Programs::default().draw(1, number));
+    let mut program = programs.find(restores_a_time).unwrap();
+    while let Some(simpler) = program.simplifications().into_iter().find(restores_a_time) {
+        program = simpler;
+    }
     assert_eq!(program.steps().len(), 5, "{program:#?}");
     assert!(program.steps().contains(&Step::Wait { duration_s: 5 }));
     let Step::CreateTable {
@@ -315,9 +226,8 @@ fn shrinking_reduces_steps_data_indexes_and_waits() {
 #[test]
 fn shrinking_replaces_an_import_that_does_not_matter() {
     let is_import = |step: &Step| matches!(step, Step::ImportFiles { .. });
-    let mut runner = TestRunner::deterministic();
-    let programs = std::iter::repeat_with(|| Programs::default().new_tree(&mut runner).unwrap());
-    let mut steps = programs.flat_map(|it| it.current().steps().to_vec());
+    let programs = (0..).map(|number| Programs::default().draw(1, number));
+    let mut steps = programs.flat_map(|it| it.steps().to_vec());
     let Some(ref import @ Step::ImportFiles { target, .. }) = steps.find(is_import) else {
         unreachable!()
     };

@@ -3,7 +3,6 @@
 use serde_json::{Value, json};
 
 use super::{Writer, merged, table_name, variable, with_retries};
-use crate::recovery::situation::Path;
 use crate::recovery::timeline::{CHANGE_S_MAX, JOB_S_MAX};
 use crate::recovery::{Burst, Id, NewTable, Overrides};
 
@@ -44,7 +43,7 @@ impl Writer<'_> {
     }
 
     pub(super) fn create_backup(&mut self, table: Id, backup: Id) -> Option<()> {
-        self.set_recovery_origin(Path::Backup, "backup", "BACKUP-CREATE-008");
+        self.set_recovery_origin("backup", "BACKUP-CREATE-008");
         let call = json!({
             "call": "CreateBackup",
             "in": { "TableName": self.name_of_table(table)?, "BackupName": format!("${{unique:nightly:{backup}}}") },
@@ -82,7 +81,7 @@ impl Writer<'_> {
         self.push(json!({ "call": "DeleteTable", "in": { "TableName": name } }));
         self.push(json!({ "table": name, "becomes": "GONE", "within_s": CHANGE_S_MAX }));
         if let Some(backup) = system_backup {
-            self.set_recovery_origin(Path::SystemBackup, "SYSTEM backup", "SYSTEM-BACKUP-001");
+            self.set_recovery_origin("SYSTEM backup", "SYSTEM-BACKUP-001");
             let input = json!({ "TableName": name, "BackupType": "SYSTEM" });
             self.push(json!({
                 "call": "ListBackups",
@@ -102,9 +101,9 @@ impl Writer<'_> {
         overrides: Overrides,
     ) -> Option<()> {
         if self.state.backups.get(&backup)?.is_system {
-            self.set_recovery_origin(Path::SystemBackup, "SYSTEM backup", "SYSTEM-BACKUP-007");
+            self.set_recovery_origin("SYSTEM backup", "SYSTEM-BACKUP-007");
         } else {
-            self.set_recovery_origin(Path::Backup, "backup", "CONSISTENCY-001");
+            self.set_recovery_origin("backup", "CONSISTENCY-001");
         }
         let input = json!({ "BackupArn": variable("backup", backup), "TargetTableName": table_name(target.name) });
         self.start_restore_or_export(json!({ "call": "RestoreTableFromBackup", "in": merged(input, overrides.members().into()) }), None, INVALID_TIME_ERROR)?;
@@ -119,7 +118,6 @@ impl Writer<'_> {
         overrides: Overrides,
     ) -> Option<()> {
         self.set_recovery_origin(
-            Path::PointInTime,
             if saved_time_id.is_some() {
                 "point in time"
             } else {

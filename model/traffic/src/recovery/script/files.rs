@@ -4,7 +4,6 @@ use serde_json::{Value, json};
 
 use super::{Writer, dataset_variable, expected_items, merged, variable, version_name};
 use crate::dataset::{Activity, Dataset};
-use crate::recovery::situation::Path;
 use crate::recovery::timeline::JOB_S_MAX;
 use crate::recovery::{Format, Id, Scope};
 
@@ -61,11 +60,7 @@ impl Writer<'_> {
                 )
             }
         };
-        let path = match scope {
-            Scope::Incremental { .. } => Path::Incremental,
-            _ => Path::Export,
-        };
-        self.set_recovery_origin(path, &format!("{kind} export as {}", format.name()), clause);
+        self.set_recovery_origin(&format!("{kind} export as {}", format.name()), clause);
         self.script.has_bucket = true;
         self.bind_arn(table)?;
         let input = json!({ "TableArn": "${arn}", "S3Bucket": "${files}", "S3Prefix": format!("export{export}"), "ExportFormat": format.name() });
@@ -153,7 +148,6 @@ impl Writer<'_> {
     pub(super) fn import_export(&mut self, export: Id, table: Id) -> Option<()> {
         let format = self.state.exports.get(&export)?.format;
         self.set_recovery_origin(
-            Path::Import,
             &format!("import of an export as {}", format.name()),
             "IMPORT-028",
         );
@@ -177,11 +171,7 @@ impl Writer<'_> {
             Format::Ion => "IMPORT-031",
             Format::Csv => "IMPORT-033",
         };
-        self.set_recovery_origin(
-            Path::Import,
-            &format!("import of {}", format.name()),
-            clause,
-        );
+        self.set_recovery_origin(&format!("import of {}", format.name()), clause);
         self.script.has_bucket = true;
         let (version, prefix) = (
             self.state.tables.get(&table)?.timeline.current().newest,

@@ -100,10 +100,7 @@ impl Writer<'_> {
 
     /// Appends a call that changes a setting.
     fn push_change(&mut self, call: Value) {
-        self.push(match self.script.excuses_missing_features {
-            true => unless_rejected(call, "the setting cannot be changed"),
-            false => call,
-        });
+        self.push(unless_rejected(call, "the setting cannot be changed"));
     }
 
     pub(super) fn scan(&mut self, table: Id) -> Option<()> {
@@ -122,10 +119,11 @@ impl Writer<'_> {
     /// Checks the items and indexes of a restored or imported table as soon as it is ACTIVE.
     pub(super) fn verify_new_table(&mut self, table: Id, index_clause: &'static str) -> Option<()> {
         self.await_active(table)?;
-        match &self.script.thoroughly_read {
-            Some(tables) if !tables.contains(&table) => self.scan(table),
-            _ => self.expect_items(table, json!({ "indexes": "listed" })),
-        }?;
+        if self.script.thoroughly_read.contains(&table) {
+            self.expect_items(table, json!({ "indexes": "listed" }))?;
+        } else {
+            self.scan(table)?;
+        }
         let definition = &self.state.tables.get(&table)?.definition;
         if definition.indexes.is_some() {
             self.origin.is_needed_for_recovery = false;
@@ -192,10 +190,8 @@ impl Writer<'_> {
                 self.push_change(json!({ "call": "UpdateTimeToLive", "in": { "TableName": name, "TimeToLiveSpecification": specification } }));
                 if previous.has_expiring {
                     self.push(json!({ "wait_s": TTL_DELETION_S, "why": "Expired items are deleted within a few days" }));
-                    if self.script.excuses_missing_features {
-                        let input = json!({ "TableName": name, "Key": table.definition.data.expiring_key(), "ConsistentRead": true });
-                        self.push(json!({ "call": "GetItem", "in": input, "expect": { "absent": ["/Item"] }, "else_unspecified": "expired items are not deleted" }));
-                    }
+                    let input = json!({ "TableName": name, "Key": table.definition.data.expiring_key(), "ConsistentRead": true });
+                    self.push(json!({ "call": "GetItem", "in": input, "expect": { "absent": ["/Item"] }, "else_unspecified": "expired items are not deleted" }));
                     self.scan(id)?;
                 }
             }
