@@ -69,8 +69,9 @@ fn an_update_ends_with_the_same_lines() {
 fn a_run_that_does_not_pass_has_no_passing_junit_report() {
     let folder = tempfile::tempdir().unwrap();
     let read = |name| fs::read_to_string(folder.path().join(name)).unwrap();
-    let known = r#"{ "seed": 7, "causes": [] }"#;
-    fs::write(folder.path().join("known.json"), known).unwrap();
+    let release = env!("CARGO_PKG_VERSION");
+    let known = format!(r#"{{ "version": 2, "release": "{release}", "seed": 7, "causes": [] }}"#);
+    fs::write(folder.path().join("known.json"), &known).unwrap();
     let CommandOutput { status, out, .. } = run(folder.path(), &format!("{SOAK} {GATE}"));
     assert_eq!(status, Some(1), "{out}");
     assert!(
@@ -84,4 +85,27 @@ fn a_run_that_does_not_pass_has_no_passing_junit_report() {
     assert_eq!(run(folder.path(), &unreachable).status, Some(2));
     assert!(read("run.xml").contains("<error"));
     assert_eq!(read("known.json"), known);
+}
+
+#[test]
+fn soak_prints_the_command_that_updates_the_file_of_another_release() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("known.json");
+    fs::write(
+        &file,
+        r#"{ "seed": 7, "causes": [], "intermittent": ["a: b"] }"#,
+    )
+    .unwrap();
+    let CommandOutput { status, out, .. } = run(folder.path(), &format!("{SOAK} {GATE}"));
+    assert_eq!(status, Some(3), "{out}");
+    assert!(out.contains("not judged  pitr: not offered\n"), "{out}");
+
+    let update = out
+        .lines()
+        .find_map(|it| it.strip_prefix("update      lookback "));
+    run(folder.path(), update.unwrap());
+    let text = fs::read_to_string(file).unwrap();
+    for kept in [env!("CARGO_PKG_VERSION"), "pitr: not offered", "a: b"] {
+        assert!(text.contains(kept), "{text}");
+    }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use lookback_checker::{Contract, history};
 use lookback_gate::causes::{Gate, Options};
-use lookback_soak::{Recorded, Report};
+use lookback_soak::{Listed, Recorded, Report};
 use serde_json::{Value, json};
 
 const BACKUP: &str = "on-demand-backup";
@@ -50,14 +50,22 @@ fn run(live: &str, artefacts: &[(&str, &str)]) -> Report {
     report
 }
 
-pub fn status(mut report: Report, expected: &BTreeSet<String>) -> u8 {
+pub fn status(report: Report, expected: &BTreeSet<String>) -> u8 {
+    let listed = Listed {
+        causes: expected.clone(),
+        is_outdated: false,
+    };
+    status_beside(report, &listed)
+}
+
+fn status_beside(mut report: Report, listed: &Listed) -> u8 {
     let options = Options {
         command: "soak",
         expectations: None,
         update_expectations: false,
         junit: None,
     };
-    report.compare(Some(expected), &mut Gate::open(options, &[]).unwrap());
+    report.compare(Some(listed), &mut Gate::open(options, &[]).unwrap());
     report.conclusion().status()
 }
 
@@ -130,4 +138,19 @@ fn a_known_failure_hides_none_with_the_same_message() {
     let expected = failing(&[known]).causes();
     assert_eq!(status(failing(&[known]), &expected), 0);
     assert_eq!(status(failing(&[known, new]), &expected), 1);
+}
+
+#[test]
+fn what_the_file_of_another_release_does_not_list_is_not_judged() {
+    let listed = Listed {
+        causes: run("ab", &[(RESTORE, "a")]).causes(),
+        is_outdated: true,
+    };
+    for (backup, expected) in [("ab", 0), ("a", 3)] {
+        let report = run("ab", &[(RESTORE, "a"), (BACKUP, backup)]);
+        assert_eq!(status_beside(report, &listed), expected, "{backup}");
+    }
+    let mut report = run("ab", &[(RESTORE, "a")]);
+    report.recorded.lost.push("music".to_owned());
+    assert_eq!(status_beside(report, &listed), 1);
 }

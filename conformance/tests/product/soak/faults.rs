@@ -28,15 +28,10 @@ fn backend(answer: impl FnMut(Call<'_>) -> Answer + Send + 'static) -> Box<dyn B
     ))
 }
 
-/// Runs a soak whose recovery calls get faults, unless it `keeps_released_faults`.
-async fn record_with_faults(
-    plan: &Plan,
-    keeps_released_faults: bool,
-    backend: Box<dyn Backend>,
-) -> Recorded {
+/// Runs a soak whose recovery calls get faults.
+async fn record_with_faults(plan: &Plan, backend: Box<dyn Backend>) -> Recorded {
     let target: Arc<dyn Target> = Arc::new(in_process(backend));
-    let mut options = SoakOptions::default();
-    options.keeps_released_faults = keeps_released_faults;
+    let options = SoakOptions::default();
     // The load bypasses the proxy, and so has no faults.
     let proxy = Proxy::start(&crate::closed_port::url(), 8).await.unwrap();
     let proxy = Some((target.clone(), &proxy));
@@ -46,29 +41,22 @@ async fn record_with_faults(
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_restore_that_is_accepted_twice_fails_unless_the_run_has_expectations() {
-    for keeps_released_faults in [false, true] {
-        let mut accepted = BTreeMap::new();
-        let accepts_again = move |call: Call<'_>| match call.input["TargetTableName"].as_str() {
-            Some(name) => {
-                let body = (accepted.entry(name.to_owned())).or_insert_with(|| {
-                    serde_json::from_slice::<Value>(&call.forward().body).unwrap()
-                });
-                response(200, body)
-            }
-            None => call.forward(),
-        };
-        let plan = short_plan(AdminOperationKind::BackupTwice);
-        let recorded =
-            record_with_faults(&plan, keeps_released_faults, backend(accepts_again)).await;
-        let contract = Contract::builtin("dynamodb-exclusive").unwrap();
-        let verdict = judge(&recorded.history, &contract, &Options::default());
-        let clauses = BTreeSet::from_iter(verdict.violations.into_iter().flat_map(|it| it.clauses));
-        assert_eq!(
-            clauses,
-            BTreeSet::from_iter((!keeps_released_faults).then(|| "RESTORE-005".to_owned()))
-        );
-    }
+async fn a_restore_that_is_accepted_twice_fails() {
+    let mut accepted = BTreeMap::new();
+    let accepts_again = move |call: Call<'_>| match call.input["TargetTableName"].as_str() {
+        Some(name) => {
+            let body = (accepted.entry(name.to_owned()))
+                .or_insert_with(|| serde_json::from_slice::<Value>(&call.forward().body).unwrap());
+            response(200, body)
+        }
+        None => call.forward(),
+    };
+    let plan = short_plan(AdminOperationKind::BackupTwice);
+    let recorded = record_with_faults(&plan, backend(accepts_again)).await;
+    let contract = Contract::builtin("dynamodb-exclusive").unwrap();
+    let verdict = judge(&recorded.history, &contract, &Options::default());
+    let clauses = BTreeSet::from_iter(verdict.violations.into_iter().flat_map(|it| it.clauses));
+    assert_eq!(clauses, BTreeSet::from(["RESTORE-005".to_owned()]));
 }
 
 /// Whether the service is away, as it is for one request after each restart of [`restarting`].

@@ -153,13 +153,6 @@ async fn a_defect_is_that_of_the_live_table_if_that_has_it_too() {
         assert_eq!(violated(&run(Scope::Copies, edit).await), of_copies);
         let report = run(Scope::All, edit).await;
         assert_eq!(violated(&report), causes(of_source));
-        // The expectations of 0.3.0 list the causes of the copies.
-        let features = &report.causes() - &violated(&report);
-        assert_eq!(
-            status(report, &(&of_copies | &features)),
-            0,
-            "{of_copies:?}"
-        );
     }
     // The known defect of one path does not excuse a new one of the live table.
     let report = run(Scope::All, no_entries).await;

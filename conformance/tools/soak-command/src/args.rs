@@ -85,7 +85,7 @@ pub struct SoakArgs {
     pub seed: Option<u64>,
     /// Put a proxy between clients and service that loses responses, delays and repeats requests, and breaks connections
     ///
-    /// A third of the requests for backups, restores and exports are sent twice, except with --expectations.
+    /// A third of the requests for backups, restores and exports are sent twice.
     #[arg(long)]
     pub faults: bool,
     /// The service of --start-cmd keeps its data through a crash: --faults also kills it up to three times during the load,
@@ -126,6 +126,8 @@ pub struct SoakArgs {
     #[arg(long, value_name = "DIR", help_heading = KNOWN_HEADING)]
     pub regressions: Option<PathBuf>,
     /// The violations that the service is known to have; only others fail the run
+    ///
+    /// If another release of Lookback has written the file, others give status 3, and the command that updates it.
     #[arg(long, value_name = "FILE", conflicts_with = "dry_run", help_heading = KNOWN_HEADING)]
     pub(crate) expectations: Option<PathBuf>,
     /// Write the seed and all causes to the file of --expectations

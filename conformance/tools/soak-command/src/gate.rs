@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 
 use lookback_account::names::now_ms;
-use lookback_command::{CommandError, columns, print_diagnostic};
+use lookback_command::{CommandError, columns, print_diagnostic, quote};
 use lookback_gate::causes::{Gate, Options};
 use lookback_gate::files::write_report;
 use lookback_gate::outcome::FAILED;
+use lookback_gate::release::update_line;
 use lookback_reporting::incidents::{IncidentLog, Incidents};
-use lookback_soak::{Expectations, Report};
+use lookback_soak::{Expectations, Listed, Report};
 use serde_json::json;
 
 use crate::args::SoakArgs;
@@ -24,8 +25,6 @@ pub struct SoakGate<'a> {
     expectations: Expectations,
     /// The causes of the runs so far.
     seen: BTreeSet<String>,
-    /// The causes by which older expectations list some of `seen`.
-    seen_formerly: BTreeSet<String>,
 }
 
 impl<'a> SoakGate<'a> {
@@ -47,7 +46,6 @@ impl<'a> SoakGate<'a> {
             expectations: expectations.unwrap_or_default(),
             incidents: IncidentLog::default(),
             seen: BTreeSet::new(),
-            seen_formerly: BTreeSet::new(),
         })
     }
 
@@ -79,22 +77,38 @@ impl<'a> SoakGate<'a> {
 
     /// Takes the expected violations out of a report, and keeps its results for the last lines.
     pub fn compare(&mut self, report: &mut Report) {
+        report.judge_remaining_paths(self.args.search_steps);
         if self.args.expectations.is_none() {
             return report.compare(None, &mut self.results);
         }
-        report.judge_remaining_paths(self.args.search_steps);
         self.seen.extend(report.causes());
         if self.args.update_expectations {
             self.expectations = self.expectations.updated(self.seed, &self.seen);
             self.results
                 .set_update(self.expectations.text(), self.expectations.all().len());
         }
-        self.seen_formerly
-            .extend(report.former_causes().into_values().flatten());
-        self.results.set_unseen(
-            self.expectations
-                .unseen(&(&self.seen | &self.seen_formerly)),
-        );
-        report.compare(Some(&self.expectations.all()), &mut self.results);
+        self.results
+            .set_unseen(self.expectations.unseen(&self.seen));
+        let listed = Listed {
+            causes: self.expectations.all(),
+            is_outdated: self.expectations.is_outdated(),
+        };
+        report.compare(Some(&listed), &mut self.results);
+    }
+
+    /// The line with the command that updates the expectations, if the runs so far call for that. `command` repeats the last of them.
+    pub fn update_line(&self, command: &str) -> String {
+        let has_unlisted_causes = !self.seen.is_subset(&self.expectations.all());
+        if !has_unlisted_causes || !self.expectations.is_outdated() {
+            return String::new();
+        }
+        // The saved runs have causes too.
+        match &self.args.regressions {
+            Some(folder) => {
+                let folder = quote(&folder.display().to_string());
+                update_line(&format!("{command} --regressions {folder}"))
+            }
+            None => update_line(command),
+        }
     }
 }

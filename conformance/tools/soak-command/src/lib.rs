@@ -373,7 +373,8 @@ fn write_reports(
             "{MODEL_IS_SUSPECT}\nPlease send us the file that --history writes. It may name your account.\n"
         ));
     }
-    gate.results.set_last_lines(evidence.last_lines(columns()));
+    let last_lines = evidence.last_lines(columns()) + &gate.update_line(&report.command);
+    gate.results.set_last_lines(last_lines);
     if let Some((path, json)) = json {
         let json = evidence.incidents().add_to_json(json);
         write_report(path, &Location::add_to_json(location, json))?;

@@ -80,7 +80,6 @@ impl Started {
         let soak_target = SoakTarget::start(args, load, launcher, incidents).await?;
         options.needs_real_time = !soak_target.is_embedded;
         options.takes_every_path = load.profile_name == "drawn";
-        options.keeps_released_faults = args.expectations.is_some();
         let instance = soak_target.instance.clone();
         options.restarts = instance.filter(|_| args.persistent && load.faults);
         Ok(Self {

@@ -106,8 +106,6 @@ pub struct Notes {
     pub skipped: BTreeMap<String, u32>,
     /// For each message of `contradictions`, the causes that identify it in expectations.
     pub causes: BTreeMap<String, BTreeSet<String>>,
-    /// For each cause of a source's defect, the causes of the copies that repeat it. Older expectations list those.
-    pub former_causes: BTreeMap<String, BTreeSet<String>>,
     /// What the run has made of each path, and of its restart.
     pub coverage: BTreeMap<&'static str, Coverage>,
     /// For each operation that describes work, the input of its last poll that has run out of real time.
@@ -348,26 +346,11 @@ impl Driver {
         };
         let first = counts.keys().find(is_alike).cloned();
         let message = first.unwrap_or(message);
-        let (count, former_cause) = (
-            counts.entry(message.clone()).or_default(),
-            error.former_cause(),
-        );
-        // A defect of the source counts once, however many copies repeat it.
-        *count = if former_cause.is_some() {
-            1
-        } else {
-            *count + 1
-        };
+        let count = counts.entry(message.clone()).or_default();
+        *count = if error.counts_once() { 1 } else { *count + 1 };
         if let Some(cause) = error.cause()
             && notes.contradictions.contains_key(&message)
         {
-            if let Some(former) = former_cause {
-                notes
-                    .former_causes
-                    .entry(cause.clone())
-                    .or_default()
-                    .insert(former);
-            }
             notes.causes.entry(message).or_default().insert(cause);
         }
     }

@@ -4,12 +4,13 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use lookback_command::CommandError;
+use lookback_gate::release::{self, THIS_RELEASE};
 use serde::{Deserialize, Serialize};
 
 use crate::report::causes::WRONG_ITEMS;
 
-const VERSION: u32 = 1;
-/// The kinds into which earlier releases split the wrong items of a path.
+const VERSION: u32 = 2;
+/// The kinds into which some files of version 1 split the wrong items of a path.
 const FORMER_KINDS: [&str; 3] = ["missing items", "extra items", "changed items"];
 
 /// The contents of the file. Each cause is exact text, never a pattern.
@@ -18,6 +19,9 @@ const FORMER_KINDS: [&str; 3] = ["missing items", "extra items", "changed items"
 pub struct Expectations {
     #[serde(default)]
     version: u32,
+    /// The release of Lookback that has written the file. Version 1 does not say.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    release: Option<String>,
     /// The seed of the run that the file was written from. Another seed may show further causes.
     pub seed: u64,
     /// The causes of that run.
@@ -48,6 +52,11 @@ impl Expectations {
         lookback_files::read(&text, VERSION).map_err(|error| invalid(&error))
     }
 
+    /// Whether another release has written the file, whose seed drew other calls and faults.
+    pub fn is_outdated(&self) -> bool {
+        release::is_other(self.release.as_deref())
+    }
+
     /// Every cause that does not fail a run.
     pub fn all(&self) -> BTreeSet<String> {
         renamed(&(&self.causes | &self.intermittent))
@@ -63,6 +72,7 @@ impl Expectations {
     pub fn updated(&self, seed: u64, seen: &BTreeSet<String>) -> Self {
         Self {
             version: VERSION,
+            release: Some(THIS_RELEASE.to_owned()),
             seed,
             causes: seen - &renamed(&self.intermittent),
             intermittent: renamed(&self.intermittent),

@@ -27,5 +27,6 @@ mod unrecorded;
 
 pub use expectations::Expectations;
 pub use lacks::{MissingCapabilities, UnknownCapability};
+pub use report::causes::Listed;
 pub use report::{Report, WrongItems};
 pub use run::{Options, Plan, Recorded, soak, soak_with};

@@ -30,7 +30,7 @@ const READING_INTERVAL_US: i64 = 100_000;
 /// The pause before retrying a clock that does not respond.
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
 /// How far a movable target clock that only moves on request may lag behind the recorder's.
-pub(crate) const FROZEN_CLOCK_LAG_US_MAX: i64 = 200_000;
+pub(crate) const STILL_CLOCK_LAG_US_MAX: i64 = 200_000;
 
 /// Advances the target's movable clock during one run.
 pub struct Pacer<'a> {
@@ -38,16 +38,16 @@ pub struct Pacer<'a> {
     pub caller: &'a Caller,
     /// Whether the load is still running.
     pub loading: &'a AtomicBool,
-    /// Whether the target's clock is frozen, that is, moves only on request. Each step then also adds the real time that has
+    /// Whether the target's clock stands still, that is, moves only on request. Each step then also adds the real time that has
     /// passed.
     pub stands_still: bool,
     /// The random number generator for step lengths.
     pub draws: Rand64,
-    /// When a frozen clock was last advanced, in real microseconds since the run began.
+    /// When a still clock was last advanced, in real microseconds since the run began.
     pub followed_us: i64,
 }
 
-/// Whether the target's movable clock is frozen, that is, moves only on request.
+/// Whether the target's movable clock stands still, that is, moves only on request.
 ///
 /// # Errors
 /// The target's clock cannot be read.
@@ -81,13 +81,13 @@ impl Pacer<'_> {
         std::future::pending().await
     }
 
-    /// Keeps the recorder's clock from running away from a frozen one while this task is held up. A write would otherwise be
+    /// Keeps the recorder's clock from running away from a still one while this task is held up. A write would otherwise be
     /// recorded seconds after the time that the target gives it, and a correct restore would seem to hold a later write.
     pub(crate) fn limit_lag(&self) {
         if self.stands_still {
             self.caller
                 .time
-                .halt_at(self.followed_us + FROZEN_CLOCK_LAG_US_MAX);
+                .halt_at(self.followed_us + STILL_CLOCK_LAG_US_MAX);
         }
     }
 
@@ -122,7 +122,7 @@ impl Pacer<'_> {
         let _clock_guard = caller.time.lock_exclusively().await;
         let mut target_step_us = step_us;
         if self.stands_still {
-            // A frozen clock must also catch up with the real time since it was last advanced (`followed_us`).
+            // A still clock must also catch up with the real time since it was last advanced (`followed_us`).
             let real_us = caller.time.real_us();
             target_step_us += real_us - self.followed_us;
             self.followed_us = real_us;

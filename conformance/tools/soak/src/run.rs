@@ -23,7 +23,7 @@ use super::faults::draw::choose_restart_times_us;
 use super::faults::proxy::Proxy;
 use super::faults::restart::Restart;
 use super::lacks::{MOVABLE_CLOCK, MissingCapabilities};
-use super::pacer::{FROZEN_CLOCK_LAG_US_MAX, Pacer, stands_still};
+use super::pacer::{Pacer, STILL_CLOCK_LAG_US_MAX, stands_still};
 use super::recorder::Recorder;
 use super::time::Time;
 use lookback_client::Target;
@@ -70,8 +70,6 @@ pub struct Options {
     pub needs_real_time: bool,
     /// Whether the run ends by taking every path even if its profile is not the built-in one of its seed.
     pub takes_every_path: bool,
-    /// Whether recovery calls get no faults, and the one restart is at half time. Expectations list only what those faults show.
-    pub keeps_released_faults: bool,
 }
 
 /// Counters for a progress display.
@@ -160,11 +158,11 @@ pub async fn soak_with(
         // Set while the run restarts the target.
         away: Arc::default(),
     };
-    let mut is_frozen = false;
+    let mut is_standing_still = false;
     if time.is_movable() {
-        is_frozen = stands_still(&caller).await.map_err(SoakError::Clock)?;
-        if is_frozen {
-            caller.estimator = Arc::new(Mutex::new(Estimator::new(FROZEN_CLOCK_LAG_US_MAX)));
+        is_standing_still = stands_still(&caller).await.map_err(SoakError::Clock)?;
+        if is_standing_still {
+            caller.estimator = Arc::new(Mutex::new(Estimator::new(STILL_CLOCK_LAG_US_MAX)));
         }
     }
     let run = Run {
@@ -191,7 +189,7 @@ pub async fn soak_with(
     let pacer = Pacer {
         caller: &caller,
         loading: &run.loading,
-        stands_still: is_frozen,
+        stands_still: is_standing_still,
         draws: Rand64::new(u128::from(plan.seed)),
         followed_us: time.real_us(),
     };
@@ -286,7 +284,6 @@ impl Run<'_> {
         };
         // The time windows in which backups may capture items. Clients aim writes at their ends.
         let backup_windows = Arc::new(Bands::default());
-        let repeats_calls = self.proxied_caller.is_some() && !self.options.keeps_released_faults;
         let driver = Driver::new(
             self.caller.with_target(self.caller.target.clone()),
             self.traffic.clone(),
@@ -295,7 +292,7 @@ impl Run<'_> {
             backup_windows.clone(),
         );
         let (options, wait_s_max) = (self.options.clone(), self.plan.wait_s_max);
-        let fault_seed = repeats_calls.then_some(self.plan.seed);
+        let fault_seed = self.proxied_caller.is_some().then_some(self.plan.seed);
         let driver = Arc::new(driver.with_options(options, wait_s_max, fault_seed, descriptions));
         let clients = async {
             self.run_clients(&driver, &backup_windows, end_us).await;
@@ -311,10 +308,7 @@ impl Run<'_> {
             if let Some(restart) =
                 by_command.or(self.options.restarts.clone().map(Restart::of_instance))
             {
-                let times_us = match self.options.keeps_released_faults {
-                    true => vec![load_us / 2],
-                    false => choose_restart_times_us(self.plan.seed, load_us),
-                };
+                let times_us = choose_restart_times_us(self.plan.seed, load_us);
                 let times_us = Vec::from_iter(times_us.into_iter().map(|it| begun_us + it));
                 let restart = restart.with_timeout_s(self.plan.wait_s_max);
                 driver.restart_at(&times_us, &restart, option).await;

@@ -54,10 +54,7 @@ impl Driver {
                 |index: &IndexContents| !flaws(index, &request, &artefact.items).is_empty();
             if is_wrong(index) {
                 for member in descriptions.correct(index) {
-                    self.record_failure(Err(wrongly_described(
-                        member,
-                        entries_cause(&artefact.kind),
-                    )));
+                    self.record_failure(Err(wrongly_described(member)));
                 }
                 is_suspect |= is_wrong(index);
             }
@@ -98,7 +95,7 @@ impl Driver {
                     continue;
                 }
                 self.record_failure(Err(AdminError::Violation(
-                    entries_cause(LIVE_TABLE).instead_of(entries_cause(&artefact.kind)),
+                    entries_cause(LIVE_TABLE).of_source(),
                     "an index of the live table does not match its items, and its copies repeat that (CONSISTENCY-008)".to_owned(),
                 )));
             }
@@ -138,7 +135,7 @@ struct Descriptions<'d> {
 
 impl Descriptions<'_> {
     /// Checks that the copy has every index of its source (RESTORE-017). The checker cannot: it sees only the indexes that
-    /// were read. Only the first wrong index counts, because released expectations list no other.
+    /// were read. It reports the first wrong index.
     fn check_indexes(&self, path: &str) -> Result<(), AdminError> {
         for (field, _) in INDEX_FIELDS {
             for requested in listed_indexes(self.request, field) {
@@ -152,7 +149,7 @@ impl Descriptions<'_> {
                 let name = requested.get("IndexName").and_then(Value::as_str);
                 return Err(
                     match self.is_index_repeated(field, name.unwrap_or_default()) {
-                        true => wrongly_described(field, cause),
+                        true => wrongly_described(field),
                         false => AdminError::Violation(
                             cause,
                             format!(
@@ -249,10 +246,10 @@ pub(super) fn entries_cause(path: &str) -> Cause {
     Cause::new(path, Rule::IndexEntries.name())
 }
 
-/// The violation of DescribeTable, which would otherwise count as the violation `of_copy`.
-fn wrongly_described(member: &str, of_copy: Cause) -> AdminError {
+/// The violation of DescribeTable, which the copies only repeat.
+fn wrongly_described(member: &str) -> AdminError {
     AdminError::Violation(
-        Cause::new("DescribeTable", format!("wrong {member}")).instead_of(of_copy),
+        Cause::new("DescribeTable", format!("wrong {member}")).of_source(),
         format!(
             "DescribeTable reports a wrong value for {member} of the live table, and its copies repeat that (TABLE-001)"
         ),

@@ -34,13 +34,12 @@ pub(super) enum AdminError {
     Skipped(String),
 }
 
-/// What identifies a violation in users' expectations. Unlike its message, it must not be reworded.
+/// What identifies a violation in users' expectations. Unlike its message, it has no details.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Cause {
     path: String,
     kind: String,
-    /// The cause by which releases that blamed a copy for its source's defect list the violation.
-    former: Option<Box<Cause>>,
+    counts_once: bool,
 }
 
 impl Cause {
@@ -48,14 +47,14 @@ impl Cause {
         Self {
             path: path.into(),
             kind: kind.into(),
-            former: None,
+            counts_once: false,
         }
     }
 
-    /// This cause, for a violation that expectations may also list as `former`.
-    pub fn instead_of(self, former: Self) -> Self {
+    /// This cause, for a defect of a source. It counts once, however many copies repeat it.
+    pub fn of_source(self) -> Self {
         Self {
-            former: Some(Box::new(former)),
+            counts_once: true,
             ..self
         }
     }
@@ -87,12 +86,8 @@ impl AdminError {
         }
     }
 
-    /// The cause by which older expectations list this violation, if that is another one.
-    pub fn former_cause(&self) -> Option<String> {
-        match self {
-            Self::Violation(it, _) => it.former.as_deref().map(Cause::text),
-            _ => None,
-        }
+    pub fn counts_once(&self) -> bool {
+        matches!(self, Self::Violation(cause, _) if cause.counts_once)
     }
 
     /// Assigns a violation to a path, for the steps that several paths share.

@@ -38,7 +38,7 @@ impl Driver {
                 Err(AdminError::Unsupported(_) | AdminError::Skipped(_)) => {
                     self.record_inconclusive("the last Scan of a table failed".to_owned())
                 }
-                Ok(_) if self.restart_count() > 0 && !self.options.keeps_released_faults => {
+                Ok(_) if self.restart_count() > 0 => {
                     self.record_failure(admin.compare_live_indexes(name).await)
                 }
                 result => self.record_failure(result.map(drop)),

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use super::{AdminClient, AdminError, Cause};
 use crate::caller::micros;
 use crate::lacks::PITR;
-use crate::report::causes::{CONTROL_PLANE, RECOVERY_WINDOW};
+use crate::report::causes::RECOVERY_WINDOW;
 
 /// The restorable interval, on the target's clock.
 #[derive(Clone, Copy, Debug)]
@@ -124,7 +124,7 @@ impl AdminClient<'_> {
         source.require_no_reset_since(resets)?;
         self.record_failure(Err(AdminError::Violation(
             Cause::new(RECOVERY_WINDOW, "never opens")
-                .instead_of(Cause::new(CONTROL_PLANE, "PITR-CFG-015")),
+                .of_source(),
             "the recovery window never opens, because its start follows the clock (PITR-CFG-015); restores and exports of \
              a named time are left out"
                 .to_owned(),

@@ -1,6 +1,6 @@
 //! Identifies violations by their *causes*, and sets aside those that `--expectations` lists.
 //!
-//! A cause is `PATH: KIND`. Users keep these texts in files, so they must not change, and are never taken from a message.
+//! A cause is `PATH: KIND`. Users keep these texts in files, so they are never taken from a message.
 //!
 //! These are examples of causes:
 //!
@@ -36,6 +36,7 @@ use lookback_checker::verdict::{Rule, Source, Violation};
 use lookback_formats::Format;
 use lookback_gate::causes::{Gate, not_offered};
 use lookback_gate::evidence::{Coverage, EXPECTATIONS};
+use lookback_gate::release::unlisted;
 use lookback_reporting::junit::Status;
 
 use super::{Harm, Report, checker_options};
@@ -48,6 +49,14 @@ pub(crate) const WRONG_ITEMS: &str = "wrong items";
 /// The clause against an item that comes back twice, which [`Differences`] does not count.
 const DUPLICATE_CLAUSE: &str = "ITEM-021";
 
+/// The causes that a file of expectations lists.
+#[derive(Clone, Debug)]
+pub struct Listed {
+    pub causes: BTreeSet<String>,
+    /// Whether the file is from another release. Any other cause is then not judged, instead of failing the run.
+    pub is_outdated: bool,
+}
+
 /// What expectations have changed about a report.
 #[derive(Debug, Default)]
 pub(super) struct Compared {
@@ -55,7 +64,7 @@ pub(super) struct Compared {
     pub expected: BTreeMap<String, String>,
     /// The causes of the features that are missing unexpectedly.
     pub withdrawn: Vec<String>,
-    /// What an expected violation keeps from being judged.
+    /// What an expected violation, or the age of the file, keeps from being judged.
     pub unjudged: Vec<String>,
     pub has_expectations: bool,
 }
@@ -215,24 +224,6 @@ impl Report {
         examples
     }
 
-    /// For each cause of a source's defect, the causes of the copies that repeat it. Older expectations list those.
-    pub fn former_causes(&self) -> BTreeMap<String, BTreeSet<String>> {
-        let mut formers = self.recorded.notes.former_causes.clone();
-        for clauses in self.verdict.violations.iter().filter_map(clauses_of_copies) {
-            let causes = clauses.iter().map(|it| format!("{CONTROL_PLANE}: {it}"));
-            let cause = format!("{CONTROL_PLANE}: {SOURCE_CLAUSE}");
-            formers.entry(cause).or_default().extend(causes);
-        }
-        formers
-    }
-
-    /// Adds to `listed` each cause that it lists by its former ones.
-    fn with_renamed_causes(&self, listed: &BTreeSet<String>) -> BTreeSet<String> {
-        let mut formers = self.former_causes();
-        formers.retain(|_, formers| formers.is_subset(listed));
-        formers.into_keys().chain(listed.iter().cloned()).collect()
-    }
-
     fn missing_feature_causes(&self) -> impl Iterator<Item = String> {
         self.recorded.notes.lacks.iter().map(|it| not_offered(it))
     }
@@ -260,38 +251,38 @@ impl Report {
     }
 
     /// Adds the results to `gate`. If there are expectations, it first takes out the violations whose causes are all
-    /// `expected`, so that the outcome and every report are about the others.
-    pub fn compare(&mut self, expected: Option<&BTreeSet<String>>, gate: &mut Gate<'_>) {
+    /// `listed`, so that the outcome and every report are about the others.
+    pub fn compare(&mut self, listed: Option<&Listed>, gate: &mut Gate<'_>) {
         let (paths, causes) = (Paths::of(self), self.violated_causes());
-        let expected = expected.map(|it| self.with_renamed_causes(it));
-        let expected = expected.as_ref();
-        let status = |is_expected| match is_expected {
-            true => Status::Expected,
-            false => Status::Unexpected,
-        };
-        let mut add_violation = |cause: &str, is_expected, details: &str| {
-            gate.add("violations", cause, status(is_expected), details);
+        let status = |cause: &String| match listed {
+            Some(listed) if listed.causes.contains(cause) => Status::Expected,
+            Some(listed) if listed.is_outdated => Status::NotJudged,
+            _ => Status::Unexpected,
         };
         for table in &self.recorded.lost {
-            add_violation(&format!("{LIVE_TABLE}: lost"), false, table);
+            let cause = format!("{LIVE_TABLE}: lost");
+            gate.add("violations", &cause, Status::Unexpected, table);
         }
         for (cause, example) in causes {
-            let is_expected = expected.is_some_and(|it| it.contains(&cause));
             let details = format!("{example}\n{}", self.command);
-            add_violation(&cause, is_expected, &details);
-            self.compared
-                .expected
-                .extend(is_expected.then_some((cause, example)));
+            gate.add("violations", &cause, status(&cause), &details);
+            if status(&cause) == Status::Expected {
+                self.compared.expected.insert(cause, example);
+            }
         }
         for cause in Vec::from_iter(self.missing_feature_causes()) {
-            let is_expected = expected.is_none_or(|it| it.contains(&cause));
-            gate.add("features", &cause, status(is_expected), "");
-            self.compared
-                .withdrawn
-                .extend((!is_expected).then_some(cause));
+            // Without expectations, nothing says that the service ever had the feature.
+            let status = listed.map_or(Status::Expected, |_| status(&cause));
+            gate.add("features", &cause, status, "");
+            if status == Status::Unexpected {
+                self.compared.withdrawn.push(cause);
+            }
         }
-        if let Some(expected) = expected {
-            self.set_aside(&paths, expected);
+        let (mut excused, mut unsettled) = (self.causes(), self.causes());
+        excused.retain(|it| status(it) != Status::Unexpected);
+        unsettled.retain(|it| status(it) == Status::NotJudged);
+        if listed.is_some() {
+            self.set_aside(&paths, &excused);
             self.compared.has_expectations = true;
             self.accept_known_gaps();
         }
@@ -300,6 +291,9 @@ impl Report {
         for reason in &conclusion.unjudged {
             gate.add("run", reason, Status::NotJudged, &details);
         }
+        // `gate` has these already, each under its own name.
+        let unsettled = unsettled.iter().map(|it| unlisted(it));
+        self.compared.unjudged.extend(unsettled);
         if self.recorded.interrupted || !self.recorded.lost.is_empty() {
             gate.set_incomplete("the run did not take every path");
         }
