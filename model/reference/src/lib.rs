@@ -14,6 +14,7 @@
 //! - `promises`: DynamoDB's four main guarantees about backups, such as surviving the deletion of their table.
 //! - `op`: the rules of each operation. `table` and `restore` have the rules for table settings.
 //! - `aws_backup`: vaults, recovery points and jobs of AWS Backup, on top of the rest.
+//! - `access_policy`: which calls the policy of a table, a vault or a bucket denies.
 //! - `storage`: item versions, garbage collection, and long jobs that run in small steps. A backup is a snapshot that
 //!   selects one version of each item, so creating it takes constant time.
 //!

@@ -47,7 +47,7 @@ pub(super) fn check_enforceable(policy: &AccessPolicy) -> Result<(), ServiceErro
     }
 }
 
-/// Rejects a request, whose `body` is valid JSON, if the policy of any table that it names denies it.
+/// Rejects a request if the policy of any table that it names denies it. The API model has already accepted `body`.
 pub(crate) fn authorize(
     service: &Service,
     call: &Call<'_>,

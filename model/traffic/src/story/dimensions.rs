@@ -154,9 +154,10 @@ pub(super) fn changes(path: Path) -> Teller {
     let why = "The instants so far are now in the last day of the period";
     it.teller.wait((PERIOD_DAYS - 1) * DAY_S + 3600, why);
     it.tell(LAST);
+    // A SYSTEM backup may expire after that period (SYSTEM-BACKUP-005).
     it.end(
-        "that is older than its table's recovery period",
-        PERIOD_DAYS + 1,
+        "in the last day of its table's recovery period",
+        PERIOD_DAYS - 1,
     )
 }
 
