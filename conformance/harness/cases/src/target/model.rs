@@ -77,6 +77,8 @@ impl Model {
         let choices = Choices {
             is_instant: true,
             restorable_lag_us: 0,
+            // It runs beside a service that may have either lifetime, so it must still have whatever that one does.
+            keeps_system_backups_35_days: true,
             ..Choices::exact()
         };
         let model = Self::new(Settings {
