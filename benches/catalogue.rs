@@ -11,7 +11,7 @@ use std::time::Duration;
 use criterion::{Criterion, SamplingMode, criterion_group, criterion_main};
 use lookback_cases::case::Case;
 use lookback_cases::corpus::{Corpus, Source};
-use lookback_cases::run::{CaseRun, Options, Verdict, run_many};
+use lookback_cases::run::{CaseResult, Options, Verdict, judge_many};
 use lookback_cases::target::model::Model;
 use lookback_cases::target::reference;
 use lookback_client::{Identities, Target};
@@ -50,9 +50,9 @@ async fn over_http(cases: &[&Case]) {
 /// Runs the cases sequentially, because they move the server's clock.
 async fn assert_all_pass(target: impl Fn() -> Arc<dyn Target>, cases: &[&Case]) {
     // One job, and no callback for results.
-    let runs = run_many(target, cases, 1, &Options::new(), |_| {}).await;
+    let runs = judge_many(target, cases, 1, &Options::new(), |_| {}).await;
     let runs = runs.expect("the target answers");
-    let failed = |run: &&CaseRun| run.verdict == Verdict::Fail;
+    let failed = |run: &&CaseResult| run.verdict == Verdict::Fail;
     let failed: Vec<&str> = runs
         .iter()
         .filter(failed)

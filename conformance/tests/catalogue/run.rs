@@ -14,7 +14,7 @@ use libtest_mimic::{Arguments, Failed, Trial};
 use lookback_allocator as _;
 use lookback_cases::case::Case;
 use lookback_cases::corpus::{Corpus, Source};
-use lookback_cases::run::{Options, Verdict, run_case};
+use lookback_cases::run::{Options, Verdict, judge_case};
 use lookback_cases::target::model::Model;
 use lookback_reference::Settings;
 
@@ -48,13 +48,14 @@ async fn assert_case_passes(case_index: usize, case: &Case) -> Result<(), Failed
         ..Options::new()
     };
     let model = Model::new(Settings::default());
-    let run = run_case(&model, case, case_index, &options).await?;
+    let run = judge_case(&model, case, case_index, &options).await?;
     let needs_http =
         run.verdict == Verdict::Unsupported && run.reason.as_deref() == Some("needs HTTP");
     let passed = matches!(run.verdict, Verdict::Pass | Verdict::Unspecified) || needs_http;
     if passed && run.leftovers.is_empty() {
         return Ok(());
     }
-    let text = serde_json::to_string_pretty(&run).unwrap_or_default();
+    let text = serde_json::to_string_pretty(&lookback_cases::stored::CaseRun::from(&run))
+        .unwrap_or_default();
     Err(text.into())
 }

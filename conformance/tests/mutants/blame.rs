@@ -5,8 +5,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use libtest_mimic::Trial;
 use lookback_cases::case::Case;
+use lookback_cases::expectations::Policy;
 use lookback_cases::expectations::standing::Rules;
-use lookback_check::report::{Report, RunInfo, TargetReport, causes, terminal};
+use lookback_check::report::{Judged, RunInfo, TargetReport, causes, terminal};
 
 use crate::mutant::Layer;
 use crate::prelude::*;
@@ -67,12 +68,14 @@ fn finding(layer: &Layer, id: &str) -> (String, String, String) {
         took_s: 0.0,
         repeat: String::new(),
     };
-    let report = Report::new(corpus, runner::run(layer, &cases), &Rules::default(), info);
-    let cause = causes::group_failures(&report.cases).remove(0).title;
+    let policy = Policy::new(corpus, &Rules::default(), Default::default());
+    let runs = lookback_cases::stored::converted(&runner::run(layer, &cases));
+    let report = Judged::of_results(corpus, &runs, &policy, info);
+    let cause = causes::of(&report.cases).remove(0).title;
     (
         report.cases[0].clause.clone(),
         cause,
-        terminal::details(&report.cases[0]),
+        terminal::details_of(&report.cases[0]),
     )
 }
 

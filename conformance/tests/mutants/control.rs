@@ -7,7 +7,8 @@ use lookback_cases::case::{Case, load};
 use lookback_cases::corpus::Corpus;
 use lookback_cases::expectations::{Expectations, KnownDifferences};
 use lookback_cases::finding::{Blamed, Finding, Findings, Got, Kind, RecoveryPath, Tier, Wanted};
-use lookback_cases::run::{CaseResult, CaseRun, Verdict};
+use lookback_cases::run::{CaseResult, Verdict};
+use lookback_cases::stored::{CaseRun, converted};
 use lookback_cases::words;
 use lookback_check::report::paths::{self, Row};
 
@@ -268,9 +269,10 @@ fn a_write_to_a_lost_item_is_not_the_live_tables(corpus: &Corpus) {
             .collect()
     });
     let mut file = Expectations::default();
-    file.update(
-        &runner::run(&loses_documents, &[case]),
+    file.record(
+        &converted(&runner::run(&loses_documents, &[case])),
         &corpus.cases,
+        &corpus.ids(),
         "mutant",
         "2026-01-01",
     );
@@ -438,7 +440,13 @@ fn a_rejection_stands_in_the_live_row_alone(corpus: &Corpus) {
         let rejects = mutant("", "").on(operation).rejects("ValidationException");
         let runs = runner::run(&rejects.layer, &Vec::from_iter(&part.cases));
         let mut file = Expectations::default();
-        file.update(&runs, &part.cases, "mutant", "2026-01-01");
+        file.record(
+            &converted(&runs),
+            &part.cases,
+            &part.ids(),
+            "mutant",
+            "2026-01-01",
+        );
         let table = paths::markdown(&[Row::of_expectations(&part, &file)]);
         assert!(
             table.contains("| wrong responses |") && table.ends_with("| right data |\n"),

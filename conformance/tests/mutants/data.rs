@@ -12,7 +12,8 @@ use std::sync::Arc;
 use libtest_mimic::Trial;
 use lookback_cases::case::Case;
 use lookback_cases::expectations::{Policy, Standing};
-use lookback_cases::run::{CaseRun, Verdict};
+use lookback_cases::run::Verdict;
+use lookback_cases::stored::CaseRun;
 use lookback_check::check::SmokeProfile;
 
 use crate::live_tables::{LIVE_TABLES, beside};
@@ -269,7 +270,10 @@ pub fn trials(
                 "{case_id} is not quick"
             );
             let run = mutant.run(case);
-            let (is_caught, standing) = (shows_wrong_copy(&run), released_gate.standing(&run));
+            let (is_caught, standing) = (
+                shows_wrong_copy(&run),
+                released_gate.standing_of(&(&run).into()),
+            );
             assert!(is_caught, "not caught: {}", format_verdicts(&[run]));
             assert_eq!(standing, Standing::Unexpected, "{case_id}");
         }));

@@ -3,7 +3,8 @@
 
 use libtest_mimic::Trial;
 use lookback_cases::corpus::Corpus;
-use lookback_cases::run::{CaseRun, Verdict};
+use lookback_cases::run::Verdict;
+use lookback_cases::stored::CaseRun;
 
 use crate::mutant::MutantBuilder;
 use crate::prelude::*;

@@ -4,7 +4,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use lookback_cases::case::Case;
-use lookback_cases::run::{CaseResult, CaseRun, Options, Shared, Verdict, judge_many, run_many};
+use lookback_cases::run::{CaseResult, Options, Shared, Verdict, judge_many};
+use lookback_cases::stored::{CaseRun, converted};
 use lookback_cases::target::model::Model as ModelTarget;
 use lookback_cases::target::reference;
 use lookback_check::cli::{CheckArgs, Profile};
@@ -44,10 +45,10 @@ pub fn run(layer: &Layer, cases: &[&Case]) -> Vec<CaseRun> {
             let endpoint = Arc::new(started.endpoint);
             let target =
                 modified_target(endpoint, |target| target.hooks = Arc::new(*edit_response));
-            let runs = run_many(|| Arc::clone(&target), cases, 1, &options, |_| {});
+            let runs = judge_many(|| Arc::clone(&target), cases, 1, &options, |_| {});
             let runs = runtime.block_on(runs).unwrap();
             runtime.block_on(started.running.shutdown());
-            runs
+            converted(&runs)
         }
     }
 }
@@ -82,9 +83,9 @@ pub fn run_and_interrupt(layer: &Layer, case: &Case) -> CaseRun {
         panic!("not a mutant of the model");
     };
     let (options, cases) = (options(), [case]);
-    let interrupt = |_: &CaseRun| options.shared.interrupted.store(true, Ordering::Relaxed);
-    let runs = run_many(|| model(behaviour), &cases, 1, &options, interrupt);
-    runtime().block_on(runs).unwrap().remove(0)
+    let interrupt = |_: &CaseResult| options.shared.interrupted.store(true, Ordering::Relaxed);
+    let runs = judge_many(|| model(behaviour), &cases, 1, &options, interrupt);
+    (&runtime().block_on(runs).unwrap()[0]).into()
 }
 
 /// Runs cases, each on a new target, and returns the findings themselves.
@@ -145,8 +146,8 @@ fn run_cases(
     jobs: usize,
     options: &Options,
 ) -> Vec<CaseRun> {
-    let runs = run_many(target, cases, jobs, options, |_| {});
-    runtime().block_on(runs).unwrap()
+    let runs = judge_many(target, cases, jobs, options, |_| {});
+    converted(&runtime().block_on(runs).unwrap())
 }
 
 pub fn model(behaviour: &Behaviour) -> Arc<dyn Target> {

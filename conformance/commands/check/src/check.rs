@@ -12,7 +12,6 @@ mod suspects;
 pub use expectation_file::{ExpectationFile, ExpectationFileError};
 pub use lookback_cases::baseline::{Examined, table_probe};
 pub use parallel::judge_on_two_servers;
-pub use parallel::run_on_two_servers;
 pub use promises::{Promise, Sampled};
 pub use recount::{RECOUNTS, needs_recount, varies_by_chance};
 pub use selection::{

@@ -28,6 +28,7 @@ pub mod page;
 pub mod paths;
 pub mod promises;
 mod released;
+mod stored;
 pub mod table;
 pub mod terminal;
 
@@ -37,11 +38,10 @@ pub use judged::{Found, Judged, JudgedCase};
 pub use levels::LevelReport;
 use lookback_cases::corpus::links;
 use lookback_cases::corpus::{Corpus, Strength};
-use lookback_cases::expectations::standing::Rules;
 use lookback_cases::expectations::{Policy, Standing};
 use lookback_cases::finding::Tier;
 pub use lookback_cases::run::TargetReport;
-use lookback_cases::run::{CaseResult, CaseRun, Verdict};
+use lookback_cases::run::{CaseResult, Verdict};
 pub use outcome::Outcome;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -110,12 +110,15 @@ pub struct CaseReport {
     /// The reason given in the expectation file.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub expected: Option<String>,
+    /// Whether the expectation file is too old to tell if this verdict is a change of the service.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub needs_update: bool,
     /// Why there is neither pass nor fail; for a known failure, how it has changed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
     /// Where and why it failed.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub failure: Option<lookback_cases::run::Failure>,
+    pub failure: Option<lookback_cases::stored::Failure>,
     /// Responses that were recorded without being checked.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub observed: Vec<lookback_cases::run::Observed>,
@@ -142,28 +145,6 @@ pub struct RunInfo {
 }
 
 impl Report {
-    /// Builds a report from the results and the evidence of their cases.
-    pub fn new(corpus: &Corpus, runs: Vec<CaseRun>, rules: &Rules, info: RunInfo) -> Self {
-        Self::judged(
-            corpus,
-            &runs,
-            &Policy::new(corpus, rules, Tier::Wording),
-            info,
-        )
-    }
-
-    /// Like [`Self::new`], but ignores differences that are less severe than the policy requires. Conformance levels are computed
-    /// without that filter.
-    pub fn judged(corpus: &Corpus, runs: &[CaseRun], policy: &Policy, info: RunInfo) -> Self {
-        Judged::of_results(
-            corpus,
-            &lookback_cases::released::converted(runs),
-            policy,
-            info,
-        )
-        .into_view()
-    }
-
     /// Records that the soak test which this level requires has passed.
     pub fn record_passed_soak(&mut self, level: levels::Level) {
         let found = self.levels.iter_mut().find(|it| it.name == level.name);
@@ -207,10 +188,9 @@ impl Judged {
         let (levels, profile) = match policy.tier {
             Tier::Wording => (LevelReport::of_cases(corpus, &cases), info.profile),
             tier => {
-                let all_tier_reports = reports(&Policy {
-                    tier: Tier::Wording,
-                    ..policy.clone()
-                });
+                let mut all_tiers = policy.clone();
+                all_tiers.tier = Tier::Wording;
+                let all_tier_reports = reports(&all_tiers);
                 (
                     LevelReport::of_cases(corpus, &all_tier_reports),
                     format!("{}{TIER_SEPARATOR}{}", info.profile, tier.word()),
@@ -260,11 +240,6 @@ impl CaseReport {
         self.expected.as_deref() == Some(NEW_CASE)
     }
 
-    /// The most severe kind of difference (data, behaviour or wording); `None` unless the case failed.
-    pub fn tier(&self) -> Option<Tier> {
-        self.failure.as_ref().map(Tier::of_failure)
-    }
-
     /// The feature area of the case, such as `restore`: the first part of its id.
     pub fn capability(&self) -> &str {
         self.id.split('/').next().unwrap_or_default()
@@ -279,7 +254,7 @@ fn case_report(
 ) -> Option<JudgedCase> {
     let case = corpus.cases.iter().find(|case| case.id == run.id)?;
     let (rules, case_evidence) = (&policy.rules, policy.case_evidence.get(&run.id)?);
-    let standing = policy.standing_of(run);
+    let (standing, needs_update) = (policy.standing_of(run), policy.needs_update(run));
     let expected = match policy.is_excused_as_new(run) {
         true => Some(NEW_CASE),
         false => rules.reason(&run.id),
@@ -293,7 +268,7 @@ fn case_report(
     let reason = run
         .failure
         .as_ref()
-        .and_then(|it| released::reason_of(it, &changes));
+        .and_then(|it| stored::reason_of(it, &changes));
     let run = policy.restricted_to_tiers(&run);
     let (strength, clause_id) = case_evidence
         .stronger_clause_for_failure(run.failure.as_ref())
@@ -314,6 +289,7 @@ fn case_report(
         strength,
         evidence: evidence::citation_lines(corpus, clause_id, &case.records),
         standing,
+        needs_update,
         expected: expected.map(str::to_owned),
         repeat: format!("{repeat_command} --case {}", run.id),
         id: run.id,

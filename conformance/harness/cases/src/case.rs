@@ -45,7 +45,7 @@ pub use step::{CallStep, EachStep, ItemsStep, LetStep, PagesStep, Raw, Step, Tab
 pub use table::TableSpec;
 
 /// A test of one behaviour: a title, the clauses that it checks, and the steps.
-#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(title = "A Lookback case")]
 pub struct Case {
@@ -88,6 +88,20 @@ pub struct Case {
     pub unspecified: Option<String>,
     /// Background for the reader.
     pub why: Option<String>,
+    /// `false`: the case is too slow for the quick profile.
+    #[schemars(skip)]
+    pub quick: Option<bool>,
+    /// The cases that show nothing more once this one has found every item right.
+    #[serde(default)]
+    #[schemars(skip)]
+    pub replaces: Vec<String>,
+    /// What the case varies on its path, if it says so. With `null` it says that it varies nothing.
+    #[serde(default, deserialize_with = "dimension::stated")]
+    #[schemars(skip)]
+    pub dimension: Option<Option<dimension::Dimension>>,
+    /// What `explore` has noted when it saved the case.
+    #[schemars(skip)]
+    pub found: Option<found::Found>,
 }
 
 impl Case {
@@ -113,11 +127,6 @@ impl Case {
     /// Its steps as they are written in its file.
     pub fn written_steps(&self) -> &[serde_json::Value] {
         crate::json::Json::list(&self.source, "steps")
-    }
-
-    /// A field that the format has gained since this type was released.
-    fn later_field<'c, T: Deserialize<'c>>(&'c self, name: &str) -> Option<T> {
-        T::deserialize(self.source.get(name)?).ok()
     }
 }
 

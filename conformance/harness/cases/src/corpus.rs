@@ -82,7 +82,7 @@ struct RecordFile {
     conflicts: Vec<Conflict>,
 }
 
-/// A record as its file has it. [`Record`] is released, and cannot get another field.
+/// A record as its file has it: the observation, and why the model does not follow it.
 #[derive(Deserialize)]
 struct RecordEntry {
     #[serde(flatten)]
@@ -159,6 +159,14 @@ impl Corpus {
             complete: self.complete.clone(),
             unloaded: Vec::new(),
         }
+    }
+
+    /// Takes in a case of a stored file, in place of the one with its id.
+    pub fn adopt(&mut self, case: Case) {
+        self.unloaded.retain(|it| it.id != case.id);
+        self.cases.retain(|it| it.id != case.id);
+        let position = self.cases.partition_point(|it| it.id < case.id);
+        self.cases.insert(position, case);
     }
 
     /// The ids of all cases, loaded or not.

@@ -17,7 +17,7 @@
 pub mod changes;
 pub mod known;
 mod policy;
-mod ran;
+pub(crate) mod ran;
 mod rejections;
 pub mod standing;
 mod wrong_items;
@@ -32,13 +32,12 @@ use serde::{Deserialize, Serialize};
 use crate::case::Case;
 use crate::corpus::{CorpusError, Source};
 use crate::finding::{Findings, Tier};
-use crate::released::{CaseRun, Failure, converted};
 use crate::verdict::reason::ReasonKind;
 use crate::verdict::{CaseResult, Verdict};
 use crate::words;
-use changes::{Change, Excuses};
+use changes::Change;
 pub use known::KnownDifferences;
-pub use policy::Policy;
+pub use policy::{Policy, RerunPolicy};
 pub use ran::RecordedVerdict;
 pub use standing::Standing;
 
@@ -154,13 +153,8 @@ impl Expectations {
         })
     }
 
-    /// The case ids in this file that are not among `cases`, because they were renamed or removed. Users' own cases are exempt:
+    /// The case ids in this file that are not among the `known` ones, because they were renamed or removed. Users' own cases are exempt:
     /// their files may just not be part of this run.
-    pub fn unknown(&self, cases: &[Case]) -> Vec<&str> {
-        self.unknown_among(&Case::ids(cases))
-    }
-
-    /// [`Self::unknown`] with the ids of the cases.
     pub fn unknown_among(&self, known: &BTreeSet<&str>) -> Vec<&str> {
         let ids = self.expectations.keys().map(String::as_str);
         ids.filter(|id| !known.contains(id) && !id.starts_with(OWN))
@@ -190,11 +184,7 @@ impl Expectations {
 
     /// Records the results of a run. Existing cases that were not run keep their entry. A hand-written reason is kept while its
     /// verdict is unchanged. `prefix` starts the names of this run's resources, and is masked in generated reasons.
-    pub fn update(&mut self, runs: &[CaseRun], cases: &[Case], prefix: &str, today: &str) {
-        self.record(&converted(runs), cases, &Case::ids(cases), prefix, today);
-    }
-
-    /// [`Self::update`] with the findings themselves. `ids` are those of the whole catalogue, of which `cases` may be a part.
+    /// `ids` are those of the whole catalogue, of which `cases` may be a part.
     pub fn record(
         &mut self,
         runs: &[CaseResult],
@@ -234,11 +224,6 @@ impl Expectations {
     }
 
     /// Sets the expected verdict of a case, and the known differences of its failure. A pass removes the case from the file.
-    pub fn list(&mut self, id: &str, expected: Expected, failure: Option<&Failure>) {
-        self.expect(id, expected, failure.map(Findings::from).as_ref());
-    }
-
-    /// [`Self::list`] with the findings themselves.
     pub fn expect(&mut self, id: &str, expected: Expected, failure: Option<&Findings>) {
         match failure {
             Some(failure) => self
@@ -257,11 +242,6 @@ impl Expectations {
     }
 
     /// Whether the file expects this verdict of the case, and the failure has no other differences than the known ones.
-    pub fn lists(&self, id: &str, verdict: Verdict, failure: Option<&Failure>) -> bool {
-        self.expects(id, verdict, failure.map(Findings::from).as_ref())
-    }
-
-    /// [`Self::lists`] with the findings themselves.
     pub fn expects(&self, id: &str, verdict: Verdict, failure: Option<&Findings>) -> bool {
         let listed = self
             .expectations
@@ -285,11 +265,7 @@ impl Expectations {
             .differences
             .get(id)
             .filter(|_| listed.verdict == Verdict::Fail)?;
-        let excuses = match self.ran.contains_key(id) {
-            true => Excuses::ItsField,
-            false => Excuses::ItsResponse,
-        };
-        Some(known.compare_by(excuses, failure, tier))
+        Some(known.compare(failure, tier))
     }
 
     /// Whether the run's time limit ended the case early, at a step that is known to fail (any step, if none is recorded).

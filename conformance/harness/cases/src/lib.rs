@@ -1,6 +1,6 @@
 //! Runs conformance cases against a DynamoDB-compatible service.
 //!
-//! The entry points are [`corpus::Corpus::load`] or [`case::load::parse`] to get cases, and [`run::run_case`] or [`run::run_many`]
+//! The entry points are [`corpus::Corpus::load`] or [`case::load::parse`] to get cases, and [`run::judge_case`] or [`run::judge_many`]
 //! to run them on a [`target::Target`]. The last stage, the report, is the crate `lookback_check`.
 //!
 //! Each module uses only those of its own row and of the rows above it (`tests/stages.rs`). The first seven rows do no I/O, except
@@ -11,7 +11,7 @@
 //! | helpers | `json`: reads and edits JSON of any shape; `equality`: when two items are the same; `gzip`; `sync`: locks; `margins`: the times that a fair case leaves to a service |
 //! | finding | `finding`: what a case has found, as data; `words` and `story`: the same for people; `verdict`: the result of a case, and the checks that it rests on |
 //! | case | [`case`]: the file format; `program`: what a case does, as the runner takes it; [`bind`]: `${...}` and computed values; [`pattern`]: what a response must match; [`corpus`]: clauses, records and cases; `knowledge`: the rule or the doubt about each member and error |
-//! | judge | `judge`: compares responses and items with a case; `released`: findings in the form of the released API |
+//! | judge | `judge`: compares responses and items with a case; `stored`: findings as files hold them, and the files of earlier releases |
 //! | blame | `transcript`: what a case has done to its tables, and what they showed; `blame`: whose fault a wrong item is |
 //! | journal | `journal`: what has happened in a run of a case, from which its result, its transcript and its recording follow |
 //! | compare | [`expectations`]: known failures; `baseline`: the same case on another build |
@@ -43,9 +43,10 @@ pub mod margins;
 pub mod pattern;
 pub mod program;
 pub mod recording;
-pub mod released;
 pub mod resume;
 pub mod run;
+pub mod stored;
+pub use stored as released;
 pub mod story;
 mod sync;
 pub mod target;

@@ -18,7 +18,7 @@ pub use check::{check, check_regex};
 pub use difference::Difference;
 
 /// How `actual` differs from `pattern`; empty if it matches. `None` is an absent value.
-pub(crate) fn findings(pattern: &Value, actual: Option<&Value>) -> Vec<Finding> {
+pub fn findings(pattern: &Value, actual: Option<&Value>) -> Vec<Finding> {
     let mut found = Vec::new();
     matching::compare(pattern, actual, "", &mut found);
     found

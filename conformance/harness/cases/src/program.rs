@@ -1,8 +1,8 @@
 //! What a case does, as types. The runner takes a [`Program`], the state machine builds one, the shrinker edits it, and the writer of
 //! tests reads it.
 //!
-//! The released [`Case`](crate::case::Case) is the file of a program. Its fields are frozen, so what the format has gained since stays in its JSON, until
-//! its method `program` converts it. A program is no part of the API: a new feature is a new [`Action`], or a field of one.
+//! A [`Case`](crate::case::Case) is the file of a program, and its method `program` converts it. Here
+//! a new feature is a new [`Action`], or a field of one.
 //!
 //! Bodies of requests, items and patterns stay JSON, because a case may send a wrong one on purpose.
 

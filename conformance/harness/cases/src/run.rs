@@ -18,7 +18,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-pub use crate::released::{CaseRun, Failure, RerunPolicy};
+pub use crate::expectations::RerunPolicy;
 pub use crate::verdict::CaseResult;
 pub use crate::verdict::{Observed, TargetReport, Verdict};
 pub use answer::Answer;
@@ -26,10 +26,9 @@ pub use observe::lacks::UnsupportedCapabilities;
 pub use observe::refusals::PartialRefusal;
 pub use observe::transient::relies_on_transient_status;
 pub(crate) use schedule::attempt::run_alone;
-pub use schedule::case::run_case;
 pub use schedule::case::{judge_case, judge_program};
 pub use schedule::instances::{PathQuestion, run_on_instances};
-pub use schedule::many::{TargetLost, run_many};
+pub use schedule::many::TargetLost;
 pub use schedule::many::{judge_many, judge_programs, judge_programs_on};
 pub use steps::call::CALL_WITHIN_S;
 pub use steps::export::EXPORT_WITHIN_S;
@@ -47,17 +46,7 @@ use crate::resume::ResumeStore;
 use crate::sync::lock;
 use observe::identity::Identity;
 
-/// The result of a case.
-pub mod verdict {
-    pub use crate::released::{CaseRun, Failure};
-    pub use crate::verdict::{CONTINUED_LATE, CUT_SHORT, NOT_SHOWN, Observed, Verdict};
-}
-
-/// Checks a response against an expectation.
-pub mod judge {
-    pub use crate::judge::response::bound;
-    pub use crate::released::response_differences as differences;
-}
+pub use crate::stored::CaseRun;
 
 /// How cases are run.
 #[derive(Clone, Debug)]
@@ -78,7 +67,6 @@ pub struct Options {
     pub keeper: Option<Arc<ResumeStore>>,
     /// The rerun policy. If set, cases with unexpected verdicts run a second time.
     pub expecting: Option<RerunPolicy>,
-    /// If set, this decides in place of [`RerunPolicy::expects`], and sees the findings themselves.
     pub policy: Option<Arc<crate::expectations::Policy>>,
     /// Whether a case does without a further attempt that could only say whose fault its wrong items are.
     pub spares_blame: bool,
@@ -153,7 +141,7 @@ impl Shared {
         self.stuck_polls.store(0, Ordering::Relaxed);
     }
 
-    /// Makes [`run_many`] record each case.
+    /// Makes [`judge_many`] record each case.
     #[must_use]
     pub fn with_recorder(self, recorder: Option<Arc<Recorder>>) -> Self {
         Self { recorder, ..self }
@@ -179,7 +167,7 @@ impl Shared {
     }
 
     /// Names the resources of all cases with this prefix and a shared counter, instead of [`Options::prefix`], so that one
-    /// clean-up by prefix covers many calls of [`run_many`].
+    /// clean-up by prefix covers many calls of [`judge_many`].
     #[must_use]
     pub fn with_prefix(self, prefix: &str) -> Self {
         Self {

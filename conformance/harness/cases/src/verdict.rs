@@ -66,7 +66,7 @@ pub struct Observed {
     pub answer: String,
 }
 
-/// The result of one case on one target. `CaseRun` is its released view.
+/// The result of one case on one target. `CaseRun` is its stored form.
 #[derive(Clone, Debug, PartialEq)]
 pub struct CaseResult {
     pub id: String,

@@ -1,6 +1,6 @@
 //! Findings in words, for people. Nothing reads these texts back, so any of them may change.
 //!
-//! Where the frozen [`phrases`] of the released API read well, they are used. To say something else, add an arm here.
+//! Where the [`phrases`] of stored files read well, they are used. To say something else, add an arm here.
 
 use std::sync::LazyLock;
 

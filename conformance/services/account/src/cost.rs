@@ -383,7 +383,7 @@ lookback_client::target_from_wrapper!(Meter);
 mod tests {
     use super::*;
     use lookback_cases::case::load::parse;
-    use lookback_cases::run::{Options, Verdict, run_case};
+    use lookback_cases::run::{Options, Verdict, judge_case};
     use lookback_cases::target::model::Model;
 
     #[tokio::test(start_paused = true)]
@@ -398,7 +398,7 @@ mod tests {
             wait_s_max: 7200.0,
             ..Options::new()
         };
-        let run = run_case(
+        let run = judge_case(
             estimate.meter(Model::new(Default::default())).as_ref(),
             &case,
             0,

@@ -4,7 +4,8 @@ mod defects;
 
 use libtest_mimic::Trial;
 use lookback_cases::case::{Case, load};
-use lookback_cases::run::{CaseRun, Verdict};
+use lookback_cases::run::Verdict;
+use lookback_cases::stored::CaseRun;
 use lookback_traffic::recovery::Program;
 use lookback_traffic::recovery::situation::{Pair, Path, Situation};
 

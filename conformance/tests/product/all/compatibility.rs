@@ -1,12 +1,8 @@
-//! Files and options of the first release (commit 81a9360) keep working without loss. The fixtures in this folder were
-//! written by that commit. The simulation tests its own files.
+//! The files that each release has stored open whole. They are in `tests/compatibility`. The simulation tests its own files.
 
-mod demands;
-mod fifth_release;
-mod fourth_release;
-mod second_release;
-mod sixth_release;
-mod third_release;
+mod drills;
+mod expectations;
+mod recordings;
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -15,84 +11,257 @@ use lookback_cases::case::load;
 use lookback_cases::corpus::Source;
 use lookback_cases::expectations::Expectations;
 use lookback_cases::resume::file::StateFile;
-use lookback_check::{report, traces};
-use lookback_checker::judge::{Options, judge};
+use lookback_check::report::file::ReportFile;
+use lookback_check::report::{Outcome, json as report_json};
+use lookback_check::traces;
 use lookback_checker::{Contract, history};
+use lookback_explore as explore;
 use lookback_explore::judge::items::known::KnownCauses;
-use lookback_explore::report as explored;
-use serde_json::Value;
+use lookback_reference_server::scenario::Scenario;
+use serde_json::{Value, json};
+use tempfile::TempDir;
 
-fn folder() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compatibility")
+/// The folder of each release, from the first to the last.
+const RELEASES: [&str; 12] = [
+    "", "5d9ecff", "08a0cc1c", "07437955", "0be33f6e", "e48774f5", "8e939d80", "7483e81c",
+    "6df66ef4", "e1ceec2a", "1e8155b6", "be526b03",
+];
+
+fn folder(release: &str) -> PathBuf {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    root.join("tests/compatibility").join(release)
 }
 
-fn text(name: &str) -> String {
-    std::fs::read_to_string(folder().join(name)).unwrap()
+fn names_in(folder: &Path) -> Vec<String> {
+    let entries = std::fs::read_dir(folder).unwrap();
+    Vec::from_iter(entries.map(|it| it.unwrap().file_name().into_string().unwrap()))
 }
 
-#[test]
-fn files_of_the_first_release_are_read_whole() {
-    let case = load::parse("g/n", "case.json", &text("case.json")).unwrap();
-    assert_eq!((case.steps.len(), case.clause()), (4, "RESTORE-009"));
-
-    let expectations = Expectations::read(&folder().join("expectations.json"));
-    let expectations = expectations.unwrap().unwrap();
-    assert_eq!(expectations.expectations.len(), 8);
-    assert_eq!(expectations.text(), text("expectations.json"));
-
-    let corpus = Source::Folder(folder());
-    // KnownCauses differences between the emulator dynalite and the reference model.
-    let known = KnownCauses::load(&corpus, "dynalite").unwrap().unwrap();
-    assert_eq!(known.text(), text("exploration/dynalite.json"));
-
-    // Saved operation histories must get their recorded verdicts again under the built-in consistency guarantees.
-    let replayed = traces::replay(&corpus).unwrap();
-    assert_eq!(replayed.len(), 2);
-    assert!(traces::all_as_before(&replayed), "{replayed:?}");
-
-    let contract = Contract::from_json(&text("contract.json")).unwrap();
-    // The contract has guarantees for three kinds of backup, restore or export.
-    assert_eq!(contract.artefacts.len(), 3);
-    let history = history::read(text("history.jsonl").as_bytes()).unwrap();
-    assert!(history.entries.len() > 5);
-    let verdict = judge(&history, &contract, &Options::default());
-    assert_eq!(verdict.violations, []);
-
-    let check_report: report::Report = lookback_files::read(&text("report.json"), 1).unwrap();
-    let reserialized = serde_json::to_value(&check_report).unwrap();
-    let original: Value = serde_json::from_str(&text("report.json")).unwrap();
-    for (name, value) in original.as_object().unwrap() {
-        assert_eq!(&reserialized[name], value, "{name}");
+/// A copy of a release's files, since some readers write beside them. What is gzipped only to save space is unpacked.
+fn unpacked(release: &str) -> TempDir {
+    fn copy(from: &Path, to: &Path) {
+        std::fs::create_dir_all(to).unwrap();
+        for name in names_in(from) {
+            let path = from.join(&name);
+            match name.strip_suffix(".gz") {
+                _ if RELEASES.contains(&name.as_str()) => {}
+                _ if path.is_dir() => copy(&path, &to.join(name)),
+                // The data files of an export are gzipped by their format.
+                Some(plain) if !from.ends_with("data") => {
+                    let packed = flate2::read::GzDecoder::new(std::fs::File::open(path).unwrap());
+                    std::fs::write(to.join(plain), std::io::read_to_string(packed).unwrap())
+                        .unwrap();
+                }
+                _ => drop(std::fs::copy(path, to.join(name)).unwrap()),
+            }
+        }
     }
-    let explored: explored::Report =
-        lookback_files::read(&text("explored.json"), explored::VERSION).unwrap();
-    assert_eq!((explored.seed, explored.steps), (1, 541));
+    let copied = tempfile::tempdir().unwrap();
+    copy(&folder(release), copied.path());
+    copied
+}
+
+fn text(path: &Path) -> String {
+    std::fs::read_to_string(path).unwrap()
+}
+
+fn value(path: &Path) -> Value {
+    text(path).parse().unwrap()
+}
+
+/// Asserts that reading has preserved every value of the old file. Additional members are allowed.
+fn assert_kept(old: &Value, read: &Value, path: &str) {
+    match old {
+        Value::Object(members) => {
+            for (name, old) in members {
+                assert_kept(old, &read[name], &format!("{path}/{name}"));
+            }
+        }
+        Value::Array(elements) => {
+            for (index, old) in elements.iter().enumerate() {
+                assert_kept(old, &read[index], &format!("{path}/{index}"));
+            }
+        }
+        _ => assert_eq!(old, read, "{path}"),
+    }
+}
+
+/// Runs `lookback` in a folder, asserts that it ends with one of the statuses, and returns its standard output.
+fn lookback_in(folder: &Path, line: &str, statuses: &[i32]) -> String {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_lookback"));
+    command.env_clear().env("AWS_EC2_METADATA_DISABLED", "true");
+    let output = command.current_dir(folder).args(line.split(' ')).output();
+    let output = output.unwrap();
+    let [stdout, stderr] = [output.stdout, output.stderr].map(|it| String::from_utf8(it).unwrap());
+    let status = output.status.code().unwrap();
+    assert!(
+        statuses.contains(&status),
+        "{line}: {status}\n{stdout}{stderr}"
+    );
+    stdout
+}
+
+/// Opens one file or folder of a release. Where it can be written again, returns that JSON.
+fn open(folder: &Path, name: &str) -> Option<String> {
+    let (path, corpus) = (folder.join(name), Source::Folder(folder.to_owned()));
+    let lookback = |line: &str, statuses| lookback_in(folder, line, statuses);
+    match name {
+        "expectations.json" | "moto.json" | "ministack.json" | "roto.json" => {
+            return Some(Expectations::read(&path).unwrap().unwrap().text());
+        }
+        "report.json" => {
+            let report = ReportFile::read(&path).unwrap().judged();
+            let written = report_json::render(&report, &Outcome::of(&report), None, None, None);
+            let mut written: Value = written.parse().unwrap();
+            // These members are conclusions, which each release draws anew.
+            for name in ["outcome", "causes"] {
+                written[name] = value(&path)[name].take();
+            }
+            return Some(written.to_string());
+        }
+        "explored.json" | "explored-recovery.json" => {
+            return Some(
+                explore::judge::exploration::Exploration::read(&path)
+                    .unwrap()
+                    .json(),
+            );
+        }
+        "explore-expectations.json" => {
+            return Some(
+                explore::judge::expectations::Expectations::read(&path)
+                    .unwrap()
+                    .text(),
+            );
+        }
+        "soak-expectations.json" => {
+            return Some(lookback_soak::Expectations::read(&path).unwrap().text());
+        }
+        "bench.json" => {
+            let report = lookback_bench::report::Report::read(&text(&path)).unwrap();
+            return Some(json!(report).to_string());
+        }
+        "contract.json" => {
+            return Some(json!(Contract::from_json(&text(&path)).unwrap()).to_string());
+        }
+        "rehearsal.json" => {
+            let again = folder.join("again.json");
+            Scenario::load(&path).unwrap().save(&again).unwrap();
+            return Some(text(&again));
+        }
+        "verdict.json" => return Some(lookback("history check history.jsonl --json", &[0, 1])),
+        "resume.json" | "resume-finished.json" => {
+            let state = StateFile::lock(&path).unwrap().read().unwrap().unwrap();
+            assert_kept(&value(&path)["state"], &json!(state), name);
+        }
+        "case.json" => {
+            let case = load::parse("g/n", name, &text(&path)).unwrap();
+            assert_eq!(case.source, value(&path));
+        }
+        "regressions" => {
+            let cases = names_in(&path)
+                .into_iter()
+                .filter(|it| it.ends_with(".json"));
+            for path in cases.map(|it| path.join(it)) {
+                let case = load::parse("file/n", name, &text(&path)).unwrap();
+                assert_kept(&value(&path)["found"], &json!(case.found), name);
+            }
+        }
+        "exploration" => {
+            for name in names_in(&path) {
+                let known = KnownCauses::load(&corpus, name.trim_end_matches(".json"));
+                let written = known.unwrap().unwrap().text().parse().unwrap();
+                assert_kept(&value(&path.join(&name)), &written, &name);
+            }
+        }
+        "traces" => {
+            let replayed = traces::replay(&corpus).unwrap();
+            assert_eq!(replayed.len() * 2, names_in(&path).len());
+            assert!(traces::all_as_before(&replayed), "{replayed:?}");
+        }
+        "history.jsonl" => {
+            let entries = history::read(text(&path).as_bytes()).unwrap().entries;
+            assert!(entries.len() > 5);
+            let statuses: &[i32] = if folder.join("verdict.json").exists() {
+                &[0, 1]
+            } else {
+                &[0]
+            };
+            lookback("history check history.jsonl", statuses);
+        }
+        "recording.jsonl" => {
+            let has_failures = text(&path).contains(r#""verdict":"fail""#);
+            let line = "check --replay recording.jsonl --verbose";
+            let output = lookback_in(folder, line, &[has_failures.into()]);
+            assert!(
+                output.contains("differ from the recorded ones: 0"),
+                "{output}"
+            );
+        }
+        "postgres.toml" => drop(lookback_sql::profile::Profile::read(&text(&path), name).unwrap()),
+        "export" => drop(lookback("verify-export export", &[0])),
+        "parts" => drop(lookback(
+            "verify-export s3/drills --against s3/drills --parts parts",
+            &[0],
+        )),
+        // The first two releases have a saved run under the name that the later ones have for a report.
+        "soak.json" if value(&path).get("found").is_none() => {
+            // No command reads the report of a soak, but each of its members is still written.
+            lookback(
+                "soak --seed 1 --clients 1 --seconds 0.1 --json now.json",
+                &[0, 3],
+            );
+            let (old, now) = (value(&path), value(&folder.join("now.json")));
+            let mut members = old.as_object().unwrap().keys();
+            assert_eq!(members.find(|name| now.get(name).is_none()), None);
+        }
+        "profile.json" | "soak.json" | "saved-soak.json" => {
+            // So short a run may leave something unchecked, which is status 3.
+            lookback(
+                &format!("soak --seed 1 --clients 1 --seconds 0.1 --profile {name}"),
+                &[0, 3],
+            );
+        }
+        // `drills`, `recordings` and the simulation's tests open these.
+        "s3" | "recorded-cases" | "plan.json" | "README.md" => {}
+        _ => assert!(
+            name.starts_with("drill") || name.starts_with("campaign"),
+            "no test opens {name}"
+        ),
+    }
+    None
 }
 
 #[test]
-fn a_run_that_the_first_release_began_is_resumed() {
-    let temp_dir = tempfile::tempdir().unwrap();
-    let path = temp_dir.path().join("run.json");
-    std::fs::copy(folder().join("resume.json"), &path).unwrap();
-    let state = StateFile::lock(&path).unwrap().read().unwrap().unwrap();
-    assert_eq!(state.cases.len(), 4);
-    // One suspended case still owns resources.
-    assert_eq!(state.suspended_prefixes().len(), 1);
+fn the_files_of_every_release_open_whole() {
+    for release in RELEASES {
+        let folder = unpacked(release);
+        for name in names_in(folder.path()) {
+            eprintln!("{release}/{name}");
+            if let Some(written) = open(folder.path(), &name) {
+                let mut old = value(&folder.path().join(&name));
+                // A file is written in the version of today.
+                old.as_object_mut().unwrap().remove("version");
+                assert_kept(&old, &written.parse().unwrap(), &name);
+            }
+        }
+    }
 }
 
-/// `soak --profile` accepts both an old workload profile and an old run that `--regressions` saved.
 #[test]
-fn load_is_drawn_from_profiles_of_the_first_release() {
-    for name in ["profile.json", "soak.json"] {
-        let mut soak = Command::new(env!("CARGO_BIN_EXE_lookback"));
-        soak.args(["soak", "--seed", "1", "--clients", "1", "--seconds", "0.1"]);
-        let output = soak.arg("--profile").arg(folder().join(name)).output();
-        let output = output.unwrap();
-        let stderr = String::from_utf8_lossy(&output.stderr);
-        // So short a run may leave something unchecked, which is status 3.
-        assert!(
-            matches!(output.status.code(), Some(0 | 3)),
-            "{name}: {stderr}"
-        );
+fn every_folder_is_that_of_a_release() {
+    let mut folders = names_in(&folder(""));
+    folders.retain(|it| folder(it).is_dir() && !RELEASES.contains(&it.as_str()));
+    folders.sort();
+    assert_eq!(folders, ["exploration", "recorded-cases", "traces"]);
+}
+
+#[test]
+fn a_report_has_the_differences_of_its_recording() {
+    for release in ["0be33f6e", "be526b03"] {
+        let folder = unpacked(release);
+        let lookback = |line, status| lookback_in(folder.path(), line, &[status]);
+        lookback("check --replay recording.jsonl --json now.json", 1);
+        lookback("compare report.json now.json", 0);
+        lookback("compare now.json report.json", 0);
     }
 }

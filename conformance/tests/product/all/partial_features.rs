@@ -61,7 +61,7 @@ async fn an_operation_that_is_refused_for_some_tables_fails() {
 
 #[tokio::test(start_paused = true)]
 async fn items_that_expire_only_in_some_tables_fail_a_story() {
-    use lookback_cases::run::{Options, Verdict, run_case};
+    use lookback_cases::run::{Options, Verdict, judge_case};
     use lookback_cases::target::model::Model;
 
     let corpus = lookback_cases::corpus::shared().unwrap();
@@ -78,7 +78,7 @@ async fn items_that_expire_only_in_some_tables_fail_a_story() {
             response(200, &json!({ "TimeToLiveSpecification": asked }))
         });
         let (model, options) = (Model::with(Box::new(backend)), Options::new());
-        let run = Box::pin(run_case(&model, story.unwrap(), 0, &options)).await;
+        let run = Box::pin(judge_case(&model, story.unwrap(), 0, &options)).await;
         assert_eq!(run.as_ref().unwrap().verdict, verdict, "{run:?}");
     }
 }

@@ -8,7 +8,7 @@ use lookback_cases::case::Case;
 use lookback_cases::expectations::Policy;
 use lookback_cases::expectations::standing::Rules;
 use lookback_cases::finding::Tier;
-use lookback_cases::run::{CaseRun, Options, Verdict, judge_case, run_case};
+use lookback_cases::run::{CaseResult, Options, Verdict, judge_case};
 use lookback_cases::target::model::Model;
 use lookback_check::cli::CheckArgs;
 use lookback_check::report::{Judged, Outcome, terminal};
@@ -46,14 +46,14 @@ fn on_real_clock(choices: Choices) -> ModifiedTarget {
     target
 }
 
-async fn run_as_on_aws(target: &dyn Target, case: &Case) -> CaseRun {
+async fn run_as_on_aws(target: &dyn Target, case: &Case) -> CaseResult {
     let mut args = CheckArgs::default();
     args.aws.aws = true;
     let options = Options {
         wait_s_max: args.wait_s_max(),
         ..Options::new()
     };
-    run_case(target, case, 0, &options).await.unwrap()
+    judge_case(target, case, 0, &options).await.unwrap()
 }
 
 /// Keeps a status pending for so long after it is first reported.
@@ -190,7 +190,7 @@ async fn assert_none_fails(is_chosen: impl Fn(&Case) -> bool) {
         let run = run_as_on_aws(&on_real_clock(slowest()), case).await;
         let is_lost = matches!(run.verdict, Verdict::Fail | Verdict::Indeterminate);
         if is_lost || !run.leftovers.is_empty() {
-            let failure = run.failure.map(|it| it.summary());
+            let failure = run.failure.map(|it| lookback_cases::words::summary(&it));
             problems.push(format!(
                 "{} {failure:?} {:?} {:?}",
                 run.id, run.reason, run.leftovers

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use lookback_cases::case::Case;
 use lookback_cases::corpus::Corpus;
-use lookback_cases::run::{CaseRun, Options, Verdict, run_many};
+use lookback_cases::run::{CaseResult, Options, Verdict, judge_many};
 use lookback_cases::target::reference;
 use lookback_client::http::HttpClient;
 use lookback_client::{Identities, Request, Target};
@@ -21,7 +21,7 @@ pub fn corpus() -> &'static Corpus {
 }
 
 /// Runs cases on a new reference server, and asserts that they leave no resources behind.
-pub async fn run(choices: Choices, cases: &[&Case]) -> Vec<CaseRun> {
+pub async fn run(choices: Choices, cases: &[&Case]) -> Vec<CaseResult> {
     let settings = Settings {
         choices,
         ..Settings::default()
@@ -30,7 +30,7 @@ pub async fn run(choices: Choices, cases: &[&Case]) -> Vec<CaseRun> {
         .await
         .unwrap();
     let target: Arc<dyn Target> = Arc::new(started.endpoint);
-    let runs = run_many(|| target.clone(), cases, 1, &Options::new(), |_| {})
+    let runs = judge_many(|| target.clone(), cases, 1, &Options::new(), |_| {})
         .await
         .unwrap();
     assert!(runs.iter().all(|run| run.leftovers.is_empty()), "{runs:#?}");

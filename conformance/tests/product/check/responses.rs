@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 
 use async_trait::async_trait;
 use lookback_cases::case::Case;
-use lookback_cases::run::{Options, Verdict, run_case};
+use lookback_cases::run::{Options, Verdict, judge_case};
 use lookback_cases::target::model::Model;
 use lookback_checker::{Contract, history, judge};
 use lookback_client::{Caller, RawAnswer, Request, Target, Unreachable};
@@ -129,7 +129,7 @@ async fn run(case: &Case, mutation: Option<&Mutation>) -> (Verdict, Vec<Exchange
         prefix: "mutant".to_owned(),
         ..Options::new()
     };
-    let run = run_case(&target, case, 0, &options).await.unwrap();
+    let run = judge_case(&target, case, 0, &options).await.unwrap();
     let exchanges = std::mem::take(&mut *recorder.exchanges.lock().unwrap());
     (run.verdict, exchanges)
 }

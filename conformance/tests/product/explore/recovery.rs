@@ -7,7 +7,7 @@ use async_trait::async_trait;
 use lookback_cases::case::{Case, load};
 use lookback_cases::corpus::Source;
 use lookback_cases::finding::Tier;
-use lookback_cases::run::{Options, Shared, UnsupportedCapabilities, Verdict, run_case};
+use lookback_cases::run::{Options, Shared, UnsupportedCapabilities, Verdict, judge_case};
 use lookback_cases::target::model::Model;
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
 use lookback_explore::judge::expectations::Expectations;
@@ -314,7 +314,7 @@ async fn an_unimplemented_operation_does_not_count_as_an_expected_rejection() {
         (NO_DEFECT, Verdict::Pass),
         (CANNOT_RESTORE, Verdict::Unsupported),
     ] {
-        let run = run_case(&*service(defect)(), &case, 0, &Options::new())
+        let run = judge_case(&*service(defect)(), &case, 0, &Options::new())
             .await
             .unwrap();
         assert_eq!(run.verdict, verdict);

@@ -7,7 +7,7 @@
 mod scenarios;
 
 use lookback_cases::case::Case;
-use lookback_cases::run::{CaseRun, Options, Verdict, run_case};
+use lookback_cases::run::{CaseResult, Options, Verdict, judge_case};
 use lookback_cases::target::model::Model;
 use lookback_cases::target::reference;
 use lookback_client::Identities;
@@ -25,9 +25,9 @@ fn typical() -> Model {
 }
 
 /// Runs a case in this process, or on a server if it needs HTTP.
-async fn run_on_typical(case: &Case) -> CaseRun {
+async fn run_on_typical(case: &Case) -> CaseResult {
     let options = Options::new();
-    let run = run_case(&typical(), case, 0, &options).await.unwrap();
+    let run = judge_case(&typical(), case, 0, &options).await.unwrap();
     if run.reason.as_deref() != Some("needs HTTP") {
         return run;
     }
@@ -37,7 +37,9 @@ async fn run_on_typical(case: &Case) -> CaseRun {
     };
     let server = reference::start(settings, Identities::default()).await;
     let server = server.unwrap();
-    run_case(&server.endpoint, case, 0, &options).await.unwrap()
+    judge_case(&server.endpoint, case, 0, &options)
+        .await
+        .unwrap()
 }
 
 #[tokio::test]

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use lookback_cases::case::{lint, load};
 use lookback_cases::corpus::{Corpus, Source};
-use lookback_cases::run::{Options, Verdict, run_case};
+use lookback_cases::run::{Options, Verdict, judge_case};
 use lookback_cases::target::model::Model;
 
 /// Checks that the model passes the case in this file, and that it could join the corpus.
@@ -19,7 +19,7 @@ pub fn assert_model_passes(file: &Path) {
 
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let run = runtime
-        .block_on(run_case(
+        .block_on(judge_case(
             &Model::new(Default::default()),
             &case,
             0,

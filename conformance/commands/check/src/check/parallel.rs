@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use lookback_cases::case::Case;
-use lookback_cases::run::{CaseResult, CaseRun, Options, TargetLost, judge_many};
+use lookback_cases::run::{CaseResult, Options, TargetLost, judge_many};
 use lookback_cases::target::reference;
 use lookback_client::{Identities, Target};
 use lookback_reference::Settings;
@@ -20,19 +20,6 @@ const GENERATED_COST: usize = 35;
 ///
 /// # Errors
 /// A server does not start, or stops responding.
-pub async fn run_on_two_servers(
-    first_server: Arc<dyn Target>,
-    settings: Settings,
-    cases: &[&Case],
-    options: &Options,
-    mut on_result: impl FnMut(&CaseRun),
-) -> Result<Vec<CaseRun>, TargetLost> {
-    let on_result = |it: &CaseResult| on_result(&it.into());
-    let runs = judge_on_two_servers(first_server, settings, cases, options, on_result).await?;
-    Ok(lookback_cases::released::converted(&runs))
-}
-
-/// [`run_on_two_servers`] with the findings themselves.
 pub async fn judge_on_two_servers(
     first_server: Arc<dyn Target>,
     settings: Settings,

@@ -215,8 +215,8 @@ pub struct CheckArgs {
     pub record: Option<PathBuf>,
     /// Check a file of --record again, offline; list where the model disagrees and which unspecified cases it settles
     ///
-    /// To settle a case, write the response as its expectation and replay it with --case. Expectations may change freely, but a
-    /// case is indeterminate if its requests or waits have changed, or if it had not ended when the run stopped.
+    /// To settle a case, write the response as its expectation and replay it with --case. If its requests or waits have changed,
+    /// the case that the file carries judges instead. A case that had not ended when the run stopped is indeterminate.
     #[arg(long, value_name = "FILE", help_heading = REPORTS)]
     #[arg(conflicts_with_all = ["endpoint", "aws", "in_process", "choices", "seed", "record", "resume", "lacks", "max_wait"])]
     pub replay: Option<PathBuf>,

@@ -6,7 +6,6 @@ use lookback_gate::actions::{
 };
 
 use super::changes::{CaseChange, worse_and_gained};
-pub use super::released::actions::{annotations, summary, summary_with_outcome};
 use lookback_cases::expectations::Standing;
 use lookback_cases::pattern::difference::shortened;
 use lookback_cases::run::Verdict;
@@ -177,12 +176,12 @@ mod tests {
     use lookback_cases::expectations::standing::Rules;
 
     use super::*;
-    use crate::report::changes::moves;
-    use crate::report::tests::report;
+    use crate::report::changes::between;
+    use crate::report::tests::{judged, report};
 
     #[test]
     fn an_annotation_is_one_escaped_line() {
-        let text = annotations(&report(&Rules::default()));
+        let text = render_annotations(&judged(&report(&Rules::default())));
         let lines: Vec<&str> = text.lines().collect();
         assert_eq!(lines.len(), 2, "{text}");
         assert!(
@@ -196,7 +195,9 @@ mod tests {
         let now = report(&Rules::default());
         let mut before = now.clone();
         before.cases[0].verdict = Verdict::Pass;
-        insta::assert_snapshot!(summary(&now, Some(&moves(&before, &now))));
+        let (before, now) = (judged(&before), judged(&now));
+        let changes = between(&before, &now);
+        insta::assert_snapshot!(render_summary(&now, Some(&changes), &Outcome::of(&now)));
     }
 
     #[test]
@@ -204,7 +205,7 @@ mod tests {
         let mut report = report(&Rules::default());
         let case = report.cases[0].clone();
         report.cases = vec![case; 10_000];
-        let text = summary(&report, None);
+        let text = render_summary(&judged(&report), None, &Outcome::of(&report));
         assert!(text.len() < 1 << 20, "{}", text.len());
         assert!(text.contains("more, in the report"));
     }

@@ -10,7 +10,6 @@ use lookback_command::counted;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-pub use super::released::causes::{group_failures, triage_groups};
 use lookback_cases::finding::{Finding, Tier, mask_volatile};
 use lookback_cases::run::Verdict;
 use lookback_cases::words;
@@ -58,7 +57,8 @@ impl Cause {
 }
 
 /// Groups the failing cases by their most severe difference. The groups are in the order in which to fix them.
-pub(super) fn of(cases: &[JudgedCase]) -> Vec<Cause> {
+/// Groups the failing cases by their most severe difference. The groups are in the order in which to fix them.
+pub fn of(cases: &[JudgedCase]) -> Vec<Cause> {
     group_by(cases, JudgedCase::findings)
 }
 
@@ -76,7 +76,7 @@ pub(super) fn most_important<'a>(findings: &[&'a Finding]) -> Option<&'a Finding
         .copied()
 }
 
-/// Like [`group_failures`], by the chosen findings of each case.
+/// Like [`of`], by the chosen findings of each case.
 pub(super) fn group_by<'a>(
     cases: impl IntoIterator<Item = &'a JudgedCase>,
     findings_of: impl Fn(&'a JudgedCase) -> Vec<&'a Finding>,

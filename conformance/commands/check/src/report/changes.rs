@@ -8,7 +8,6 @@ use std::collections::BTreeMap;
 use lookback_command::counted;
 
 use super::outcome::{FAILED, NOT_JUDGED};
-pub use super::released::changes::{moves, outcome, text};
 use lookback_cases::expectations::KnownDifferences;
 use lookback_cases::finding::Tier;
 use lookback_cases::run::Verdict;

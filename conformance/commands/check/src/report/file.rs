@@ -74,21 +74,20 @@ impl ReportFile {
         Judged::new(self.report, self.found)
     }
 
-    /// [`Self::without_partial_failures`] with the findings.
+    /// The report, without its failure details if they may be incomplete (see [`Self::is_complete`]). A difference that an old
+    /// report merely omitted would otherwise look new.
     pub fn judged_if_complete(mut self) -> Judged {
-        let found = std::mem::take(&mut self.found);
-        Judged::new(self.without_partial_failures(), found)
+        if !self.is_complete {
+            let cases = self.report.cases.iter_mut();
+            cases.for_each(|case| case.failure = None);
+        }
+        self.judged()
     }
 
     /// Reads the baseline for a run that counts differences down to the severity `tier`.
     ///
     /// # Errors
     /// The file is not a report, or its run used a different `--tier`.
-    pub fn read_baseline(path: &Path, tier: Tier) -> Result<Report, ReportFileError> {
-        Self::read_judged_baseline(path, tier).map(Judged::into_view)
-    }
-
-    /// [`Self::read_baseline`] with the findings.
     pub fn read_judged_baseline(path: &Path, tier: Tier) -> Result<Judged, ReportFileError> {
         let report = Self::read(path)?.judged_if_complete();
         if report.tier() != tier {
@@ -99,17 +98,5 @@ impl ReportFile {
             });
         }
         Ok(report)
-    }
-
-    /// The report, without its failure details if they may be incomplete (see [`Self::is_complete`]). A difference that an old
-    /// report merely omitted would otherwise look new.
-    pub fn without_partial_failures(mut self) -> Report {
-        if !self.is_complete {
-            self.report
-                .cases
-                .iter_mut()
-                .for_each(|case| case.failure = None);
-        }
-        self.report
     }
 }

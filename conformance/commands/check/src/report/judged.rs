@@ -26,7 +26,7 @@ pub struct Found {
     pub dimension: Option<Dimension>,
 }
 
-/// One case, with its released view.
+/// One case, with the form that a file has of it.
 #[derive(Clone, Debug)]
 pub struct JudgedCase {
     pub view: CaseReport,
@@ -35,7 +35,7 @@ pub struct JudgedCase {
     pub dimension: Option<Dimension>,
 }
 
-/// A whole run, with its released view.
+/// A whole run, with the form that a file has of it.
 #[derive(Clone, Debug)]
 pub struct Judged {
     view: Report,
@@ -61,7 +61,7 @@ impl Deref for Judged {
 }
 
 impl Judged {
-    /// A case that `found` lacks is read from its released view.
+    /// A case that `found` lacks is read from its wording.
     pub fn new(view: Report, mut found: BTreeMap<String, Found>) -> Self {
         let cases = view.cases.iter().map(|case| match found.remove(&case.id) {
             Some(Found {
@@ -89,7 +89,7 @@ impl Judged {
         found_in(&self.cases)
     }
 
-    /// Changes the released view.
+    /// Changes the stored form.
     #[must_use]
     pub fn edited(self, edit: impl FnOnce(&mut Report)) -> Self {
         let (found, mut view) = (self.found(), self.view);
@@ -105,10 +105,6 @@ impl Judged {
     pub fn with_promises(mut self, corpus: &lookback_cases::corpus::Corpus) -> Self {
         self.promises = super::promises::rows(corpus, &self);
         self
-    }
-
-    pub fn into_view(self) -> Report {
-        self.view
     }
 }
 

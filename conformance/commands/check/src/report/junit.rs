@@ -2,7 +2,6 @@
 
 use lookback_reporting::junit::{self, Status, Test};
 
-pub use super::released::junit::{text, with_outcome};
 use lookback_cases::expectations::Standing;
 use lookback_cases::run::Verdict;
 

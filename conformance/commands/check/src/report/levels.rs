@@ -14,7 +14,7 @@ use lookback_cases::run::Verdict;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{CaseReport, JudgedCase};
+use super::JudgedCase;
 
 /// A conformance level: a named set of cases that a service must pass to be fit for one use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -187,10 +187,6 @@ impl LevelReport {
     }
 
     /// The progress towards every level, given the case results of a run.
-    pub fn all(corpus: &Corpus, cases: &[CaseReport]) -> Vec<Self> {
-        Self::of_cases(corpus, &lookback_cases::released::converted(cases))
-    }
-
     pub(super) fn of_cases(corpus: &Corpus, cases: &[JudgedCase]) -> Vec<Self> {
         let results_by_id: BTreeMap<&str, &JudgedCase> =
             cases.iter().map(|case| (case.id.as_str(), case)).collect();
@@ -284,6 +280,7 @@ mod tests {
     use lookback_cases::expectations::standing::Rules;
 
     use super::*;
+    use crate::report::CaseReport;
     use crate::report::tests::{corpus, report};
 
     /// The progress towards a level that needs no soak test.
@@ -336,7 +333,7 @@ mod tests {
             .into_iter()
             .filter(|case| case.id == "restore/passes")
             .collect();
-        let levels = LevelReport::all(&corpus(), &passed);
+        let levels = LevelReport::of_cases(&corpus(), &lookback_cases::stored::converted(&passed));
         assert_eq!(levels[1].distance(), "2 not attempted");
     }
 
@@ -356,7 +353,8 @@ mod tests {
         let id = "consistency/fine".to_owned();
         corpus.cases.last_mut().unwrap().id.clone_from(&id);
         report.cases.last_mut().unwrap().id = id;
-        report.levels = LevelReport::all(&corpus, &report.cases);
+        report.levels =
+            LevelReport::of_cases(&corpus, &lookback_cases::stored::converted(&report.cases));
         report.record_passed_soak(LEVELS[4]);
         assert!(!report.levels[4].is_reached());
         assert_eq!(

@@ -16,7 +16,6 @@ use maud::{PreEscaped, html};
 
 use super::changes::between;
 use super::paths::Row;
-pub use super::released::page::{text, with_outcome};
 use lookback_cases::corpus::Corpus;
 use lookback_cases::expectations::Standing;
 

@@ -152,10 +152,6 @@ impl PathQuestion for TableOfPaths<'_> {
 
 impl Row {
     /// The row for a report.
-    pub fn of_report(corpus: &Corpus, report: &Report) -> Self {
-        Self::of_judged(corpus, &report.into())
-    }
-
     pub fn of_judged(corpus: &Corpus, report: &Judged) -> Self {
         let runs: BTreeMap<_, _> = report.cases.iter().map(|case| (&case.id, case)).collect();
         let title = title(&report.target.name, &report.target.versions);

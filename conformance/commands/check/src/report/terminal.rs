@@ -10,14 +10,12 @@ use comfy_table::{CellAlignment, Table, presets};
 use lookback_command::{counted, sanitised};
 
 use super::paths::Row;
-pub use super::released::terminal::{details, one, text, with_layout, with_outcome};
 use lookback_cases::corpus::Corpus;
 use lookback_cases::expectations::Standing;
 use lookback_cases::run::Verdict;
 
 use super::{Figures, Judged, JudgedCase, Outcome, actions, causes};
-pub(super) use case::details_of;
-pub use case::headline;
+pub use case::{details_of, headline};
 use lookback_reporting::lines::{self, Lines};
 use lookback_reporting::story;
 pub(super) use summary::repairs;

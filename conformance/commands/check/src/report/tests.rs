@@ -3,11 +3,15 @@ use std::collections::BTreeMap;
 use lookback_cases::case::load;
 use lookback_cases::corpus::Corpus;
 use lookback_cases::expectations::standing::Rules;
-use lookback_cases::expectations::{Expectations, Expected};
+use lookback_cases::expectations::{Expectations, Expected, Policy};
+use lookback_cases::finding::Tier;
 use lookback_cases::pattern::Difference;
-use lookback_cases::run::{CaseRun, Failure, Verdict};
+use lookback_cases::run::Verdict;
+use lookback_cases::stored::{CaseRun, Failure, converted};
 
-use super::{Figures, Report, RunInfo, TargetReport, changes, json, junit, table, terminal};
+use super::{
+    Figures, Judged, Outcome, Report, RunInfo, TargetReport, changes, json, junit, table, terminal,
+};
 
 /// A small corpus: seven cases, and two clauses, one with strong evidence and one with weak evidence.
 pub(super) fn corpus() -> Corpus {
@@ -97,10 +101,36 @@ pub(super) fn report(rules: &Rules) -> Report {
         took_s: 3.25,
         repeat: "lookback check --endpoint http://127.0.0.1:9".to_owned(),
     };
+    let policy = Policy::new(&corpus(), rules, Tier::Wording);
+    let report = Judged::of_results(&corpus(), &converted(&runs), &policy, info);
     Report {
         tool: "lookback".to_owned(),
-        ..Report::new(&corpus(), runs, rules, info)
+        ..Report::clone(&report)
     }
+}
+
+/// A report that a test has edited, with the findings that its wording stands for.
+pub(super) fn judged(report: &Report) -> Judged {
+    Judged::new(report.clone(), BTreeMap::new())
+}
+
+fn printed(report: &Report, verbose: bool) -> String {
+    let layout = terminal::Layout {
+        verbose,
+        ..Default::default()
+    };
+    let is_gate = report.cases.iter().any(|case| case.expected.is_some());
+    terminal::render(
+        &judged(report),
+        layout,
+        &Outcome::of(report),
+        [is_gate, false],
+        None,
+    )
+}
+
+fn compared(before: &Report, now: &Report) -> Outcome {
+    changes::outcome_between(&judged(before), &judged(now))
 }
 
 fn rules_with_known_failures() -> Rules {
@@ -125,22 +155,30 @@ fn rules_with_known_failures() -> Rules {
 
 #[test]
 fn the_terminal_report_of_an_unknown_target() {
-    insta::assert_snapshot!(terminal::text(&report(&Rules::default()), false));
+    insta::assert_snapshot!(printed(&report(&Rules::default()), false));
 }
 
 #[test]
 fn the_terminal_report_of_a_known_target() {
-    insta::assert_snapshot!(terminal::text(&report(&rules_with_known_failures()), false));
+    insta::assert_snapshot!(printed(&report(&rules_with_known_failures()), false));
 }
 
 #[test]
 fn the_json_report() {
-    insta::assert_snapshot!(json::text(&report(&rules_with_known_failures())));
+    let report = judged(&report(&rules_with_known_failures()));
+    insta::assert_snapshot!(json::render(
+        &report,
+        &Outcome::of(&report),
+        None,
+        None,
+        None
+    ));
 }
 
 #[test]
 fn the_junit_report() {
-    insta::assert_snapshot!(junit::text(&report(&rules_with_known_failures())).unwrap());
+    let report = judged(&report(&rules_with_known_failures()));
+    insta::assert_snapshot!(junit::render(&report, &Outcome::of(&report)).unwrap());
 }
 
 #[test]
@@ -191,7 +229,7 @@ fn a_comparison_that_finds_a_change_does_not_say_that_nothing_was_compared() {
         (Verdict::Pass, Verdict::Indeterminate, 3, true),
         (Verdict::Unsupported, Verdict::Unsupported, 3, false),
     ] {
-        let outcome = changes::outcome(&all(before), &all(now));
+        let outcome = compared(&all(before), &all(now));
         let text = &outcome.text;
         assert_eq!(outcome.status, status, "{text}");
         assert_eq!(
@@ -217,13 +255,9 @@ fn a_comparison_does_not_succeed_if_a_pass_has_become_any_other_verdict() {
             Verdict::Indeterminate | Verdict::Unspecified | Verdict::Pending => 3,
         };
         let other = with_verdict(verdict);
-        assert_eq!(
-            changes::outcome(&passed, &other).status,
-            status,
-            "{verdict:?}"
-        );
-        assert_eq!(changes::outcome(&other, &other).status, 0, "{verdict:?}");
-        assert_eq!(changes::outcome(&other, &passed).status, 0, "{verdict:?}");
+        assert_eq!(compared(&passed, &other).status, status, "{verdict:?}");
+        assert_eq!(compared(&other, &other).status, 0, "{verdict:?}");
+        assert_eq!(compared(&other, &passed).status, 0, "{verdict:?}");
     }
 }
 
@@ -245,7 +279,7 @@ fn a_run_of_mostly_unsupported_cases_warns() {
         .cases
         .retain(|case| ["restore/away", "restore/passes"].contains(&&*case.id));
     assert_eq!(report.exit_status(), 0);
-    let text = terminal::text(&report, false);
+    let text = printed(&report, false);
     assert!(
         text.contains("warning: 1 of 2 cases were not judged"),
         "{text}"
@@ -262,14 +296,14 @@ fn repairs_are_counted_and_regressions_shown_in_full() {
         changed.reason = Some(format!("the known failure has changed\n{changes}"));
         report.cases.push(changed.clone());
     }
-    let text = terminal::text(&report, false);
+    let text = printed(&report, false);
     let summary = "1 passing case now, and 1 failure with fewer differences (1 a, 1 restore)";
     assert!(
         text.contains(summary) && text.contains("FAIL  a/worse"),
         "{text}"
     );
     assert!(!text.contains("UNEXPECTED PASS") && !text.contains("FAIL  a/better"));
-    assert!(terminal::text(&report, true).contains("UNEXPECTED PASS"));
+    assert!(printed(&report, true).contains("UNEXPECTED PASS"));
 }
 
 #[test]
@@ -280,5 +314,5 @@ fn an_example_of_generated_data_says_what_its_numbers_count() {
     let got = "nothing (54 missing, 301 expected in all)";
     failure.differences = vec![Difference::words("/Items/missing", "the item a", got)];
     let words = "steps/3 items of copy (backup)\n  expected  the item a\n  got       no such item (54 missing; 301 expected)";
-    assert!(terminal::details(&case).contains(words));
+    assert!(terminal::details_of(&(&case).into()).contains(words));
 }

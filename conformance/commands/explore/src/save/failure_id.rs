@@ -6,7 +6,7 @@
 //! their form must not change.
 
 use lookback_cases::finding::Findings;
-use lookback_cases::released::outline::by_step;
+use lookback_cases::stored::outline::by_step;
 use lookback_reproduce::Failure;
 use serde_json::json;
 

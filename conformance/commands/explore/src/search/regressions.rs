@@ -14,8 +14,8 @@ use std::sync::Arc;
 
 use lookback_cases::case::{Case, load};
 use lookback_cases::finding::{Findings, Tier};
-use lookback_cases::released::outline::by_step;
 use lookback_cases::run::{CaseResult, TargetLost, Verdict};
+use lookback_cases::stored::outline::by_step;
 use lookback_cases::{story, words};
 use lookback_command::CommandError;
 use lookback_gate::folder::Contents;

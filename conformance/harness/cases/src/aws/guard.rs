@@ -10,8 +10,7 @@ use lookback_client::{RateLimitedTarget, Target};
 use lookback_command::Signals;
 
 use crate::case::Case;
-use crate::released::converted;
-use crate::run::{CaseResult, CaseRun, Options, Verdict, judge_many};
+use crate::run::{CaseResult, Options, Verdict, judge_many};
 
 /// How long the clean-up waits for in-flight requests before it lists resources.
 const IN_FLIGHT_TIMEOUT: Duration = Duration::from_secs(40);
@@ -29,20 +28,7 @@ pub enum RunEnd {
 
 /// Runs the cases until all have finished, a signal arrives, the target becomes unreachable or its credentials expire.
 /// Unfinished cases get the verdict [`Verdict::Indeterminate`].
-pub async fn run(
-    target: &Arc<RateLimitedTarget>,
-    cases: &[&Case],
-    jobs: usize,
-    options: &Options,
-    signals: &mut Signals,
-    mut on_result: impl FnMut(&CaseRun),
-) -> (Vec<CaseRun>, RunEnd) {
-    let (shared, on_result) = (target.clone(), |it: &CaseResult| on_result(&it.into()));
-    let (runs, end) = run_through(shared, target, cases, jobs, options, signals, on_result).await;
-    (converted(&runs), end)
-}
-
-/// Like [`run`], but the cases send their requests to `shared`, which wraps `target`.
+/// The cases send their requests to `shared`, which wraps `target`.
 pub async fn run_through(
     shared: Arc<dyn Target>,
     target: &RateLimitedTarget,

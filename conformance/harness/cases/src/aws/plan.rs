@@ -10,7 +10,7 @@ use lookback_traffic::{Pause, Profile, Step, Traffic};
 
 use crate::case::Case;
 use crate::margins::LAG_WAIT_S;
-use crate::run::{Options, Shared, TargetLost, UnsupportedCapabilities, run_case};
+use crate::run::{Options, Shared, TargetLost, UnsupportedCapabilities, judge_case};
 use crate::target::model::Model;
 
 /// How many steps of one client are sampled to extrapolate the whole workload.
@@ -51,7 +51,7 @@ pub async fn estimate_cases(
     };
     let estimate = Estimate::default();
     for case in cases {
-        run_case(metered_model(&estimate).as_ref(), case, 0, &options).await?;
+        judge_case(metered_model(&estimate).as_ref(), case, 0, &options).await?;
     }
     Ok(estimate)
 }

@@ -11,7 +11,7 @@ use crate::case::Case;
 use crate::corpus::{Corpus, Strength};
 use crate::finding::{Blamed, Finding, Findings, Kind, RecoveryPath, StepKind, Tier, Wanted};
 use crate::knowledge::rule_of_files;
-use crate::released::entry::Entry;
+use crate::stored::entry::Entry;
 
 /// The clause by which reads return what was written.
 const LIVE_READS_CLAUSE: &str = "ITEM-024";
@@ -237,7 +237,7 @@ mod tests {
         let strength_at = |step: &str| {
             let difference = serde_json::json!({"at": "/ImportSummaryList/0/TableArn", "expected": "a value (IMPORT-043)", "got": "nothing"});
             let failure = serde_json::json!({"step": step, "differences": [difference]});
-            let failure: crate::released::Failure = serde_json::from_value(failure).unwrap();
+            let failure: crate::stored::Failure = serde_json::from_value(failure).unwrap();
             evidence.strength(Some(&Findings::from(&failure)))
         };
         assert_eq!(

@@ -78,7 +78,7 @@ impl Dimension {
 
     /// What a case varies on one of its paths: what it says, or else what its generated data is about.
     pub fn of(case: &Case, path: RecoveryPath) -> Option<Self> {
-        let is_told = case.later_field::<Option<Self>>(DIMENSION).is_some();
+        let is_told = case.dimension.is_some();
         let program = (!is_told && case.kind().is_data_case()).then(|| case.program());
         let Some(program) = program.filter(Program::has_generated_data) else {
             return case.dimension();
@@ -89,6 +89,13 @@ impl Dimension {
             false => Some(Self::Values),
         }
     }
+}
+
+/// Tells a field that is `null` from one that is missing.
+pub(super) fn stated<'de, D: serde::Deserializer<'de>>(
+    field: D,
+) -> Result<Option<Option<Dimension>>, D::Error> {
+    Option::deserialize(field).map(Some)
 }
 
 pub(crate) fn has_many_items(dataset: &Dataset) -> bool {
@@ -106,14 +113,15 @@ fn logs_its_writes(program: &Program) -> bool {
 impl Case {
     /// What the case says that it varies. A fixed scenario about one option of a path, such as a filter, says nothing.
     pub fn dimension(&self) -> Option<Dimension> {
-        (self.later_field(DIMENSION)).filter(|_| self.kind().is_data_case())
+        self.dimension
+            .flatten()
+            .filter(|_| self.kind().is_data_case())
     }
 
     /// The ids of the cases that show nothing more, once this one and all others that name them have found every item right.
     pub fn replaces(&self) -> impl Iterator<Item = &str> {
-        let ids = self.later_field::<Vec<&str>>(REPLACES);
-        let ids = ids.filter(|_| self.kind().is_data_case());
-        ids.into_iter().flatten()
+        let ids = self.replaces.iter().map(String::as_str);
+        ids.filter(|_| self.kind().is_data_case())
     }
 
     /// Whether one table of this case serves several paths, for each of which it counts.

@@ -1,5 +1,5 @@
 //! Expands a case file that names a fixed scenario in its field `story`. The steps are those of `corpus/stories/`, or come from the
-//! frozen generator (docs/cases.md).
+//! generator of stories (docs/cases.md).
 
 use std::collections::BTreeMap;
 

@@ -53,7 +53,7 @@ impl Found {
 
 impl Case {
     pub fn found(&self) -> Option<Found> {
-        self.later_field(FOUND)
+        self.found.clone()
     }
 }
 

@@ -145,7 +145,7 @@ pub fn dataset(value: &Value) -> Result<Dataset, String> {
 impl Case {
     /// Whether the case's dataset is marked as too slow for runs with `--profile quick`.
     pub fn is_slow(&self) -> bool {
-        self.later_field(super::datasets::QUICK) == Some(false)
+        self.quick == Some(false)
     }
 
     /// Whether the case uses a dataset of many or large items, which needs far more memory than any other.

@@ -4,7 +4,7 @@ use lookback_files::limits::{CASE_FILE, Exceeded, NESTING, too_deep_at};
 use serde_json::Value;
 use serde_json::error::Category;
 
-use super::dimension::{DIMENSION, Dimension, REPLACES};
+use super::dimension::{DIMENSION, Dimension};
 use super::error::CaseError;
 use super::found::{FOUND, Found};
 use super::locate::{JsonSpans, has_duplicates};
@@ -137,12 +137,8 @@ fn deserialize_case(value: &Value) -> Result<Case, Problem> {
         let help = "write the steps in order";
         return Err(Problem::new("/steps", "`steps` is a list", help));
     };
-    // Steps are read one by one, so that an error can point into them. The other fields are read from the source.
-    let others = [
-        &["steps", datasets::QUICK, REPLACES, DIMENSION, FOUND][..],
-        &super::fixed::FIELDS,
-    ]
-    .concat();
+    // Steps are read one by one, so that an error can point into them. The fields that name steps by their position go into the program.
+    let others = [&["steps"][..], &super::fixed::FIELDS].concat();
     let fields = fields
         .iter()
         .filter(|(name, _)| !others.contains(&name.as_str()));

@@ -24,15 +24,6 @@ const PROGRESS_FIELDS: [&str; 12] = [
     "FailureMessage",
 ];
 
-/// What a known difference in a response excuses.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Excuses {
-    /// Only itself, and what is known to vary with it.
-    ItsField,
-    /// Every other difference in that body. Files that do not say what ran were written for this rule.
-    ItsResponse,
-}
-
 /// One way in which a failure is not the known one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
@@ -59,16 +50,6 @@ impl KnownDifferences {
     /// Compares a failure with the known one, ignoring differences less severe than `tier`. Returns whether the failure is
     /// expected, unexpected or inconclusive, and each new difference and each difference in data that is gone.
     pub fn compare(&self, failure: &Findings, tier: Tier) -> (Standing, Vec<Change>) {
-        self.compare_by(Excuses::ItsResponse, failure, tier)
-    }
-
-    /// Like [`Self::compare`], by the given rule.
-    pub(super) fn compare_by(
-        &self,
-        excuses: Excuses,
-        failure: &Findings,
-        tier: Tier,
-    ) -> (Standing, Vec<Change>) {
         let found = Self::exactly(failure.counted());
         let findings = failure.counted();
         let early_end = findings.iter().copied().find(|it| {
@@ -86,7 +67,7 @@ impl KnownDifferences {
         let new: Vec<&Entry> = found
             .not_covered_by(self)
             .filter(|it| is_in_scope(it))
-            .filter(|entry| !was_unseen(entry) && !self.is_excused(excuses, entry, &findings))
+            .filter(|entry| !was_unseen(entry) && !self.is_excused(entry, &findings))
             .collect();
         let all = failure.0.iter().enumerate();
         let counted = all.filter(|(_, it)| !new.is_empty() && findings.contains(it));
@@ -148,7 +129,7 @@ impl KnownDifferences {
 
     /// Whether a difference in a response body, which has no entry of its own, is no change of the service. Differences in data
     /// are never excused.
-    fn is_excused(&self, excuses: Excuses, entry: &Entry, findings: &[&Finding]) -> bool {
+    fn is_excused(&self, entry: &Entry, findings: &[&Finding]) -> bool {
         let mut known = self
             .entries()
             .filter(|known| known.is_in_body() && known.step_name == entry.step_name);
@@ -158,11 +139,10 @@ impl KnownDifferences {
             .any(|it| it.wanted.is_string("IN_PROGRESS") && it.step == entry.step);
         let pointer = &entry.pointer;
         let field = pointer.rsplit('/').next().unwrap_or_default();
-        match excuses {
-            _ if !entry.is_in_body() => false,
-            Excuses::ItsResponse => is_job_over || known.any(|known| known.tier <= entry.tier),
-            Excuses::ItsField if is_job_over && PROGRESS_FIELDS.contains(&field) => true,
-            Excuses::ItsField => known.any(|known| {
+        match entry.is_in_body() {
+            false => false,
+            true if is_job_over && PROGRESS_FIELDS.contains(&field) => true,
+            true => known.any(|known| {
                 // A field that was absent and is now present, though wrong, is no step down.
                 let was_absent = known.is_absent()
                     && !known.is_like(entry)

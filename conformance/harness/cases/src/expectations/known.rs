@@ -14,9 +14,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::finding::{
-    Blamed, EXACT_COUNT_MAX, Finding, Findings, Got, Kind, Mismatch, StepKind, Tier, mask_volatile,
+    Blamed, EXACT_COUNT_MAX, Finding, Findings, Kind, Mismatch, StepKind, Tier, mask_volatile,
 };
-pub use crate::released::entry::Entry;
+pub use crate::stored::entry::Entry;
 use crate::verdict::Verdict;
 use crate::verdict::reason::ReasonKind;
 use crate::words::plain_names;
@@ -131,7 +131,7 @@ impl KnownDifferences {
     }
 
     /// Forgets who is blamed.
-    pub(super) fn forget_blame(&mut self) {
+    pub(crate) fn forget_blame(&mut self) {
         self.0
             .values_mut()
             .for_each(|(it, _)| it.blamed = Blamed::Step);
@@ -181,40 +181,6 @@ impl KnownDifferences {
                 || known.sum(|it| it.is_like(entry) && it.allows_blame_of(entry)) < Some(*count)
         });
         new.map(|(entry, _)| entry)
-    }
-
-    /// Whether release 0.2.0, which recorded these differences, cannot have seen a finding. It ended a case at a rejected write,
-    /// read no further in a table whose Scan was wrong, even if the live table was to blame, and took an export in any format.
-    /// It read exports without manifests together, and compared only the first copy of a repeated item. Where it went on past a
-    /// rejected write of generated data, it left that write out, so later steps had other wrong items.
-    pub(super) fn had_not_reached(&self, finding: &Finding) -> bool {
-        let known = self.entries();
-        let judged = known
-            .clone()
-            .filter(|it| it.tier.is_some() && it.kind != Kind::NotReturned);
-        let last_judged = judged.map(|it| it.step.index).max().flatten();
-        let has_ended = known.clone().any(|it| it.kind == Kind::NotCompared);
-        let in_step = known.clone().filter(|it| it.step == finding.step);
-        let is_in_known_step = in_step.clone().next().is_some();
-        let had_copies = in_step
-            .clone()
-            .any(|it| it.kind.mismatch() == Some(Mismatch::Repeated));
-        let may_be_of_copy = matches!(
-            finding.kind.mismatch(),
-            Some(Mismatch::Changed | Mismatch::Extra)
-        );
-        let follows_rejected_write = known.clone().any(|it| {
-            it.step.kind == StepKind::GeneratedWrites
-                && it.is_wrong_status_or_error()
-                && it.step.index < finding.step.index
-        });
-        let is_generated = matches!(finding.kind, Kind::Generated { .. });
-        finding.got == Got::OtherFormat
-            || (follows_rejected_write && is_in_known_step && is_generated)
-            || finding.is_of_separated_export
-            || (had_copies && may_be_of_copy)
-            || (has_ended && finding.step.index >= last_judged)
-            || (finding.blamed.is_live_table() && (is_in_known_step || !finding.is_of_scan()))
     }
 
     /// The index of the step at which the recorded run has missed a transient status. Nothing is known from there on.
@@ -271,40 +237,4 @@ impl KnownDifferences {
 
 fn is_listing(operation: &str) -> bool {
     operation.starts_with("List")
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::finding::Wanted;
-
-    #[test]
-    fn counts_of_0_2_0_bind_unless_it_counted_otherwise() {
-        let changed = "data | steps/5 items of u | /Items/changed";
-        let finding = Finding {
-            kind: Kind::Generated {
-                mismatch: Mismatch::Changed,
-                count: 2,
-                count_blamed_elsewhere: 0,
-                expected_count: 9,
-            },
-            step: Entry::read(changed).step,
-            ..Finding::at("", Wanted::Items, Got::Nothing)
-        };
-        let earlier_write = "behaviour | steps/2 $write | (error) HTTP 400 ValidationException";
-        let later_write = earlier_write.replace("/2", "/7");
-        for (entries, is_excused) in [
-            (vec![changed], false),
-            (vec![changed, earlier_write], true),
-            (vec![changed, &later_write], false),
-            (vec![earlier_write], false),
-            (vec!["data | steps/5 items of u | /Items/repeated"], true),
-            (vec!["data | steps/4 items of t | /Items/repeated"], false),
-        ] {
-            let known = KnownDifferences::from(Written::from_iter(
-                entries.iter().map(|it| (it.to_string(), 1)),
-            ));
-            assert_eq!(known.had_not_reached(&finding), is_excused, "{entries:?}");
-        }
-    }
 }

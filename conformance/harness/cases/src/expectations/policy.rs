@@ -3,31 +3,48 @@
 //!
 //! The decision is a `Standing`.
 //!
-//! Differences outside `--tier` are ignored, and a user's own cases are never new. A difference in a step that the release
-//! which wrote the file did not reach counts as a new case. If a release has changed the text of a known failure, a new
-//! difference in its data is inconclusive, because it may only have another name. A listed case without `differences` may fail
-//! in any way, so `check` warns about it.
+//! Differences outside `--tier` are ignored, and a user's own cases are never new. If a case has changed since its failure was
+//! listed, a difference that the entry lacks is inconclusive: it may be a known one under another name, or one that the case did
+//! not look for. A listed case without `differences` may fail in any way, so `check` warns about it.
 //!
 //! A case that tests a short-lived status, such as CREATING, may miss it on a busy machine, which is never unexpected. If the
 //! file was written by a run that missed the status, the file says nothing about the later steps, so only wrong data counts
 //! there. The status of a backup is not tracked: the cases `lifecycle/creating-backup-*` pass once it is AVAILABLE, so a wrong
 //! error before then may come and go.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 use std::sync::Arc;
 
 use super::changes::Change;
 use super::ran::Age;
 use super::standing::Rules;
-use super::{Expectations, KnownDifferences, Standing};
+use super::{KnownDifferences, Standing};
 use crate::blame::strength::CaseEvidence;
 use crate::corpus::Corpus;
-use crate::finding::{Finding, Got, Tier};
-use crate::released::{CaseRun, RerunPolicy};
+use crate::finding::{Finding, Tier};
+use crate::stored::expectations::migrate;
 use crate::verdict::{CaseResult, Verdict, counting_only};
 
 /// Once this many unexpected verdicts were confirmed by a rerun, the run has failed anyway and no further case is rerun.
 const CONFIRMATIONS_MAX: usize = 10;
+
+/// Decides which cases run a second time.
+#[derive(Clone)]
+pub struct RerunPolicy {
+    /// Returns true for a result that needs no rerun.
+    pub expects: Arc<dyn Fn(&CaseResult) -> bool + Send + Sync>,
+    /// The number of confirmed failures (verdicts that were unexpected twice) after which reruns stop, because the run has failed
+    /// anyway.
+    pub proofs: usize,
+}
+
+impl fmt::Debug for RerunPolicy {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut debug = formatter.debug_struct("RerunPolicy");
+        debug.field("proofs", &self.proofs).finish_non_exhaustive()
+    }
+}
 
 /// Decides whether the result of a case is expected.
 #[derive(Clone, Debug)]
@@ -37,21 +54,28 @@ pub struct Policy {
     pub tier: Tier,
     /// How well each case's expectations are supported, by case id.
     pub case_evidence: BTreeMap<String, CaseEvidence>,
+    /// The age of each case's entry in the expectation file, by case id.
+    ages: BTreeMap<String, Age>,
+    /// The cases of which only the id is known.
+    placeholders: BTreeSet<String>,
 }
 
 impl Policy {
     /// A policy that counts differences at least as severe as `tier`.
     pub fn new(corpus: &Corpus, rules: &Rules, tier: Tier) -> Self {
         let (cases, mut rules) = (corpus.cases.iter(), rules.clone());
-        if let Some(file) = &mut rules.expectations {
-            file.forget_earlier_blame();
-            file.note_changed_cases(&corpus.cases);
-        }
+        let file = rules.expectations.as_mut();
+        let ages = file
+            .map(|it| migrate(it, &corpus.cases))
+            .unwrap_or_default();
+        let placeholders = corpus.cases.iter().filter(|it| it.is_placeholder());
         let evidence = cases.map(|case| (case.id.clone(), CaseEvidence::of(corpus, case)));
         Self {
             rules,
             tier,
             case_evidence: evidence.collect(),
+            ages,
+            placeholders: placeholders.map(|it| it.id.clone()).collect(),
         }
     }
 
@@ -59,7 +83,7 @@ impl Policy {
     /// for a run whose verdicts will be written to the expectation file.
     pub fn into_rerun_policy(self, confirm_all: bool) -> RerunPolicy {
         RerunPolicy {
-            expects: Arc::new(move |run| self.needs_no_rerun(&run.into())),
+            expects: Arc::new(move |run| self.needs_no_rerun(run)),
             proofs: if confirm_all {
                 usize::MAX
             } else {
@@ -68,7 +92,7 @@ impl Policy {
         }
     }
 
-    pub(crate) fn needs_no_rerun(&self, run: &CaseResult) -> bool {
+    fn needs_no_rerun(&self, run: &CaseResult) -> bool {
         match self.standing_even_if_new(run) {
             Standing::Expected => true,
             // Wrong data is a failure even if a second run would pass.
@@ -105,65 +129,53 @@ impl Policy {
     }
 
     /// Whether a result is expected, unexpected, a failure on weak evidence, or inconclusive.
-    pub fn standing(&self, run: &CaseRun) -> Standing {
-        self.standing_of(&run.into())
-    }
-
-    /// [`Self::standing`] with the findings themselves.
     pub fn standing_of(&self, run: &CaseResult) -> Standing {
-        let standing = self.standing_even_if_new(run);
-        let file = self.rules.expectations.as_ref();
-        match file.map_or(Age::Current, |it| it.age_of(&run.id)) {
-            _ if self.rules.strict || standing == Standing::Expected => standing,
+        let standing = match self.standing_even_if_new(run) {
+            // Without its findings or its case, the evidence for a stored failure is not known.
+            Standing::Weak if run.failure.is_none() || self.placeholders.contains(&run.id) => {
+                Standing::Unsettled
+            }
+            standing => standing,
+        };
+        match self.age_of(run) {
             Age::Current => standing,
+            _ if self.rules.strict => standing,
             Age::NoEntry => Standing::Expected,
             _ if run.verdict == Verdict::Pass => Standing::Expected,
-            _ if standing != Standing::Unexpected => standing,
-            age => self.beside_earlier_entry(run, age),
+            Age::Unknown if standing == Standing::Unexpected => Standing::Unsettled,
+            Age::Unknown => standing,
+            Age::Outdated => self.beside_outdated_entry(run, standing),
         }
     }
 
-    /// The standing of a result that differs from what an earlier release has recorded. Only a step down is unexpected.
-    fn beside_earlier_entry(&self, run: &CaseResult, age: Age) -> Standing {
-        let known = self.rules.known_differences(&run.id);
-        let mut new = self.new_findings(run);
-        let file = self.rules.expectations.as_ref();
-        let had_relations = !file.is_some_and(Expectations::is_of_first_releases);
-        new.retain(|it| {
-            it.got != Got::OtherFormat
-                && (had_relations || !it.is_broken_relation())
-                && !(age == Age::EarlierRelease
-                    && known.is_some_and(|known| known.had_not_reached(it)))
-        });
-        // A difference may be a known one under another name, or one that the case did not look for.
-        let cannot_tell = age == Age::LaxerText
-            || (age == Age::EarlierText && known.is_some() && run.failure.is_some());
-        match cannot_tell {
-            true if new.iter().any(|it| it.tier() == Some(Tier::Data)) => Standing::Unsettled,
-            true => Standing::Expected,
-            false if new.is_empty() && run.failure.is_some() => Standing::Expected,
-            false => Standing::Unexpected,
+    fn age_of(&self, run: &CaseResult) -> Age {
+        self.ages.get(&run.id).copied().unwrap_or(Age::Current)
+    }
+
+    /// A step down to another verdict is unexpected, and a known failure with a further difference is inconclusive.
+    fn beside_outdated_entry(&self, run: &CaseResult, standing: Standing) -> Standing {
+        let is_new = |it: &Change| matches!(it, Change::New { .. });
+        match (standing, self.rules.compare_failure(run, self.tier)) {
+            (Standing::Unexpected, Some((_, changes))) => match changes.iter().any(is_new) {
+                true => Standing::Unsettled,
+                false => Standing::Expected,
+            },
+            // The entry does not say how the case failed.
+            (Standing::Expected, None) if self.has_unexpected_data_loss(run) => Standing::Unsettled,
+            _ => standing,
         }
     }
 
-    /// The findings of a result that its entry does not list.
-    fn new_findings<'r>(&self, run: &'r CaseResult) -> Vec<&'r Finding> {
-        let all = run.failure.as_ref().map_or(&[][..], |it| &it.0);
-        let Some((_, changes)) = self.rules.compare_failure(run, self.tier) else {
-            return all
-                .iter()
-                .filter(|it| it.tier() <= Some(self.tier))
-                .collect();
-        };
-        let new = changes.iter().filter_map(|change| match change {
-            Change::New { position, .. } => all.get(*position),
-            Change::Gone { .. } => None,
-        });
-        new.collect()
+    /// Whether a result is not as expected, and the expectation file is too old to tell whether the service has changed.
+    pub fn needs_update(&self, run: &CaseResult) -> bool {
+        matches!(self.age_of(run), Age::Outdated | Age::Unknown)
+            && matches!(
+                self.standing_of(run),
+                Standing::Unexpected | Standing::Unsettled
+            )
     }
 
-    /// Whether a result differs from the expectation file, but does not count because the file is older than its case or this
-    /// release.
+    /// Whether a result differs from the expectation file, but does not count because the file is older than its case.
     pub fn is_excused_as_new(&self, run: &CaseResult) -> bool {
         self.standing_of(run) == Standing::Expected
             && self.standing_even_if_new(run) != Standing::Expected
@@ -199,7 +211,8 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::expectations::Expected;
+    use crate::expectations::{Expectations, Expected};
+    use crate::stored::CaseRun;
 
     const ID: &str = "restore/all-items";
 
@@ -221,7 +234,7 @@ mod tests {
             ..Rules::default()
         };
         let policy = Policy::new(corpus, &rules, Tier::Wording).into_rerun_policy(false);
-        !(policy.expects)(run)
+        !(policy.expects)(&run.into())
     }
 
     #[test]
@@ -242,7 +255,7 @@ mod tests {
             reason: String::new(),
         };
         let mut file = Expectations::default();
-        file.list(ID, expected, Some(&known_failure));
+        file.expect(ID, expected, Some(&(&known_failure).into()));
         assert!(is_rerun(corpus, Some(file.clone()), &data_loss));
         let other_loss = failed_run(Some("the item b"));
         assert!(!is_rerun(corpus, Some(file), &other_loss));

@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 
 use super::Expectations;
 use crate::finding::Tier;
-use crate::released::CaseRun;
 use crate::verdict::reason::ReasonKind;
 use crate::verdict::{CaseResult, Verdict};
 
@@ -38,11 +37,7 @@ pub struct Rules {
 
 impl Rules {
     /// Compares a result with the expected one. `is_weak`: the case is based on weak evidence.
-    pub fn standing(&self, run: &CaseRun, is_weak: bool) -> Standing {
-        self.standing_up_to_tier(Tier::Wording, &run.into(), is_weak)
-    }
-
-    /// Like [`Self::standing`], but ignores differences that are less severe than `tier`.
+    /// Differences that are less severe than `tier` are ignored.
     pub(crate) fn standing_up_to_tier(
         &self,
         tier: Tier,
@@ -84,7 +79,7 @@ impl Rules {
             (verdict, expected_verdict) if verdict == expected_verdict => Standing::Expected,
             // A short-lived status, such as CREATING, is missed because of latency, not because of the target.
             _ if run.missed_transient_status() => Standing::Expected,
-            // The target never reached the state under test. Earlier releases listed such cases as unspecified.
+            // The target never reached the state under test. A file may list such a case as unspecified.
             (_, Verdict::Unspecified) if run.is_not_shown() => Standing::Expected,
             // A case that used to get a pass or a failure must not silently stop reaching the state under test.
             (Verdict::Unspecified, _) if run.is_not_shown() && self.wants_everything => {

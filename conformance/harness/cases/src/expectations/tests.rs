@@ -4,12 +4,14 @@ use std::collections::BTreeMap;
 
 use super::standing::Rules;
 use super::{Expectations, Expected, Standing};
+use crate::case::Case;
 use crate::case::load;
+use crate::finding::Tier;
 use crate::pattern::Difference;
-use crate::released::{CaseRun, Failure};
-use crate::verdict::Verdict;
+use crate::stored::Failure;
+use crate::verdict::{CaseResult, Verdict};
 
-fn run(id: &str, verdict: Verdict) -> CaseRun {
+fn run(id: &str, verdict: Verdict) -> CaseResult {
     let differences = vec![Difference::words("/Name", "\"a\"", "\"lb-r1-17-music\"")];
     let failure = Failure {
         step: "steps/0 DescribeTable".to_owned(),
@@ -17,14 +19,10 @@ fn run(id: &str, verdict: Verdict) -> CaseRun {
         request: None,
         answer: None,
     };
-    CaseRun {
-        id: id.to_owned(),
-        verdict,
+    CaseResult {
         reason: (verdict == Verdict::Unsupported).then(|| "UnknownOperationException".to_owned()),
-        failure: (verdict == Verdict::Fail).then_some(failure),
-        observed: Vec::new(),
-        leftovers: Vec::new(),
-        took_s: 0.0,
+        failure: (verdict == Verdict::Fail).then(|| (&failure).into()),
+        ..CaseResult::new(id, verdict, None)
     }
 }
 
@@ -48,7 +46,11 @@ fn rules_expecting(verdict: Verdict) -> Rules {
 #[test]
 fn a_listed_failure_is_expected() {
     assert_eq!(
-        rules_expecting(Verdict::Fail).standing(&run("a/b", Verdict::Fail), false),
+        rules_expecting(Verdict::Fail).standing_up_to_tier(
+            Tier::Wording,
+            &run("a/b", Verdict::Fail),
+            false
+        ),
         Standing::Expected
     );
 }
@@ -56,11 +58,19 @@ fn a_listed_failure_is_expected() {
 #[test]
 fn a_pass_of_a_listed_failure_is_unexpected() {
     assert_eq!(
-        rules_expecting(Verdict::Fail).standing(&run("a/b", Verdict::Pass), false),
+        rules_expecting(Verdict::Fail).standing_up_to_tier(
+            Tier::Wording,
+            &run("a/b", Verdict::Pass),
+            false
+        ),
         Standing::Unexpected
     );
     assert_eq!(
-        rules_expecting(Verdict::Fail).standing(&run("a/b", Verdict::Pass), true),
+        rules_expecting(Verdict::Fail).standing_up_to_tier(
+            Tier::Wording,
+            &run("a/b", Verdict::Pass),
+            true
+        ),
         Standing::Unexpected
     );
 }
@@ -68,11 +78,19 @@ fn a_pass_of_a_listed_failure_is_unexpected() {
 #[test]
 fn an_unlisted_unsupported_case_is_unexpected_only_with_an_expectation_file() {
     assert_eq!(
-        rules_expecting(Verdict::Fail).standing(&run("a/c", Verdict::Unsupported), false),
+        rules_expecting(Verdict::Fail).standing_up_to_tier(
+            Tier::Wording,
+            &run("a/c", Verdict::Unsupported),
+            false
+        ),
         Standing::Unexpected
     );
     assert_eq!(
-        Rules::default().standing(&run("a/c", Verdict::Unsupported), false),
+        Rules::default().standing_up_to_tier(
+            Tier::Wording,
+            &run("a/c", Verdict::Unsupported),
+            false
+        ),
         Standing::Expected
     );
 }
@@ -84,15 +102,15 @@ fn a_failure_on_weak_evidence_counts_only_when_strict() {
         ..Rules::default()
     };
     assert_eq!(
-        Rules::default().standing(&run("a/c", Verdict::Fail), true),
+        Rules::default().standing_up_to_tier(Tier::Wording, &run("a/c", Verdict::Fail), true),
         Standing::Weak
     );
     assert_eq!(
-        strict.standing(&run("a/c", Verdict::Fail), true),
+        strict.standing_up_to_tier(Tier::Wording, &run("a/c", Verdict::Fail), true),
         Standing::Unexpected
     );
     assert_eq!(
-        Rules::default().standing(&run("a/c", Verdict::Fail), false),
+        Rules::default().standing_up_to_tier(Tier::Wording, &run("a/c", Verdict::Fail), false),
         Standing::Unexpected
     );
 }
@@ -100,17 +118,28 @@ fn a_failure_on_weak_evidence_counts_only_when_strict() {
 #[test]
 fn an_indeterminate_verdict_is_expected_only_if_listed() {
     assert_eq!(
-        rules_expecting(Verdict::Fail).standing(&run("a/b", Verdict::Indeterminate), false),
+        rules_expecting(Verdict::Fail).standing_up_to_tier(
+            Tier::Wording,
+            &run("a/b", Verdict::Indeterminate),
+            false
+        ),
         Standing::Unsettled
     );
     assert_eq!(
-        rules_expecting(Verdict::Indeterminate)
-            .standing(&run("a/b", Verdict::Indeterminate), false),
+        rules_expecting(Verdict::Indeterminate).standing_up_to_tier(
+            Tier::Wording,
+            &run("a/b", Verdict::Indeterminate),
+            false
+        ),
         Standing::Expected
     );
 }
 
-fn case(id: &str) -> crate::case::Case {
+fn update(file: &mut Expectations, runs: &[CaseResult], cases: &[Case], prefix: &str, today: &str) {
+    file.record(runs, cases, &Case::ids(cases), prefix, today);
+}
+
+fn case(id: &str) -> Case {
     load::parse(
         id,
         id,
@@ -129,7 +158,8 @@ fn an_update_drops_passes_and_cases_that_no_longer_exist() {
             reason: String::new(),
         },
     );
-    file.update(
+    update(
+        &mut file,
         &[run("a/b", Verdict::Pass)],
         &[case("a/b")],
         "lb-r1",
@@ -143,7 +173,8 @@ fn an_update_drops_passes_and_cases_that_no_longer_exist() {
 fn an_update_keeps_hand_written_reasons() {
     let mut file = rules_expecting(Verdict::Fail).expectations.unwrap();
     file.measured_on = "2025-01-01".to_owned();
-    file.update(
+    update(
+        &mut file,
         &[run("a/b", Verdict::Fail)],
         &[case("a/b")],
         "lb-r1",
@@ -156,7 +187,8 @@ fn an_update_keeps_hand_written_reasons() {
 #[test]
 fn a_generated_reason_masks_the_run_specific_name_prefix() {
     let mut file = Expectations::default();
-    file.update(
+    update(
+        &mut file,
         &[run("a/b", Verdict::Fail)],
         &[case("a/b")],
         "lb-r1",
@@ -172,19 +204,25 @@ fn a_generated_reason_masks_the_run_specific_name_prefix() {
 fn a_known_failure_survives_a_run_that_is_too_short_to_reproduce_it() {
     let mut timed_out = run("a/b", Verdict::Indeterminate);
     assert_eq!(
-        rules_expecting(Verdict::Fail).standing(&timed_out, false),
+        rules_expecting(Verdict::Fail).standing_up_to_tier(Tier::Wording, &timed_out, false),
         Standing::Unsettled
     );
     timed_out.reason = Some(format!(
         "{}, the case allows 60 s",
-        crate::run::verdict::CUT_SHORT
+        crate::verdict::CUT_SHORT
     ));
     assert_eq!(
-        rules_expecting(Verdict::Fail).standing(&timed_out, false),
+        rules_expecting(Verdict::Fail).standing_up_to_tier(Tier::Wording, &timed_out, false),
         Standing::Expected
     );
     let mut file = rules_expecting(Verdict::Fail).expectations.unwrap();
-    file.update(&[timed_out], &[case("a/b")], "lb-r1", "2026-01-01");
+    update(
+        &mut file,
+        &[timed_out],
+        &[case("a/b")],
+        "lb-r1",
+        "2026-01-01",
+    );
     assert_eq!(file.expectations["a/b"].verdict, Verdict::Fail);
 }
 
@@ -192,25 +230,25 @@ fn a_known_failure_survives_a_run_that_is_too_short_to_reproduce_it() {
 fn listed_ids_without_a_case_are_reported_as_unknown() {
     let rules = rules_expecting(Verdict::Fail);
     let known = rules.expectations.unwrap();
-    let text = r#"{"title": "t", "clauses": ["A-001"], "steps": [{"call": "ListTables"}]}"#;
-    let case = |id: &str| load::parse(id, id, text).unwrap();
-    assert_eq!(known.unknown(&[case("a/c")]), ["a/b"]);
-    assert!(known.unknown(&[case("a/b")]).is_empty());
+    assert_eq!(known.unknown_among(&["a/c"].into()), ["a/b"]);
+    assert!(known.unknown_among(&["a/b"].into()).is_empty());
 }
 
 #[test]
 fn entries_for_user_case_files_survive_runs_without_those_files() {
     let mut file = Expectations::default();
     let user_cases = [case("file/nightly")];
-    file.update(
+    update(
+        &mut file,
         &[run("file/nightly", Verdict::Fail)],
         &user_cases,
         "lb-r1",
         "2026-01-01",
     );
     let before = file.clone();
-    assert!(file.unknown(&[case("a/b")]).is_empty());
-    file.update(
+    assert!(file.unknown_among(&["a/b"].into()).is_empty());
+    update(
+        &mut file,
         &[run("a/b", Verdict::Pass)],
         &[case("a/b")],
         "lb-r1",
@@ -228,8 +266,36 @@ fn a_missing_clock_is_not_kept_as_the_reason_of_a_case_that_has_run() {
         verdict: Verdict::Unsupported,
         reason: "needs a movable clock".to_owned(),
     };
-    file.list("file/b", expected, None);
-    file.update(&[run("file/b", Verdict::Unsupported)], &[], "lb-r1", "");
+    file.expect("file/b", expected, None);
+    update(
+        &mut file,
+        &[run("file/b", Verdict::Unsupported)],
+        &[],
+        "lb-r1",
+        "",
+    );
     let reason = &file.expectations["file/b"].reason;
     assert_eq!(reason, "UnknownOperationException");
+}
+
+#[test]
+fn a_run_without_a_verdict_keeps_the_entry_of_a_changed_case() {
+    let (mut file, mut cases) = (Expectations::default(), [case("a/b")]);
+    update(
+        &mut file,
+        &[run("a/b", Verdict::Pass)],
+        &cases,
+        "lb-r1",
+        "2026-01-01",
+    );
+    let before = file.clone();
+    cases[0].source["steps"][0]["call"] = "ListBackups".into();
+    update(
+        &mut file,
+        &[run("a/b", Verdict::Pending)],
+        &cases,
+        "lb-r1",
+        "2026-01-02",
+    );
+    assert_eq!(file, before);
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::Expectations;
 use super::changes::Change;
 use crate::finding::{EXACT_COUNT_MAX, Finding, Findings, WrongItem};
-use crate::released::wording;
+use crate::stored::wording;
 
 /// A short name for a wrong item of one read.
 fn mark(finding: &Finding, item: &WrongItem) -> String {

@@ -80,7 +80,7 @@ pub enum Wanted {
     Items,
     /// What only people read. Nothing depends on these words.
     Words(String),
-    /// A phrase that released expectations hold a checksum of.
+    /// A phrase that stored expectations hold a checksum of.
     Phrase(String),
 }
 
@@ -134,7 +134,7 @@ pub enum Got {
     OtherFormat,
     /// What only people read. Nothing depends on these words.
     Words(String),
-    /// A phrase that released expectations hold a checksum of.
+    /// A phrase that stored expectations hold a checksum of.
     Phrase(String),
 }
 

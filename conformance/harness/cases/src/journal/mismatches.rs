@@ -25,7 +25,7 @@ use crate::case::paths::compares_data;
 use crate::finding::{Blamed, Finding, Findings, Kind, RecoveryPath, StepId, Wanted};
 use crate::pattern::Difference;
 use crate::program::{Action, Program, flattened};
-use crate::released::{Failure, finding_of};
+use crate::stored::{Failure, finding_of};
 use crate::verdict::{CaseResult, Verdict};
 use crate::words;
 
@@ -89,7 +89,7 @@ impl Mismatches {
     fn of_earlier_release(old: Mismatches<Failure, Difference>) -> Self {
         let unknown_step = "";
         Self {
-            failures: crate::released::converted(&old.failures),
+            failures: crate::stored::converted(&old.failures),
             skipped_checks: old
                 .skipped_checks
                 .iter()

@@ -1,7 +1,17 @@
 use serde_json::{Value, json};
 
 use super::{check, matches};
-use crate::released::pattern_differences as differences;
+
+fn differences(
+    pattern: &serde_json::Value,
+    actual: Option<&serde_json::Value>,
+) -> Vec<super::Difference> {
+    let findings = super::findings(pattern, actual);
+    findings
+        .iter()
+        .map(crate::stored::wording::difference)
+        .collect()
+}
 
 fn messages(pattern: Value, actual: Value) -> Vec<String> {
     differences(&pattern, Some(&actual))

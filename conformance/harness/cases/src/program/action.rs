@@ -15,7 +15,7 @@ use crate::case::{
 };
 use crate::finding::StepKind;
 
-/// A verb that has gained nothing since its release keeps the type of its file.
+/// A verb that needs nothing more keeps the type of its file.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(untagged)]
 #[allow(clippy::large_enum_variant, reason = "most steps are calls")]

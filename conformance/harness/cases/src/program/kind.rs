@@ -13,7 +13,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// The only place that reads a kind from an id. It serves loaded cases, and released reports, which have nothing but ids.
+    /// The only place that reads a kind from an id. It serves loaded cases, and stored reports, which have nothing but ids.
     pub fn of_id(id: &str) -> Self {
         if !id.starts_with("data-") {
             return Self::Scenario;

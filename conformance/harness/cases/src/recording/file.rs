@@ -1,6 +1,6 @@
 //! The file of a recording: JSON Lines with a header and one line for each run of a case, optionally compressed.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::path::{Path, PathBuf};
@@ -12,15 +12,17 @@ use flate2::write::GzEncoder;
 use lookback_client::Need;
 use lookback_command::CommandError;
 use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
 
 use super::JournalWriter;
 use super::events::Event;
 use super::redact::Redactor;
+use crate::case::Case;
 use crate::finding::Verdict;
 use crate::sync::lock;
 use crate::verdict::CaseResult;
 
-pub(crate) const VERSION: u32 = 1;
+pub(crate) const VERSION: u32 = 2;
 const HEADER_MIB_MAX: u64 = 16;
 const LINE_MIB_MAX: u64 = 1024;
 
@@ -69,6 +71,9 @@ pub(crate) struct Entry {
     /// Set if the target was found broken afterwards, which invalidates these responses. Holds the reason.
     #[serde(rename = "void", default, skip_serializing_if = "Option::is_none")]
     pub invalid_reason: Option<String>,
+    /// The case as it ran, so that the entry outlives a change of the catalogue. Version 1 lacks it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub source: Option<Box<RawValue>>,
     pub events: Vec<Event>,
 }
 
@@ -78,6 +83,8 @@ pub struct Recorder {
     path: PathBuf,
     /// The prefix of the run's resource names.
     prefix: String,
+    /// The JSON of each case, by id.
+    sources: BTreeMap<String, String>,
     output: Mutex<(File, Redactor)>,
     error: OnceLock<String>,
 }
@@ -100,6 +107,7 @@ impl Recorder {
     pub(crate) fn with_header(
         path: &Path,
         header: Header,
+        cases: &[&Case],
         caller_arn: &str,
     ) -> Result<Arc<Self>, CommandError> {
         let file =
@@ -108,6 +116,10 @@ impl Recorder {
         Ok(Arc::new(Self {
             path: path.to_owned(),
             prefix: header.prefix,
+            sources: cases
+                .iter()
+                .map(|it| (it.id.clone(), it.source.to_string()))
+                .collect(),
             output: Mutex::new((file, Redactor::new(caller_arn, &header.other_account))),
             error: OnceLock::new(),
         }))
@@ -126,6 +138,7 @@ impl Recorder {
             case: program.id.clone(),
             verdict: run.verdict,
             invalid_reason: run.reason.clone().filter(|_| is_target_broken),
+            source: None,
             events: journal.into_events(),
         };
         let (recorder, case_text) = (self.clone(), program.file().to_string());
@@ -134,6 +147,9 @@ impl Recorder {
             let (file, redactor) = &mut *lock(&recorder.output);
             super::foreign::hide(&mut entry.events, &recorder.prefix);
             redactor.redact_events(&mut entry.events, &case_text);
+            let source = recorder.sources.get(&entry.case);
+            let source = source.map(|it| RawValue::from_string(redactor.mask_accounts(it)));
+            entry.source = source.transpose()?;
             entry.invalid_reason = entry
                 .invalid_reason
                 .map(|why| redactor.redact_message(&why, &case_text));
@@ -243,6 +259,15 @@ impl Recording {
     /// The ids of the cases that the recorded run selected.
     pub fn case_ids(&self) -> &BTreeSet<String> {
         &self.header.cases
+    }
+
+    /// The case that the entry just read carries.
+    pub(crate) fn case_of(&self, entry: &Entry) -> Result<Option<Case>, CommandError> {
+        let source = entry
+            .source
+            .as_ref()
+            .map(|it| crate::stored::carried_case(&entry.case, it.get()));
+        source.transpose().map_err(|why| self.lines.error(why))
     }
 
     pub(crate) fn next_entry(&mut self) -> Result<Option<Entry>, CommandError> {

@@ -43,6 +43,6 @@ impl Recorder {
             poll_s_max: options.poll_s_max,
             cases: cases.iter().map(|case| case.id.clone()).collect(),
         };
-        Self::with_header(path, header, caller_arn)
+        Self::with_header(path, header, cases, caller_arn)
     }
 }

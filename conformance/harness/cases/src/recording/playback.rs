@@ -11,7 +11,7 @@ use super::redact::without_accounts;
 use crate::journal::wire::{Body, Received, Sent};
 
 #[derive(Debug)]
-pub(super) struct Playback {
+pub(crate) struct Playback {
     pub events: VecDeque<Event>,
     /// The first request or input of the replay that the recording does not contain.
     pub divergence: Option<String>,

@@ -126,7 +126,7 @@ impl Redactor {
         });
     }
 
-    fn mask_accounts(&self, text: &str) -> String {
+    pub fn mask_accounts(&self, text: &str) -> String {
         let text = replace_accounts(text, |_, digits| self.accounts.get(digits).cloned());
         // Pagination tokens may be ARNs in hexadecimal.
         self.accounts.iter().fold(text, |text, (real, new)| {

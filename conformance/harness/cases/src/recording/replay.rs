@@ -1,6 +1,9 @@
-//! Checks the current test cases offline, against the responses that an earlier run recorded with `--record`.
+//! Checks cases offline, against the responses that an earlier run recorded with `--record`.
+//!
+//! Today's case judges the responses if it sends the recorded requests, so that a corrected expectation applies to them. Otherwise
+//! the case that the recording carries does.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,13 +13,25 @@ use lookback_command::CommandError;
 use super::analysis::{self, CaseAnalysis};
 use crate::aws::guard::unfinished_result;
 use crate::case::Case;
+use crate::pattern::difference::shortened;
 use crate::recording::JournalWriter;
 use crate::recording::file::{Entry, Header, Recording};
 use crate::recording::journalled_target::{JournalledTarget, Offline};
-use crate::run::{
-    CaseResult, CaseRun, Options, Shared, UnsupportedCapabilities, Verdict, run_alone,
-};
+use crate::run::{CaseResult, Options, Shared, UnsupportedCapabilities, Verdict, run_alone};
+use crate::stored::recording::recorded_result;
 use crate::verdict::TargetReport;
+
+const NO_CASE: &str = "the case is not in the catalogue: give its --case-file or --corpus";
+/// How much of a list of ids a note shows, in characters.
+const IDS_CHARS_MAX: usize = 300;
+
+/// A line that names some cases; empty if there are none.
+fn note<'i>(text: &str, ids: impl Iterator<Item = &'i String>) -> String {
+    match Vec::from_iter(ids.map(String::as_str)).join(", ") {
+        ids if ids.is_empty() => ids,
+        ids => format!("{text}: {}\n", shortened(&ids, IDS_CHARS_MAX)),
+    }
+}
 
 /// The result of a replay.
 #[derive(Debug)]
@@ -29,11 +44,14 @@ pub struct Replay {
     /// The prefix of the recorded run's resource names.
     pub prefix: String,
     /// The verdicts, sorted by id.
-    pub runs: Vec<CaseRun>,
     pub results: Vec<CaseResult>,
     /// The number of cases without a verdict because the recording lacks some or all of their responses, or marks them as
     /// invalid.
     pub unrecorded: usize,
+    /// The cases of the recording that have judged in place of those that were given.
+    pub carried: Vec<Case>,
+    /// The ids of the cases that no case fits any more, and that keep the verdict of the release that recorded them.
+    pub not_replayed: BTreeSet<String>,
     /// One line for each verdict that differs from the recorded one.
     pub changed: Vec<String>,
     /// The report for the user: verdicts that changed, recorded responses that differ from the reference model's, and the
@@ -42,27 +60,53 @@ pub struct Replay {
 }
 
 impl Recording {
-    /// Runs `cases` against the recorded responses. No request is sent, and waits take no time.
+    /// Runs `cases` against the recorded responses. No request is sent, and waits take no time. A
+    /// [placeholder](Case::placeholder) stands for the case that the recording carries.
     ///
     /// # Errors
     /// A line of the file is damaged.
     pub async fn replay(
         mut self,
         cases: &[&Case],
-        mut on_result: impl FnMut(&CaseRun),
+        mut on_result: impl FnMut(&CaseResult),
     ) -> Result<Replay, CommandError> {
         let (mut results, mut analyses) = (BTreeMap::new(), BTreeMap::new());
+        let (mut carried, mut not_replayed) = (BTreeMap::new(), BTreeSet::new());
         while let Some(entry) = self.next_entry()? {
             let Some(case) = cases.iter().find(|case| case.id == entry.case) else {
                 continue;
             };
-            let run = self.header.replay_case(case, &entry).await;
+            // A case that was rerun has several entries. The last one decides its result, but progress is reported only once.
+            carried.remove(&entry.case);
+            not_replayed.remove(&entry.case);
+            let mut run = match case.is_placeholder() {
+                true => Err(NO_CASE.to_owned()),
+                false => self.header.replay_case(case, &entry).await,
+            };
+            if run.is_err()
+                && let Some(own) = self.case_of(&entry)?.filter(|it| it.source != case.source)
+            {
+                run = self.header.replay_case(&own, &entry).await;
+                carried.insert(entry.case.clone(), own);
+            }
+            if run.is_err()
+                && let Some(recorded) = recorded_result(&self.header, &entry)
+            {
+                run = Ok(recorded);
+                not_replayed.insert(entry.case.clone());
+            }
+            let case = carried.get(&entry.case).unwrap_or(*case);
             let is_recorded = run.is_ok();
             let run = run.unwrap_or_else(|why| unfinished_result(case).not_judged(why));
-            // A case that was rerun has several entries. The last one decides its result, but progress is reported only once.
-            let analysis = CaseAnalysis::of(case, &run, &entry.events).await;
-            if analyses.insert(entry.case.clone(), analysis).is_none() {
-                on_result(&(&run).into());
+            match not_replayed.contains(&entry.case) || case.is_placeholder() {
+                true => analyses.remove(&entry.case),
+                false => {
+                    let analysis = CaseAnalysis::of(case, &run, &entry.events).await;
+                    analyses.insert(entry.case.clone(), analysis)
+                }
+            };
+            if !results.contains_key(&entry.case) {
+                on_result(&run);
             }
             results.insert(entry.case, (run, entry.verdict, is_recorded));
         }
@@ -98,9 +142,16 @@ impl Recording {
         } else {
             "It was not recorded at AWS's own endpoints, so it is no evidence about DynamoDB.\n"
         };
+        let notes = note(
+            "Changed or gone since, and judged by the case in the recording",
+            carried.keys().filter(|id| !not_replayed.contains(*id)),
+        ) + &note(
+            "Changed or gone since, and not judged again: these keep their recorded verdicts",
+            not_replayed.iter(),
+        );
         Ok(Replay {
             text: format!(
-                "Replay of {target} in {region}, recorded at {started} by lookback {lookback}.\n{non_aws_notice}\nVerdicts that differ from the recorded ones: {}\n{}{}\n",
+                "Replay of {target} in {region}, recorded at {started} by lookback {lookback}.\n{non_aws_notice}{notes}\nVerdicts that differ from the recorded ones: {}\n{}{}\n",
                 changed.len(),
                 changed.concat(),
                 analysis::format_report(&analyses)
@@ -115,8 +166,9 @@ impl Recording {
                 .values()
                 .filter(|(.., is_recorded)| !is_recorded)
                 .count(),
-            runs: results.values().map(|(run, ..)| run.into()).collect(),
             results: results.into_values().map(|(run, ..)| run).collect(),
+            carried: carried.into_values().collect(),
+            not_replayed,
             changed,
             is_aws,
             prefix,
@@ -162,7 +214,7 @@ impl Header {
         let run = run_alone(&target, &case.program(), 0, &options, &journal).await;
         match journal.playback().and_then(|it| it.divergence.clone()) {
             Some(missing_event) => Err(format!(
-                "the recording lacks {missing_event}: the case has changed or was interrupted; record it again"
+                "the recording lacks {missing_event}: the case was interrupted or resumed, or the file was edited; record it again"
             )),
             None => run.map_err(|error| error.to_string()),
         }

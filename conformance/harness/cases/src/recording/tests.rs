@@ -8,7 +8,7 @@ use super::*;
 use crate::case::{Case, load};
 use crate::journal::Fact;
 use crate::recording::redact::Redactor;
-use crate::run::{Options, Shared, Verdict, run_many};
+use crate::run::{Options, Shared, Verdict, judge_many};
 use crate::target::model::Model;
 
 const CASE: &str = r#"{"title": "t", "clauses": ["ITEM-001"], "tables": {"t": {"items": [{"pk": {"S": "a"}, "v": {"S": "right"}}]}},
@@ -25,13 +25,17 @@ async fn record() -> String {
 }
 
 async fn record_case(text: &str) -> String {
+    record_as(text, "").await
+}
+
+async fn record_as(text: &str, caller: &str) -> String {
     let (file, case) = (tempfile::NamedTempFile::new().unwrap(), case(text));
     let model: Arc<dyn Target> = Arc::new(Model::new(Default::default()));
     let mut options = Options::new();
     let recorder =
-        Recorder::create(file.path(), model.as_ref(), &[&case], &options, &[], "").unwrap();
+        Recorder::create(file.path(), model.as_ref(), &[&case], &options, &[], caller).unwrap();
     options.shared = Arc::new(Shared::default().with_recorder(Some(recorder)));
-    run_many(|| model.clone(), &[&case], 1, &options, |_| {})
+    judge_many(|| model.clone(), &[&case], 1, &options, |_| {})
         .await
         .unwrap();
     std::fs::read_to_string(file.path()).unwrap()
@@ -55,14 +59,14 @@ async fn a_wait_for_the_recovery_window_replays_after_another_wait() {
         {"wait_s": 5}, {"wait_s": 660}"#;
     let text = CASE.replace(r#"{"wait_s": 5}"#, waits);
     let result = replay(&record_case(&text).await, &text).await;
-    assert_eq!(result.runs[0].verdict, Verdict::Pass, "{}", result.text);
+    assert_eq!(result.results[0].verdict, Verdict::Pass, "{}", result.text);
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_replay_judges_the_answers_and_not_the_recorded_verdict() {
     let recording = record().await;
     assert_eq!(
-        replay(&recording, CASE).await.runs[0].verdict,
+        replay(&recording, CASE).await.results[0].verdict,
         Verdict::Pass
     );
     let (before, after) = recording.rsplit_once("right").unwrap();
@@ -89,22 +93,48 @@ async fn a_replay_judges_the_answers_and_not_the_recorded_verdict() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_case_that_diverges_from_the_recording_is_indeterminate() {
+async fn a_changed_case_is_judged_by_the_one_in_the_recording() {
     let recording = record().await;
-    // A changed request, a changed wait, a removed wait, and a truncated recording.
-    for (recording, case) in [
-        (&recording[..], CASE.replace("true", "false")),
-        (&recording[..], CASE.replace(": 5}", ": 6}")),
-        (&recording[..], CASE.replace(r#"{"wait_s": 5},"#, "")),
-        (&recording[..recording.len() - 9], CASE.to_owned()),
+    let (before, after) = recording.rsplit_once("right").unwrap();
+    // A changed request, a changed wait, and a removed wait.
+    for changed in [
+        CASE.replace("true", "false"),
+        CASE.replace(": 5}", ": 6}"),
+        CASE.replace(r#"{"wait_s": 5},"#, ""),
     ] {
-        let result = replay(recording, &case).await;
+        for (word, verdict) in [("right", Verdict::Pass), ("wrong", Verdict::Fail)] {
+            let result = replay(&format!("{before}{word}{after}"), &changed).await;
+            assert_eq!((result.results[0].verdict, result.unrecorded), (verdict, 0));
+            assert_eq!(result.carried[0].source, case(CASE).source);
+            assert!(result.text.contains("the case in the recording: g/n"));
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_the_verdict_of_another_release_stands_in_for_missing_responses() {
+    let recording = record().await;
+    let (before, after) = recording.rsplit_once("GetItem\",\"caller").unwrap();
+    let edited = format!("{before}Scan\",\"caller{after}");
+    let earlier = edited.replacen(env!("CARGO_PKG_VERSION"), "0.0.1", 1);
+    for (recording, verdict, unrecorded, not_replayed) in [
+        (&edited[..], Verdict::Indeterminate, 1, 0),
+        (&earlier[..], Verdict::Pass, 0, 1),
+        (&earlier[..earlier.len() - 9], Verdict::Indeterminate, 1, 0),
+    ] {
+        let it = replay(recording, CASE).await;
         assert_eq!(
-            (result.runs[0].verdict, result.unrecorded),
-            (Verdict::Indeterminate, 1),
-            "{case}"
+            (it.results[0].verdict, it.unrecorded, it.not_replayed.len()),
+            (verdict, unrecorded, not_replayed)
         );
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_account_of_the_caller_is_not_in_the_carried_case() {
+    const CALLER: &str = "arn:aws:iam::210987654321:root";
+    let recording = record_as(&CASE.replace("right", CALLER), CALLER).await;
+    assert!(recording.contains("\"source\"") && !recording.contains("210987654321"));
 }
 
 #[test]

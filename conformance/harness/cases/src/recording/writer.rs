@@ -7,11 +7,11 @@ use serde::de::DeserializeOwned;
 use serde_json::json;
 use tokio::sync::OnceCell;
 
-use super::earlier_releases::without_former_requests;
 use super::events::{Event, events, last_attempt_events};
 use super::playback::Playback;
 use crate::finding::StepId;
 use crate::journal::{Fact, Journal};
+use crate::stored::recording::without_former_requests;
 use crate::sync::lock;
 
 #[derive(Debug, Default)]
@@ -48,7 +48,7 @@ impl JournalWriter {
         self.recorded.is_some()
     }
 
-    pub(super) fn playback(&self) -> Option<MutexGuard<'_, Playback>> {
+    pub(crate) fn playback(&self) -> Option<MutexGuard<'_, Playback>> {
         self.playback.as_ref().map(lock)
     }
 

@@ -9,8 +9,9 @@ use futures::future::{BoxFuture, ready};
 use lookback_client::{Description, Identities, Need, RawAnswer, Request, Target, Unreachable};
 use serde_json::{Value, json};
 
-use super::{CaseRun, Options, TargetLost, Verdict, run_case};
+use super::{CaseResult, Options, TargetLost, Verdict, judge_case, judge_many};
 use crate::case::{Case, load};
+use crate::stored::{CaseRun, converted};
 
 mod export;
 mod fairness;
@@ -108,7 +109,7 @@ async fn try_run(scripted: &ScriptedTarget, case: &Case) -> Result<CaseRun, Targ
         reconnect_pause: std::time::Duration::from_millis(1),
         ..Options::new()
     };
-    run_case(scripted, case, 7, &options).await
+    Ok((&judge_case(scripted, case, 7, &options).await?).into())
 }
 
 /// Runs a case that consists of these steps, given as a JSON array.
@@ -136,10 +137,10 @@ async fn list_tables<const N: usize>(answers: [ScriptedAnswer; N]) -> CaseRun {
 }
 
 async fn run_with(target: &dyn Target, case: &Case, options: &Options) -> CaseRun {
-    run_case(target, case, 1, options).await.unwrap()
+    (&judge_case(target, case, 1, options).await.unwrap()).into()
 }
 
 async fn run_all(target: Arc<dyn Target>, cases: &[&Case], options: &Options) -> Vec<CaseRun> {
-    let runs = super::run_many(|| target.clone(), cases, 1, options, |_| {});
-    runs.await.unwrap()
+    let runs = judge_many(|| target.clone(), cases, 1, options, |_| {});
+    converted(&runs.await.unwrap())
 }

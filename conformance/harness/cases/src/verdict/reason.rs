@@ -1,6 +1,6 @@
 //! The kinds of reason for a verdict other than pass or fail.
 //!
-//! Released reports, expectations and `--resume` files store a reason as text, so its start encodes its kind. This module
+//! Reports, expectations and `--resume` files store a reason as text, so its start encodes its kind. This module
 //! holds those prefixes and their only parser.
 
 use lookback_client::Unreachable;

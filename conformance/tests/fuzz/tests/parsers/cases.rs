@@ -24,7 +24,7 @@ pub fn check(input: &[u8]) {
     for step in steps {
         let body = &step["expect"]["body"];
         for actual in [Some(body), Some(&step["in"]), Some(&Value::Null), None] {
-            lookback_cases::released::pattern_differences(body, actual);
+            lookback_cases::pattern::findings(body, actual);
         }
     }
 }

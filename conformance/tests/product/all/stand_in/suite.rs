@@ -7,7 +7,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use futures::StreamExt;
 use lookback_cases::recording::{Recorder, Recording};
-use lookback_cases::run::{Options, Shared, Verdict, run_many};
+use lookback_cases::run::{Options, Shared, Verdict, judge_many};
 use lookback_check::cli::CheckArgs;
 use lookback_client::clock::{self, MovableClock};
 use lookback_client::{Need, RateLimitedTarget, Target, Unreachable};
@@ -303,7 +303,7 @@ async fn all_short_cases_run_within_the_policy_and_their_recordings_replay() {
                 Recorder::create(file.path(), target.as_ref(), case, &options, &[], "").unwrap();
             options.shared = Arc::new(Shared::default().with_recorder(Some(recorder)));
             options.wait_s_max = f64::INFINITY;
-            let run = run_many(|| target.clone(), case, 1, &options, |_| {})
+            let run = judge_many(|| target.clone(), case, 1, &options, |_| {})
                 .await
                 .unwrap()
                 .remove(0);
@@ -316,7 +316,7 @@ async fn all_short_cases_run_within_the_policy_and_their_recordings_replay() {
                     "{} {:?} {:?}",
                     run.id,
                     run.reason,
-                    run.failure.map(|it| it.summary())
+                    run.failure.map(|it| lookback_cases::words::summary(&it))
                 ));
             }
             assert!(

@@ -3,15 +3,15 @@
 use lookback_cases::expectations::standing::Rules;
 use lookback_cases::expectations::{Expectations, Policy, Standing};
 use lookback_cases::finding::Tier;
-use lookback_cases::run::{CaseRun, Verdict};
+use lookback_cases::run::{CaseResult, Verdict};
 use lookback_check::report::table::Column;
-use lookback_check::report::terminal;
+use lookback_check::report::terminal::Layout;
 use serde_json::json;
 
-use super::service::{CORPUS, Defect, expectations_from, report, run, run_where};
+use super::service::{CORPUS, Defect, expectations_from, printed, report, run, run_where};
 use super::{DROP_ALL_ITEMS, RESTORE_CASE, remove_member};
 
-fn status(runs: &[CaseRun], known: &Expectations) -> u8 {
+fn status(runs: &[CaseResult], known: &Expectations) -> u8 {
     report(runs, Some(known), Tier::Wording).exit_status()
 }
 
@@ -35,12 +35,15 @@ async fn a_known_difference_does_not_hide_another_in_the_same_response() {
     assert_eq!(status(&run(&[active_at_once], ID).await, &known), 0);
     let worse = run(&[active_at_once, no_summary], ID).await;
     assert_eq!(status(&worse, &known), 1);
-    let text = terminal::text(&report(&worse, Some(&known), Tier::Wording), false);
+    let text = printed(
+        &report(&worse, Some(&known), Tier::Wording),
+        Layout::default(),
+    );
     assert!(
         text.contains("/RestoreSummary") && !text.contains("TableStatus"),
         "{text}"
     );
-    assert_eq!(status(&worse, &without_what_ran(known)), 0);
+    assert_eq!(status(&worse, &without_what_ran(known)), 3);
 }
 
 #[tokio::test(start_paused = true)]
@@ -76,9 +79,15 @@ async fn only_a_case_that_is_newer_than_the_file_may_fail() {
         run(&[DROP_ALL_ITEMS], RESTORE_CASE).await,
     );
     let other = run(&[], "restore/answer-says-creating").await;
-    let written_by = |release: &[_], runs: &[CaseRun]| {
+    let written_by = |release: &[_], runs: &[CaseResult]| {
         let mut known = Expectations::default();
-        known.update(runs, release, "unused", "2026-01-01");
+        known.record(
+            runs,
+            release,
+            &lookback_cases::case::Case::ids(release),
+            "unused",
+            "2026-01-01",
+        );
         known
     };
     let edited = |edit: fn(&mut serde_json::Value)| {
@@ -91,7 +100,7 @@ async fn only_a_case_that_is_newer_than_the_file_may_fail() {
     let lacks_case = written_by(&earlier_cases, &other);
     // An update of another case must not make a new one count.
     let mut partly_updated = lacks_case.clone();
-    partly_updated.update(&other, &CORPUS.cases, "unused", "2026-01-02");
+    partly_updated.record(&other, &CORPUS.cases, &CORPUS.ids(), "unused", "2026-01-02");
     for (name, known, expected) in [
         ("added", &lacks_case, 0),
         ("added, and another updated", &partly_updated, 0),
@@ -102,10 +111,13 @@ async fn only_a_case_that_is_newer_than_the_file_may_fail() {
         ),
         ("reworded", &edited(|it| it["title"] = json!("t")), 1),
         ("left out of the update", &expectations_from(&other), 1),
-        ("older file", &without_what_ran(lacks_case.clone()), 1),
+        ("older file", &without_what_ran(lacks_case.clone()), 3),
     ] {
         assert_eq!(status(&failed, known), expected, "{name}");
-        let text = terminal::text(&report(&failed, Some(known), Tier::Wording), false);
+        let text = printed(
+            &report(&failed, Some(known), Tier::Wording),
+            Layout::default(),
+        );
         assert_eq!(
             text.contains("not counted: 1 new case"),
             expected == 0,
@@ -119,7 +131,7 @@ async fn only_a_case_that_is_newer_than_the_file_may_fail() {
         ..Rules::default()
     };
     let policy = Policy::new(&CORPUS, &strict, Tier::Wording);
-    assert_eq!(policy.standing(&failed[0]), Standing::Unexpected);
+    assert_eq!(policy.standing_of(&failed[0]), Standing::Unexpected);
     // The tables of services count as passed only what has run.
     assert_eq!(
         Column::of_expectations(&CORPUS, &lacks_case).figures.pass,
@@ -151,8 +163,8 @@ async fn rejecting_valid_restores_too_repairs_nothing() {
         .await
     };
     let mut known = expectations_from(&runs_with(&[accepts_all]).await);
-    let text = |runs: &[CaseRun], known: &Expectations| {
-        terminal::text(&report(runs, Some(known), Tier::Wording), false)
+    let text = |runs: &[CaseResult], known: &Expectations| {
+        printed(&report(runs, Some(known), Tier::Wording), Layout::default())
     };
     assert!(text(&runs_with(&[]).await, &known).contains("repaired"));
     let worse = runs_with(&[rejects_all]).await;
@@ -167,7 +179,7 @@ async fn rejecting_valid_restores_too_repairs_nothing() {
     );
     // An update that accepts the defect records no pass, and the gate is then green.
     for _ in 0..2 {
-        known.update(&worse, &CORPUS.cases, "unused", "2026-01-02");
+        known.record(&worse, &CORPUS.cases, &CORPUS.ids(), "unused", "2026-01-02");
         assert_eq!(
             known.expectations[WITHOUT_CONTROL].verdict,
             Verdict::Unsupported
@@ -177,22 +189,62 @@ async fn rejecting_valid_restores_too_repairs_nothing() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_file_that_does_not_say_what_ran_is_of_an_earlier_release() {
-    const ADDED_LATER: &str = "import/each-kind-of-index";
-    let all_passed = without_what_ran(expectations_from(&run(&[], RESTORE_CASE).await));
-    assert!(all_passed.is_of_earlier_release([RESTORE_CASE].into_iter()));
-    assert_eq!(
-        status(&run(&[DROP_ALL_ITEMS], ADDED_LATER).await, &all_passed),
-        0
+async fn a_file_that_does_not_say_what_ran_cannot_judge_an_unlisted_failure() {
+    let (passed, failed) = (
+        run(&[], RESTORE_CASE).await,
+        run(&[DROP_ALL_ITEMS], RESTORE_CASE).await,
     );
-    let failed = run(&[DROP_ALL_ITEMS], RESTORE_CASE).await;
-    assert_eq!(status(&failed, &all_passed), 1);
-    let has_failed = without_what_ran(expectations_from(&failed));
-    assert_eq!(status(&run(&[], RESTORE_CASE).await, &has_failed), 0);
+    let all_passed = without_what_ran(expectations_from(&passed));
+    assert_eq!([&passed, &failed].map(|it| status(it, &all_passed)), [0, 3]);
+    let mut has_failed = without_what_ran(expectations_from(&failed));
+    assert_eq!([&passed, &failed].map(|it| status(it, &has_failed)), [0, 0]);
+    has_failed.differences.clear();
+    assert_eq!(status(&failed, &has_failed), 3);
     // Nothing is known about the age of a file that a user has written.
-    let by_hand = Expectations::default();
+    assert_eq!(status(&failed, &Expectations::default()), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_known_failure_of_an_improved_case_hides_no_further_difference() {
+    const ID: &str = "restore/answer-says-creating";
+    let no_summary: Defect = |_, body| remove_member(body, "/TableDescription", "RestoreSummary");
+    let no_status: Defect = |_, body| remove_member(body, "/TableDescription", "TableStatus");
+    let (before, worse) = (
+        run(&[no_summary], ID).await,
+        run(&[no_summary, no_status], ID).await,
+    );
+    let mut earlier = CORPUS.part(|it| it.id == ID);
+    earlier.cases[0].source["steps"][0]["within_s"] = json!(1);
+    let mut known = Expectations::default();
+    known.record(
+        &before,
+        &earlier.cases,
+        &CORPUS.ids(),
+        "unused",
+        "2026-01-01",
+    );
+    assert_eq!([&before, &worse].map(|it| status(it, &known)), [0, 3]);
+    let text = printed(
+        &report(&worse, Some(&known), Tier::Wording),
+        Layout::default(),
+    );
+    for part in ["TableStatus", "--update-expectations"] {
+        assert!(text.contains(part), "{text}");
+    }
+    known.record(&worse, &CORPUS.cases, &CORPUS.ids(), "unused", "2026-01-02");
+    assert_eq!(status(&worse, &known), 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_accepted_failure_of_a_new_case_must_not_get_worse() {
+    let two_left = run(&[super::KEEP_TWO_ITEMS], RESTORE_CASE).await;
+    let mut known = expectations_from(&run(&[], "restore/answer-says-creating").await);
+    known.not_run.clear();
+    let accepted = expectations_from(&two_left).expectations[RESTORE_CASE].clone();
+    known.expect(RESTORE_CASE, accepted, two_left[0].failure.as_ref());
+    assert_eq!(status(&two_left, &known), 0);
     assert_eq!(
-        status(&run(&[DROP_ALL_ITEMS], ADDED_LATER).await, &by_hand),
+        status(&run(&[DROP_ALL_ITEMS], RESTORE_CASE).await, &known),
         1
     );
 }

@@ -8,13 +8,16 @@ use lookback_cases::case::paths::RecoveryPath;
 use lookback_cases::expectations::{KnownDifferences, Standing};
 use lookback_cases::finding::Tier;
 use lookback_cases::pattern::Difference;
-use lookback_cases::run::{CaseRun, Failure, Verdict};
+use lookback_cases::run::{CaseResult, Verdict};
+use lookback_cases::stored::Failure;
 use lookback_check::report::levels::Level;
 use lookback_check::report::paths::{self, Row};
-use lookback_check::report::terminal::{self, Layout};
-use lookback_check::report::{Report, actions, causes, changes, junit, page};
+use lookback_check::report::terminal::Layout;
+use lookback_check::report::{Judged, Outcome, actions, causes, changes, junit, page};
 use serde_json::{Value, json};
-use service::{CORPUS, Defect, GENERATED_DATA_CASE, expectations_from, report, run, run_where};
+use service::{
+    CORPUS, Defect, GENERATED_DATA_CASE, expectations_from, printed, report, run, run_where,
+};
 
 const RESTORE_CASE: &str = "restore/all-items";
 const IMPORT_CASE: &str = "import/a-wrong-item-is-left-out-alone";
@@ -60,7 +63,7 @@ const REJECT_RESTORE: Defect = |operation, body| {
 };
 
 /// A report without known failures, in which every difference counts.
-fn default_report(runs: &[CaseRun]) -> Report {
+fn default_report(runs: &[CaseResult]) -> Judged {
     report(runs, None, Tier::Wording)
 }
 
@@ -95,17 +98,17 @@ async fn different_messages_and_extra_members_do_not_affect_conformance_levels()
         (lenient.exit_status(), lenient.figures.fail_weak),
         (0, 0),
         "{}",
-        terminal::text(&lenient, false)
+        printed(&lenient, Layout::default())
     );
     assert!(
         strict.levels.iter().all(|it| it.passed == it.cases),
         "{:?}",
         strict.levels
     );
-    assert_eq!(backup_cell(Row::of_report(&CORPUS, &strict)), "right data");
+    assert_eq!(backup_cell(Row::of_judged(&CORPUS, &strict)), "right data");
 
     // Selects the cases that a service can run without a simulated clock, point-in-time recovery or exports.
-    let runs_anywhere = |run: &CaseRun| {
+    let runs_anywhere = |run: &CaseResult| {
         let case = CORPUS.cases.iter().find(|case| case.id == run.id).unwrap();
         case.waits_s() <= 61.0
             && case.needs.is_empty()
@@ -113,7 +116,9 @@ async fn different_messages_and_extra_members_do_not_affect_conformance_levels()
                 .iter()
                 .all(|it| *it == RecoveryPath::Backup)
     };
-    let levels = default_report(&runs.into_iter().filter(runs_anywhere).collect::<Vec<_>>()).levels;
+    let levels = default_report(&runs.into_iter().filter(runs_anywhere).collect::<Vec<_>>())
+        .levels
+        .clone();
     // Those cases are enough for the second conformance level, but not for the third.
     assert!(
         levels[1].is_reached() && !levels[2].is_reached(),
@@ -143,27 +148,28 @@ async fn a_known_behaviour_failure_does_not_mask_new_data_loss() {
         );
     }
     assert_eq!(
-        changes::outcome(&default_report(&before), &default_report(&repeated_runs)).status,
+        changes::outcome_between(&default_report(&before), &default_report(&repeated_runs)).status,
         0
     );
     assert_eq!(
-        changes::outcome(
+        changes::outcome_between(
             &default_report(&before),
             &default_report(&runs_with_data_loss)
         )
         .status,
         1
     );
-    let mut not_offered = default_report(&before);
-    for case in &mut not_offered.cases {
-        (case.verdict, case.failure) = (Verdict::Unsupported, None);
-    }
+    let not_offered = default_report(&before).edited(|report| {
+        for case in &mut report.cases {
+            (case.verdict, case.failure) = (Verdict::Unsupported, None);
+        }
+    });
     assert_eq!(
-        changes::outcome(&not_offered, &default_report(&repeated_runs)).status,
+        changes::outcome_between(&not_offered, &default_report(&repeated_runs)).status,
         0
     );
     assert_eq!(
-        changes::outcome(&not_offered, &default_report(&runs_with_data_loss)).status,
+        changes::outcome_between(&not_offered, &default_report(&runs_with_data_loss)).status,
         1
     );
     // A known-failures file without differences, as earlier releases wrote it, accepts any failure of a listed case.
@@ -202,7 +208,7 @@ async fn a_known_data_loss_does_not_mask_a_larger_one() {
 async fn data_is_not_reported_as_correct_without_the_edge_case_datasets() {
     let mut runs = run(&[], RESTORE_CASE).await;
     assert_eq!(
-        backup_cell(Row::of_report(&CORPUS, &default_report(&runs))),
+        backup_cell(Row::of_judged(&CORPUS, &default_report(&runs))),
         "not judged"
     );
     runs.extend(
@@ -285,7 +291,7 @@ async fn a_restore_that_is_rejected_or_never_completes_is_wrong_data() {
             (report.exit_status(), report.cases[0].tier()),
             (1, Some(Tier::Data))
         );
-        assert_eq!(backup_cell(Row::of_report(&CORPUS, &report)), "**no data**");
+        assert_eq!(backup_cell(Row::of_judged(&CORPUS, &report)), "**no data**");
         assert_eq!(
             backup_cell(Row::of_expectations(&CORPUS, &expectations_from(&runs))),
             "**no data**"
@@ -297,7 +303,7 @@ async fn a_restore_that_is_rejected_or_never_completes_is_wrong_data() {
 async fn a_path_is_not_blamed_for_a_defect_of_the_live_table() {
     let runs = run(&[KEEP_TWO_ITEMS], GENERATED_DATA_CASE).await;
     for row in [
-        Row::of_report(&CORPUS, &default_report(&runs)),
+        Row::of_judged(&CORPUS, &default_report(&runs)),
         Row::of_expectations(&CORPUS, &expectations_from(&runs)),
     ] {
         let table = paths::markdown(&[row]);
@@ -335,7 +341,7 @@ async fn items_that_were_not_compared_neither_pass_nor_fail() {
         let runs = run(defects, RESTORE_CASE).await;
         assert_eq!(report(&runs, None, Tier::Data).exit_status(), status);
         assert_eq!(
-            backup_cell(Row::of_report(&CORPUS, &default_report(&runs))),
+            backup_cell(Row::of_judged(&CORPUS, &default_report(&runs))),
             cell
         );
     }
@@ -349,7 +355,7 @@ async fn data_failures_are_listed_first_and_each_failure_has_one_cause() {
     .await;
     runs.extend(run(&[DROP_ALL_ITEMS], RESTORE_CASE).await);
     let report = default_report(&runs);
-    let causes = causes::group_failures(&report.cases);
+    let causes = causes::of(&report.cases);
     // The defect is in every Scan.
     assert_eq!(causes[0].title, "live table: wrong items");
     assert_eq!(
@@ -359,8 +365,19 @@ async fn data_failures_are_listed_first_and_each_failure_has_one_cause() {
     assert!(causes[1].gained > 1);
     let grouped: usize = causes.iter().map(|cause| cause.cases.len()).sum();
     assert_eq!(grouped, report.figures.fail + report.figures.fail_weak);
-    assert!(terminal::text(&report, false).starts_with(&format!("FAIL  {RESTORE_CASE}")));
-    assert!(page::text(&report, &CORPUS, None).contains("<a href=\"https://docs.aws.amazon.com/"));
+    let text = printed(&report, Layout::default());
+    let first = text.lines().find(|it| it.starts_with("FAIL"));
+    assert!(first.is_some_and(|it| it.contains(RESTORE_CASE)), "{text}");
+    assert!(
+        page::render(
+            &report,
+            &CORPUS,
+            None,
+            &Outcome::of(&report),
+            page::Gate::None
+        )
+        .contains("<a href=\"https://docs.aws.amazon.com/")
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -372,12 +389,33 @@ async fn service_messages_cannot_inject_control_codes_or_workflow_commands() {
         groups: true,
     };
     for (text, legitimate_commands) in [
-        (terminal::text(&report, true), 0),
-        (terminal::with_layout(&report, actions_log_layout), 2),
-        (actions::annotations(&report), 1),
-        (actions::summary(&report, None), 0),
-        (junit::text(&report).unwrap(), 0),
-        (page::text(&report, &CORPUS, None), 0),
+        (
+            printed(
+                &report,
+                Layout {
+                    verbose: true,
+                    ..Layout::default()
+                },
+            ),
+            0,
+        ),
+        (printed(&report, actions_log_layout), 2),
+        (actions::render_annotations(&report), 1),
+        (
+            actions::render_summary(&report, None, &Outcome::of(&report)),
+            0,
+        ),
+        (junit::render(&report, &Outcome::of(&report)).unwrap(), 0),
+        (
+            page::render(
+                &report,
+                &CORPUS,
+                None,
+                &Outcome::of(&report),
+                page::Gate::None,
+            ),
+            0,
+        ),
     ] {
         assert!(
             text.contains("warning")
@@ -397,12 +435,13 @@ fn a_rejected_query_after_a_correct_scan_is_not_a_data_failure() {
     let tier = |at: &str, expected: &str| {
         let mismatch = at.split('/').nth(2).unwrap();
         let got = format!("x (1 {mismatch}, 9 expected in all)");
-        Tier::of_failure(&Failure {
+        lookback_cases::finding::Findings::from(&Failure {
             step: "steps/1 items of t".to_owned(),
             differences: vec![Difference::words(at, expected, got)],
             request: None,
             answer: None,
         })
+        .tier()
     };
     assert_eq!(
         tier("/Items/unreadable/local/Query", "Query to succeed"),

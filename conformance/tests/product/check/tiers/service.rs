@@ -8,9 +8,9 @@ use lookback_cases::corpus::Corpus;
 use lookback_cases::expectations::standing::Rules;
 use lookback_cases::expectations::{Expectations, Policy};
 use lookback_cases::finding::Tier;
-use lookback_cases::run::{CaseRun, Options, run_case};
+use lookback_cases::run::{CaseResult, Options, judge_case};
 use lookback_cases::target::model::Model;
-use lookback_check::report::{Report, RunInfo, TargetReport};
+use lookback_check::report::{Judged, Outcome, RunInfo, TargetReport, terminal};
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
 use serde_json::Value;
 
@@ -51,37 +51,54 @@ impl Hooks for Defects {
 }
 
 /// Runs each chosen case on a fresh model with these defects.
-pub async fn run_where(defects: &[Defect], is_chosen: impl Fn(&Case) -> bool) -> Vec<CaseRun> {
+pub async fn run_where(defects: &[Defect], is_chosen: impl Fn(&Case) -> bool) -> Vec<CaseResult> {
     let (options, mut runs) = (Options::new(), Vec::new());
     for case in CORPUS.cases.iter().filter(|case| is_chosen(case)) {
         let model = Arc::new(Model::new(Default::default()));
         let target = ModifiedTarget::with_hooks(model, Arc::new(Defects(defects.to_vec())));
-        runs.push(run_case(&target, case, runs.len(), &options).await.unwrap());
+        runs.push(
+            judge_case(&target, case, runs.len(), &options)
+                .await
+                .unwrap(),
+        );
     }
     assert!(!runs.is_empty());
     runs
 }
 
 /// Runs the case with this id on a model with these defects.
-pub async fn run(defects: &[Defect], id: &str) -> Vec<CaseRun> {
+pub async fn run(defects: &[Defect], id: &str) -> Vec<CaseResult> {
     run_where(defects, |case| case.id == id).await
 }
 
 /// The list of known failures that `--update-expectations` would write for these runs.
-pub fn expectations_from(runs: &[CaseRun]) -> Expectations {
+pub fn expectations_from(runs: &[CaseResult]) -> Expectations {
     let mut known = Expectations::default();
-    known.update(runs, &CORPUS.cases, "unused", "2026-01-01");
+    known.record(runs, &CORPUS.cases, &CORPUS.ids(), "unused", "2026-01-01");
     lookback_files::read(&known.text(), 1).unwrap()
 }
 
 /// Reports the runs against the `known` failures, ignoring differences less severe than `tier`.
-pub fn report(runs: &[CaseRun], known: Option<&Expectations>, tier: Tier) -> Report {
+pub fn report(runs: &[CaseResult], known: Option<&Expectations>, tier: Tier) -> Judged {
     let rules = Rules {
         expectations: known.cloned(),
         ..Rules::default()
     };
     let policy = Policy::new(&CORPUS, &rules, tier);
-    Report::judged(&CORPUS, runs, &policy, run_info())
+    Judged::of_results(&CORPUS, runs, &policy, run_info())
+}
+
+/// The report as a terminal shows it.
+pub fn printed(report: &Judged, layout: terminal::Layout) -> String {
+    let is_gate = report.cases.iter().any(|case| case.expected.is_some());
+    terminal::of_run(
+        report,
+        layout,
+        &Outcome::of(report),
+        is_gate,
+        false,
+        &CORPUS,
+    )
 }
 
 pub fn run_info() -> RunInfo {

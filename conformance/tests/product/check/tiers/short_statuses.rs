@@ -8,7 +8,7 @@ use lookback_cases::case::Case;
 use lookback_cases::expectations::standing::Rules;
 use lookback_cases::expectations::{Policy, Standing};
 use lookback_cases::finding::Tier;
-use lookback_cases::run::{CaseRun, Options, Verdict, relies_on_transient_status, run_case};
+use lookback_cases::run::{CaseResult, Options, Verdict, judge_case, relies_on_transient_status};
 use lookback_cases::target::model::Model;
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
 
@@ -52,7 +52,7 @@ fn is_chosen(case: &Case) -> bool {
         || (case.id.contains("creating") && !case.id.contains("creating-backup"))
 }
 
-async fn runs_with(seed: u64) -> Vec<CaseRun> {
+async fn runs_with(seed: u64) -> Vec<CaseResult> {
     let (options, mut rng, mut runs) = (Options::new(), fastrand::Rng::with_seed(seed), Vec::new());
     for case in CORPUS.cases.iter().filter(|it| is_chosen(it)) {
         let hooks = Hasty {
@@ -61,7 +61,11 @@ async fn runs_with(seed: u64) -> Vec<CaseRun> {
         };
         let model = Arc::new(Model::new(Default::default()));
         let target = ModifiedTarget::with_hooks(model, Arc::new(hooks));
-        runs.push(run_case(&target, case, runs.len(), &options).await.unwrap());
+        runs.push(
+            judge_case(&target, case, runs.len(), &options)
+                .await
+                .unwrap(),
+        );
     }
     runs
 }
@@ -77,10 +81,10 @@ async fn each_run_is_green_with_the_file_of_each_other() {
     }
     let mut corpus = CORPUS.clone();
     corpus.cases.retain(is_chosen);
-    let summary = |run: &CaseRun| {
+    let summary = |run: &CaseResult| {
         run.reason
             .clone()
-            .or(run.failure.as_ref().map(|it| it.summary()))
+            .or(run.failure.as_ref().map(lookback_cases::words::summary))
     };
     let mut red = std::collections::BTreeMap::new();
     for recorded in &all {
@@ -91,7 +95,7 @@ async fn each_run_is_green_with_the_file_of_each_other() {
         };
         let policy = Policy::new(&corpus, &rules, Tier::Wording);
         for (before, now) in all.iter().flat_map(|runs| recorded.iter().zip(runs)) {
-            if policy.standing(now) != Standing::Expected {
+            if policy.standing_of(now) != Standing::Expected {
                 red.insert(&now.id, [before, now].map(summary));
             }
         }

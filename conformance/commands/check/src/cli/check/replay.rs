@@ -4,7 +4,9 @@
 use std::path::Path;
 use std::time::Instant;
 
+use lookback_cases::case::Case;
 use lookback_cases::corpus::{Corpus, Source};
+use lookback_cases::finding::Tier;
 use lookback_cases::recording::Recording;
 use lookback_cases::run::Options;
 use lookback_command::{CommandError, columns, counted, print};
@@ -26,30 +28,38 @@ pub async fn run(
     let output = args.output(selection, case_files)?;
     let mut expectation_file = args.expectation_file(corpus_source)?;
     let recording = Recording::open(path)?;
+    let mut corpus = corpus.clone();
+    let known_ids = corpus.ids();
+    let gone = recording.case_ids().iter();
+    let gone = Vec::from_iter(gone.filter(|id| !known_ids.contains(id.as_str())));
+    for id in gone {
+        corpus.adopt(Case::placeholder(id));
+    }
     let mut cases = selection.apply(&corpus.cases)?;
+    // Only its steps would tell whether a case has nothing of the tier.
+    let mut any_tier = selection.clone();
+    any_tier.tier = Tier::Wording;
+    let placeholders = corpus.cases.iter().filter(|it| it.is_placeholder());
+    cases.extend(placeholders.filter(|it| any_tier.includes(it) && !selection.includes(it)));
     // A case that is selected by id or by conformance level is inconclusive if it was not recorded. Other unrecorded cases
     // are skipped.
     if selection.ids.is_empty() && selection.level.is_none() {
         cases.retain(|case| recording.case_ids().contains(&case.id));
     }
-    let ids = corpus.ids();
-    let is_unknown = |id: &&String| !selection.is_by_name() && !ids.contains(id.as_str());
-    let unknown_case = recording.case_ids().iter().find(is_unknown);
-    let unknown_case = unknown_case.map(|id| {
-        format!(
-            "the recorded case {id:?} is not in the catalogue: give its --case-file or --corpus"
-        )
-    });
 
     let (started, options) = (Instant::now(), Options::new());
     let mut progress = Progress::of(Some("cases"), cases.len(), &options);
     let replay = recording
-        .replay(&cases, |run| progress.record_finished_case(&run.into()))
+        .replay(&cases, |run| progress.record_finished_case(run))
         .await;
     progress.finish();
-    let replay = replay?;
+    let mut replay = replay?;
+    for case in std::mem::take(&mut replay.carried) {
+        corpus.adopt(case);
+    }
+    let corpus = &corpus;
     // The comparison with the model lists every failure again. That is the purpose of a recording only if it is of DynamoDB.
-    let failures = replay.runs.iter().filter(|run| run.failure.is_some());
+    let failures = replay.results.iter().filter(|run| run.failure.is_some());
     let is_summed_up = output.has_expectations || failures.count() > FEW_CASES;
     match replay.text.split_once("\n\n") {
         Some((origin, _)) if is_summed_up && !output.verbose && !replay.is_aws => print(&format!(
@@ -60,11 +70,14 @@ pub async fn run(
     }
     let mut update_error = None;
     if replay.unrecorded == 0 {
+        // A verdict without its findings would erase the known differences.
+        let mut replayed = replay.results.clone();
+        replayed.retain(|it| !replay.not_replayed.contains(&it.id));
         let updated = expectation_file.record(
             &args.target_version,
-            &replay.results,
+            &replayed,
             &corpus.cases,
-            &ids,
+            &corpus.ids(),
             &replay.prefix,
         );
         update_error = updated.map(|message| print(&message)).err();
@@ -83,7 +96,6 @@ pub async fn run(
         info,
     );
     let inconclusive_reasons = [
-        unknown_case,
         (replay.unrecorded > 0).then(|| {
             format!(
                 "the recording cannot decide {} of the cases",

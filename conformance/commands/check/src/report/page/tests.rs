@@ -1,9 +1,21 @@
-use crate::report::tests::{corpus, report};
+use crate::report::tests::{corpus, judged, report};
+use crate::report::{Outcome, Report};
+
+fn text(report: &Report, before: Option<&Report>) -> String {
+    let (before, outcome) = (before.map(judged), Outcome::of(report));
+    super::render(
+        &judged(report),
+        &corpus(),
+        before.as_ref(),
+        &outcome,
+        super::Gate::None,
+    )
+}
 
 #[test]
 fn the_page_is_self_contained_and_escaped() {
     let report = report(&Default::default());
-    let page = super::text(&report, &corpus(), Some(&report));
+    let page = text(&report, Some(&report));
     // The scripts of the cases define `call_with_curl()`.
     let page = page.replace("curl(", "");
     for external_reference in ["src=", "http-equiv", "@import", "url("] {
@@ -19,7 +31,7 @@ fn known_failures_are_not_headed_by_a_green_word() {
     let mut report = report(&Default::default());
     report.cases.retain(|case| case.id == "backup/creating");
     report.cases[0].standing = lookback_cases::expectations::Standing::Expected;
-    let page = super::text(&report, &corpus(), None);
+    let page = text(&report, None);
     assert_eq!(report.exit_status(), 0);
     assert!(page.contains(">1 failure</dd>") && !page.contains("as expected"));
 }
@@ -34,9 +46,11 @@ fn wrong_data_in_a_case_that_was_unsupported_is_worse_in_every_format() {
     failure.differences[0].at = "/Items".to_owned();
     (now.cases[3].verdict, now.cases[3].failure) =
         (lookback_cases::run::Verdict::Fail, Some(failure));
-    assert_eq!(changes::outcome(&before, &now).status, 1);
-    assert!(super::text(&now, &corpus(), Some(&before)).contains("1 got worse"));
-    assert!(changes::text(&before, &now).starts_with("new difference in the data (1)"));
-    let summary = actions::summary(&now, Some(&changes::moves(&before, &now)));
+    assert!(text(&now, Some(&before)).contains("1 got worse"));
+    let (before, now) = (judged(&before), judged(&now));
+    assert_eq!(changes::outcome_between(&before, &now).status, 1);
+    assert!(changes::render(&before, &now).starts_with("new difference in the data (1)"));
+    let changes = changes::between(&before, &now);
+    let summary = actions::render_summary(&now, Some(&changes), &Outcome::of(&now));
     assert!(summary.contains("Worse since the baseline: 1"));
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use lookback_cases::expectations::Standing;
 use lookback_cases::pattern::difference::shortened;
 use lookback_cases::run::Verdict;
-use lookback_cases::run::verdict::NOT_SHOWN;
+use lookback_cases::verdict::NOT_SHOWN;
 use lookback_command::counted;
 use lookback_reporting::lines::Lines;
 
@@ -204,6 +204,12 @@ pub(super) fn render(
     if !new.is_empty() {
         let advice = "--verbose shows their verdicts, and --update-expectations records them";
         lines.line("new cases", &format!("{new}; {advice}"));
+    }
+    let outdated = report.cases.iter().filter(|case| case.needs_update);
+    let outdated = some_of(outdated.map(|case| case.id.as_str()));
+    if !outdated.is_empty() {
+        let advice = "the expectations are older than these cases: read what they have found, then add --update-expectations";
+        lines.line("outdated", &format!("{outdated}; {advice}"));
     }
     let repaired = Vec::from_iter(report.cases.iter().filter(|case| case.is_repair()));
     if !repaired.is_empty() {

@@ -2,14 +2,16 @@
 
 use lookback_cases::case::load;
 use lookback_cases::corpus::Corpus;
-use lookback_cases::expectations::Expectations;
 use lookback_cases::expectations::standing::Rules;
+use lookback_cases::expectations::{Expectations, Policy};
+use lookback_cases::finding::Tier;
 use lookback_cases::pattern::Difference;
-use lookback_cases::run::{CaseRun, Failure, Verdict};
+use lookback_cases::run::Verdict;
+use lookback_cases::stored::{CaseRun, Failure, converted};
 
 use super::{Layout, of_run};
 use crate::report::tests::{corpus as small_corpus, run};
-use crate::report::{Outcome, Report, RunInfo, TargetReport};
+use crate::report::{Judged, Outcome, RunInfo, TargetReport};
 
 const GROUPS: [&str; 6] = [
     "data-backup",
@@ -74,7 +76,14 @@ fn runs() -> Vec<CaseRun> {
 
 fn known() -> Expectations {
     let mut known = Expectations::default();
-    known.update(&runs(), &corpus().cases, "unused", "2026-01-01");
+    let corpus = corpus();
+    known.record(
+        &converted(&runs()),
+        &corpus.cases,
+        &corpus.ids(),
+        "unused",
+        "2026-01-01",
+    );
     known
 }
 
@@ -95,9 +104,10 @@ fn text(runs: Vec<CaseRun>, expectations: Option<Expectations>, layout: Layout) 
         expectations,
         ..Rules::default()
     };
-    let report = Report::new(&corpus, runs, &rules, info);
+    let policy = Policy::new(&corpus, &rules, Tier::Wording);
+    let report = Judged::of_results(&corpus, &converted(&runs), &policy, info);
     of_run(
-        &(&report).into(),
+        &report,
         layout,
         &Outcome::of(&report),
         is_gate,

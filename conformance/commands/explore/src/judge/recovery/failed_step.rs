@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use lookback_cases::finding::{self, Blamed, RecoveryPath, Tier};
 use lookback_cases::knowledge::rule_of_files;
-use lookback_cases::released::outline::StepDifference;
+use lookback_cases::stored::outline::StepDifference;
 use lookback_cases::words;
 use lookback_machine::Origin;
 use lookback_reproduce::Failure;

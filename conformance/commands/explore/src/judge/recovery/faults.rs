@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 
 use lookback_cases::case::fault::Fault;
 use lookback_cases::finding::Blamed;
-use lookback_cases::released::outline::by_step;
 use lookback_cases::run::CaseResult;
+use lookback_cases::stored::outline::by_step;
 use lookback_cases::words;
 
 use super::Finding;

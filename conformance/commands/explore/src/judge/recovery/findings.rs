@@ -9,8 +9,8 @@
 //! such as `point in time: missing items`.
 
 use lookback_cases::finding::{Blamed, Harm, Tier};
-use lookback_cases::released::outline::StepDifference;
 use lookback_cases::run::Verdict;
+use lookback_cases::stored::outline::StepDifference;
 use lookback_gate::confirmation::Ruling;
 use lookback_reproduce::Failure;
 

@@ -10,7 +10,7 @@
 //!
 //! With `"$history": "small table"`, the whole case does without the large items, which are half of its cost.
 //!
-//! Released cases consist of these writes, so a change needs a new history.
+//! Expectations do not notice a change of these writes, so one needs a new revision of the runner.
 
 pub(crate) mod rounds;
 

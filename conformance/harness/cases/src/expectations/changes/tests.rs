@@ -1,6 +1,6 @@
 use super::*;
 use crate::pattern::Difference;
-use crate::released::Failure;
+use crate::stored::Failure;
 
 /// A failure with differences that are written as `LOCATION=GOT`.
 fn failure(step: &str, differences: &[&str]) -> Findings {
@@ -44,67 +44,37 @@ fn the_same_wrong_items_are_new_only_if_a_path_is_newly_blamed() {
 
 #[test]
 fn a_known_difference_excuses_only_what_varies_with_it() {
-    // The operation, what is known, what is found, and whether that is excused by field and by response.
+    // The operation, what is known, what is found, and whether that is excused.
     type Differences = &'static [&'static str];
-    let rows: [(&str, Differences, Differences, bool, bool); 14] = [
-        ("Restore", &["/T/A=2"], &["/T/A=3"], true, true),
-        ("Restore", &["/T/A=2"], &["/T/B=2"], false, true),
-        ("Restore", &["/T/S/A=2"], &["/T/S=nothing"], false, true),
-        ("Restore", &["/T/A=2"], &["/T/A=nothing"], false, true),
-        ("Restore", &["/T/S=nothing"], &["/T/S/A=2"], true, true),
-        ("Restore", &["/T/S=nothing"], &["/T/Size=2"], false, true),
-        (
-            "Restore",
-            &["/I/0/A=2"],
-            &["/I/0/A=2", "/I/1/A=2"],
-            false,
-            true,
-        ),
-        ("Restore", &["/T/A=2"], &["(status)=HTTP 400"], false, false),
-        ("Scan", &["/ScannedCount=2"], &["/Items=[]"], false, false),
-        (
-            "ListExports",
-            &["/E=[]"],
-            &["/E/3=x", "/NextToken=x"],
-            true,
-            true,
-        ),
-        (
-            "ListExports",
-            &["/E=[]"],
-            &["/E/0/Type=nothing"],
-            false,
-            true,
-        ),
-        ("ListExports", &["/E/0/Type=2"], &["/E=[]"], false, true),
-        (
-            "Import",
-            &[],
-            &["/D/ImportStatus=x", "/D/EndTime=2"],
-            true,
-            true,
-        ),
+    let rows: [(&str, Differences, Differences, bool); 14] = [
+        ("Restore", &["/T/A=2"], &["/T/A=3"], true),
+        ("Restore", &["/T/A=2"], &["/T/B=2"], false),
+        ("Restore", &["/T/S/A=2"], &["/T/S=nothing"], false),
+        ("Restore", &["/T/A=2"], &["/T/A=nothing"], false),
+        ("Restore", &["/T/S=nothing"], &["/T/S/A=2"], true),
+        ("Restore", &["/T/S=nothing"], &["/T/Size=2"], false),
+        ("Restore", &["/I/0/A=2"], &["/I/0/A=2", "/I/1/A=2"], false),
+        ("Restore", &["/T/A=2"], &["(status)=HTTP 400"], false),
+        ("Scan", &["/ScannedCount=2"], &["/Items=[]"], false),
+        ("ListExports", &["/E=[]"], &["/E/3=x", "/NextToken=x"], true),
+        ("ListExports", &["/E=[]"], &["/E/0/Type=nothing"], false),
+        ("ListExports", &["/E/0/Type=2"], &["/E=[]"], false),
+        ("Import", &[], &["/D/ImportStatus=x", "/D/EndTime=2"], true),
         (
             "Import",
             &[],
             &["/D/ImportStatus=x", "/D/ImportArn=nothing"],
             false,
-            true,
         ),
     ];
-    for (operation, known, found, by_field, by_response) in rows {
+    for (operation, known, found, expected) in rows {
         let step = format!("steps/1 {operation}");
         let known = KnownDifferences::of(&failure(&step, known));
-        let is_excused = |excuses, step: &str| {
-            let compared = known.compare_by(excuses, &failure(step, found), Tier::Wording);
-            compared.0 == Standing::Expected
+        let is_excused = |step: &str| {
+            known.compare(&failure(step, found), Tier::Wording).0 == Standing::Expected
         };
-        assert_eq!(
-            [Excuses::ItsField, Excuses::ItsResponse].map(|it| is_excused(it, &step)),
-            [by_field, by_response],
-            "{known:?} {found:?}"
-        );
-        assert!(operation == "Import" || !is_excused(Excuses::ItsResponse, "steps/2 Scan"));
+        assert_eq!(is_excused(&step), expected, "{known:?} {found:?}");
+        assert!(operation == "Import" || !is_excused("steps/2 Scan"));
     }
 }
 

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use super::bound;
 use crate::bind::Bindings;
 use crate::case::Expectation;
-use crate::released::response_differences as differences;
+
 use crate::run::Answer;
 
 fn answer(status: u16, body: &Value) -> Answer {
@@ -217,4 +217,15 @@ fn bindings_are_substituted_in_status_error_and_message() {
 fn a_variant_inherits_the_enclosing_error() {
     let either = json!({ "error": "BackupNotFoundException", "any_of": [{ "body": { "message": "x" } }, { "message": "not found" }] });
     assert!(messages(either, &backup_not_found()).is_empty());
+}
+
+fn differences(
+    expectation: &crate::case::Expectation,
+    answer: &lookback_client::Answer,
+) -> Vec<crate::pattern::Difference> {
+    let findings = super::findings(expectation, answer);
+    findings
+        .iter()
+        .map(crate::stored::wording::difference)
+        .collect()
 }

@@ -7,8 +7,8 @@ use serde_json::{Value, json};
 use super::assembled::Assembled;
 use super::session::Session;
 use crate::journal::Stop;
-use crate::recording::earlier_releases::Added;
 use crate::run::Answer;
+use crate::stored::recording::Added;
 
 /// A List operation: the fields with its entries, the cursor of a response, that of a request, and the limit; and the default
 /// limit.

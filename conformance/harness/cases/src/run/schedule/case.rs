@@ -12,7 +12,6 @@ use crate::finding::StepId;
 use crate::journal::{Fact, Stop};
 use crate::program::{Action, Program};
 use crate::recording::JournalWriter;
-use crate::released::CaseRun;
 use crate::run::observe::control::check_sources;
 use crate::run::observe::env::Env;
 use crate::run::observe::session::Session;
@@ -29,16 +28,6 @@ use crate::verdict::{CaseResult, Verdict};
 ///
 /// # Errors
 /// The target has become unreachable.
-pub async fn run_case(
-    target: &dyn Target,
-    case: &Case,
-    number: usize,
-    options: &Options,
-) -> Result<CaseRun, TargetLost> {
-    Ok((&judge_case(target, case, number, options).await?).into())
-}
-
-/// [`run_case`] with the findings themselves.
 pub async fn judge_case(
     target: &dyn Target,
     case: &Case,

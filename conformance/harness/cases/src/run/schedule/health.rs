@@ -15,12 +15,11 @@ use crate::json::Json;
 use crate::program::Program;
 use crate::run::observe::printed::PRINTED_LINES_MAX;
 use crate::run::{CaseResult, Options, TargetLost, Verdict};
+use crate::stored::FORMER_BROKEN_REASON_PREFIX;
 use crate::sync::lock;
 
 /// The start of the reason that is reported for cases that get no verdict because the target is broken.
 const BROKEN_REASON_PREFIX: &str = "the service is broken";
-/// The same, in the files of releases up to 0.6.0.
-const FORMER_BROKEN_REASON_PREFIX: &str = "the target is broken";
 
 pub(super) const PROCESS_ENDED: &str = "the service is broken: its process has ended";
 

@@ -15,7 +15,6 @@ use super::{omission, outage, rerun};
 use crate::case::Case;
 use crate::program::Program;
 use crate::recording::JournalWriter;
-use crate::released::{CaseRun, converted};
 use crate::run::observe::env::Env;
 use crate::run::observe::poll::estimated_idle_s;
 use crate::run::{CaseResult, Options};
@@ -33,20 +32,6 @@ pub struct TargetLost(pub String);
 ///
 /// # Errors
 /// The target has become unreachable; running cases are abandoned.
-pub async fn run_many(
-    target: impl Fn() -> Arc<dyn Target>,
-    cases: &[&Case],
-    jobs: usize,
-    options: &Options,
-    mut on_result: impl FnMut(&CaseRun),
-) -> Result<Vec<CaseRun>, TargetLost> {
-    let on_result = |it: &CaseResult| on_result(&it.into());
-    Ok(converted(
-        &judge_many(target, cases, jobs, options, on_result).await?,
-    ))
-}
-
-/// [`run_many`] with the findings themselves.
 pub async fn judge_many(
     target: impl Fn() -> Arc<dyn Target>,
     cases: &[&Case],

@@ -29,11 +29,7 @@ const RERUN_BUDGET_S_MIN: f64 = 120.0;
 impl Options {
     /// Whether the rerun policy (the field `expecting`) accepts this result; true if there is no policy.
     pub fn expects(&self, run: &CaseResult) -> bool {
-        match (&self.policy, &self.expecting) {
-            (Some(policy), _) => policy.needs_no_rerun(run),
-            (None, Some(policy)) => (policy.expects)(&run.into()),
-            (None, None) => true,
-        }
+        self.expecting.as_ref().is_none_or(|it| (it.expects)(run))
     }
 
     /// Whether a verdict may have a cause outside its case.

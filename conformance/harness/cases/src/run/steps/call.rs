@@ -13,7 +13,6 @@ use crate::case::{CallStep, Expectation};
 use crate::finding::Finding;
 use crate::journal::Stop;
 use crate::judge::response;
-use crate::recording::earlier_releases::Added;
 use crate::run::Answer;
 use crate::run::observe::detour::past_rejected_lookup;
 use crate::run::observe::poll::Poll;
@@ -23,6 +22,7 @@ use crate::run::observe::short_page::fill_page;
 use crate::run::observe::transient::{
     TransientStatus, ignoring_backup_progress, run_control_attempt, verify_status_held,
 };
+use crate::stored::recording::Added;
 use crate::verdict::reason::NOT_SHOWN;
 
 /// The default time limit of a polling step (`within_s`), in seconds.

@@ -21,11 +21,11 @@ use crate::json::{Json, body_of};
 use crate::margins::{
     DAY_S, EXPIRY_WAIT_S_MIN, NO_LAG_WAIT_S, WINDOW_EXTENSION_S_MAX, WINDOW_WAITS_S,
 };
-use crate::recording::earlier_releases::Added;
 use crate::run::Answer;
 use crate::run::observe::control::end_states;
 use crate::run::observe::env::Env;
 use crate::run::observe::session::Session;
+use crate::stored::recording::Added;
 use crate::verdict::reason::{CUT_SHORT, TIMER_NOT_AWAITED};
 
 /// One of the [`WINDOW_WAITS_S`] ends only when the recovery window has passed its start by so much. That is what the shortest of

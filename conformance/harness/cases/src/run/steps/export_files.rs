@@ -11,8 +11,8 @@ use crate::journal::Stop;
 use crate::json::Json;
 use crate::judge::export_content::ExportContent;
 use crate::judge::export_files::Inconsistencies;
-use crate::recording::earlier_releases::Added;
 use crate::run::observe::session::Session;
+use crate::stored::recording::Added;
 
 /// The export's folder, unless it has no file manifest and the folder of `ExportManifest` has one: users look there.
 fn folder_of_manifests<'f>(

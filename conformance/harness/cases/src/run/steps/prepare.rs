@@ -10,7 +10,6 @@ use super::table::wait_for_table_status;
 use crate::finding::{Finding, Wanted};
 use crate::journal::Stop;
 use crate::json::Json;
-use crate::recording::earlier_releases::Added;
 use crate::run::Answer;
 use crate::run::observe::detour::note_misanswered;
 use crate::run::observe::identity::bind_identity;
@@ -18,6 +17,7 @@ use crate::run::observe::omitted_indexes::OmittedIndexes;
 use crate::run::observe::poll::Poll;
 use crate::run::observe::reads::put_item;
 use crate::run::observe::session::Session;
+use crate::stored::recording::Added;
 
 /// How long a table may take to become ACTIVE, in seconds.
 const ACTIVE_WITHIN_S: f64 = 300.0;

@@ -7,10 +7,10 @@ use crate::case::TableStep;
 use crate::finding::{Finding, Got, Wanted};
 use crate::journal::Stop;
 use crate::json::Json;
-use crate::recording::earlier_releases::Added;
 use crate::run::Answer;
 use crate::run::observe::poll::Poll;
 use crate::run::observe::session::Session;
+use crate::stored::recording::Added;
 
 /// The default time limit of the step (`within_s`), in seconds.
 pub const TABLE_WITHIN_S: f64 = 60.0;

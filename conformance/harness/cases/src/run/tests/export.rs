@@ -4,11 +4,11 @@ use serde_json::{Value, json};
 
 use crate::case::load;
 use crate::finding::Tier;
-use crate::run::{CaseRun, Options, Verdict, run_case};
+use crate::run::{CaseResult, Options, Verdict, judge_case};
 use crate::target::model::Model;
 
 /// Exports a table of one item, runs `damage` on the files, and checks that the export lacks another item.
-async fn check_absence_after(damage: &[Value]) -> CaseRun {
+async fn check_absence_after(damage: &[Value]) -> CaseResult {
     let export = [
         json!({ "call": "UpdateContinuousBackups", "in": {
             "TableName": "${t}", "PointInTimeRecoverySpecification": { "PointInTimeRecoveryEnabled": true } } }),
@@ -25,7 +25,7 @@ async fn check_absence_after(damage: &[Value]) -> CaseRun {
     });
     let case = load::parse("test/export", "export.json", &case.to_string()).unwrap();
     let model = Model::new(Default::default());
-    run_case(&model, &case, 0, &Options::new()).await.unwrap()
+    judge_case(&model, &case, 0, &Options::new()).await.unwrap()
 }
 
 fn overwrite(key: &str, text: &str) -> Value {
@@ -42,8 +42,8 @@ async fn an_unreadable_export_does_not_prove_that_an_item_is_absent() {
         ),
     ] {
         let failure = check_absence_after(&[damage]).await.failure.unwrap();
-        assert!(failure.summary().contains(got), "{failure:?}");
-        assert_eq!(Tier::of_failure(&failure), Tier::Data);
+        assert!(crate::words::summary(&failure).contains(got), "{failure:?}");
+        assert_eq!(failure.tier(), Tier::Data);
     }
 }
 

@@ -109,13 +109,15 @@ async fn false_failures_and_leftovers(
     case: &Case,
     options: &Options,
 ) -> Vec<String> {
-    let run = run_case(&network, case, 1, options).await.unwrap();
+    let run = judge_case(&network, case, 1, options).await.unwrap();
     let mut problems = run.leftovers.clone();
     // The case never reached the state that it tests. That is acceptable only if a transient status ended too soon.
-    let is_wrongly_skipped =
-        run.is_not_shown() && !crate::run::CaseResult::from(&run).missed_transient_status();
+    let is_wrongly_skipped = run.is_not_shown() && !run.missed_transient_status();
     if is_wrongly_skipped || matches!(run.verdict, Verdict::Fail | Verdict::Indeterminate) {
-        problems.extend(run.reason.or(run.failure.map(|failure| failure.summary())));
+        problems.extend(
+            run.reason
+                .or(run.failure.map(|failure| crate::words::summary(&failure))),
+        );
     }
     network.wait(Duration::from_secs(3600)).await.unwrap();
     for (operation, first_entry_pointer) in [
@@ -221,7 +223,7 @@ async fn a_write_that_is_always_applied_but_returns_500_fails() {
     });
     let run = run_with(&network, case_by_id("restore/all-items"), &options()).await;
     assert!(
-        run.verdict == Verdict::Fail && run.is_server_error(),
+        run.verdict == Verdict::Fail && CaseResult::from(&run).is_server_error(),
         "{run:#?}"
     );
 }
@@ -238,7 +240,7 @@ async fn an_http_500_during_a_backup_does_not_hide_lost_items() {
     });
     let run = run_with(&network, case_by_id("restore/all-items"), &options()).await;
     assert!(
-        run.verdict == Verdict::Fail && !run.is_server_error(),
+        run.verdict == Verdict::Fail && !CaseResult::from(&run).is_server_error(),
         "{run:#?}"
     );
 }
@@ -339,7 +341,7 @@ async fn a_poll_cut_short_by_the_run_limit_fails_only_if_waiting_longer_cannot_h
             poll_s_max: Some(15.0),
             ..options()
         };
-        let run = run_case(&scripted, &case("", &steps.to_string()), 0, &short_limits).await;
+        let run = judge_case(&scripted, &case("", &steps.to_string()), 0, &short_limits).await;
         assert_eq!(run.unwrap().verdict, verdict, "{steps}");
     }
 }

@@ -6,8 +6,8 @@ use crate::expectations::KnownDifferences;
 use crate::judge::listed::{ListedItems, compare_records};
 use crate::judge::wrong::Compared;
 use crate::pattern::Difference;
-use crate::released::wording::difference;
-use crate::run::Failure;
+use crate::stored::Failure;
+use crate::stored::wording::difference;
 
 fn differences(compared: Compared) -> Vec<Difference> {
     compared.findings(&[]).iter().map(difference).collect()

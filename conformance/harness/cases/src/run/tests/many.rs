@@ -7,9 +7,9 @@ use futures::poll;
 use lookback_client::Caller;
 
 use super::*;
+use crate::run::RerunPolicy;
 use crate::run::schedule::slots::Slots;
 use crate::run::steps::suspend::{TableState, table_state};
-use crate::run::{RerunPolicy, run_many};
 
 #[tokio::test(start_paused = true)]
 async fn a_server_error_fails_only_if_it_repeats() {
@@ -84,7 +84,7 @@ async fn long_waits_overlap_even_with_a_concurrency_of_one() {
         ..Options::new()
     };
     let cases = [&first_case, &second_case];
-    let runs = run_many(|| target.clone(), &cases, 1, &options, |_| {});
+    let runs = judge_many(|| target.clone(), &cases, 1, &options, |_| {});
     let runs = tokio::time::timeout(Duration::from_secs(60), runs).await;
     let runs = runs
         .expect("the waits of the two cases should overlap")
@@ -93,7 +93,7 @@ async fn long_waits_overlap_even_with_a_concurrency_of_one() {
 }
 
 /// Runs a case whose first response is an unexpected error.
-async fn run_after_unexpected_error(next_answer: ScriptedAnswer) -> CaseRun {
+async fn run_after_unexpected_error(next_answer: ScriptedAnswer) -> CaseResult {
     let case = case("", LIST_TABLES_STEPS);
     let scripted: Arc<dyn Target> = Arc::new(ScriptedTarget::new([
         error(400, "ValidationException"),
@@ -107,7 +107,7 @@ async fn run_after_unexpected_error(next_answer: ScriptedAnswer) -> CaseRun {
         }),
         ..Options::new()
     };
-    let runs = run_many(|| scripted.clone(), &[&case], 1, &options, |_| {}).await;
+    let runs = judge_many(|| scripted.clone(), &[&case], 1, &options, |_| {}).await;
     runs.unwrap().remove(0)
 }
 
@@ -194,7 +194,7 @@ async fn a_concurrency_quota_of_aws_never_fails_a_case() {
     ] {
         let mut scripted = ScriptedTarget::new([quota_error(), next_answer]);
         name.clone_into(&mut scripted.description.name);
-        let run = run_case(&scripted, &case("", LIST_TABLES_STEPS), 0, &Options::new()).await;
+        let run = judge_case(&scripted, &case("", LIST_TABLES_STEPS), 0, &Options::new()).await;
         assert_eq!(run.unwrap().verdict, verdict);
     }
 }
@@ -237,7 +237,7 @@ async fn no_case_moves_a_shared_clock_while_another_waits_in_real_time() {
         ..case("", r#"[{"call": "ListExports"}]"#)
     };
     let target = || -> Arc<dyn Target> { scripted.clone() };
-    run_many(target, &[&polls, &follows], 1, &Options::new(), |_| {})
+    judge_many(target, &[&polls, &follows], 1, &Options::new(), |_| {})
         .await
         .unwrap();
     let mut operations = scripted.operations();

@@ -69,7 +69,7 @@ async fn a_precondition_poll_that_times_out_is_unsupported_even_under_a_shorter_
         ..Options::new()
     };
     let run = run_with(&scripted, &case("", steps), &options).await;
-    assert!(run.is_not_shown(), "{:?}", run.reason);
+    assert!(CaseResult::from(&run).is_not_shown(), "{:?}", run.reason);
     assert_eq!(run.verdict, Verdict::Unsupported);
 }
 

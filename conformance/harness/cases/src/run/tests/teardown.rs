@@ -31,7 +31,7 @@ async fn a_started_service_has_no_leftovers_and_is_not_waited_for() {
     let mut options = Options::new();
     let shared = std::sync::Arc::get_mut(&mut options.shared).unwrap();
     shared.service_ends_with_run = true;
-    let run = run_case(&scripted, &case("", steps), 7, &options).await;
+    let run = judge_case(&scripted, &case("", steps), 7, &options).await;
     assert_eq!(run.unwrap().leftovers, [""; 0]);
     assert_eq!(scripted.operations()[1], "DeleteTable");
     assert_eq!(*scripted.waited_s.lock().unwrap(), 0.0);

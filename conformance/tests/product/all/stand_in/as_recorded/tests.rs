@@ -9,7 +9,7 @@ use futures::FutureExt as _;
 use futures::future::join_all;
 use lookback_cases::case::Case;
 use lookback_cases::corpus::{self, Source};
-use lookback_cases::run::{Options, Verdict, run_case};
+use lookback_cases::run::{Options, Verdict, judge_case};
 use lookback_cases::target::model::Model;
 use lookback_cases::target::reference;
 use lookback_client::{Answer, Identities, Request, Target};
@@ -135,19 +135,19 @@ async fn assert_none_fails(is_chosen: fn(&Case) -> bool) {
     for case in &cases {
         // The pauses after a throttle are real ones. Sockets need real time, but the model in this process does not.
         tokio::time::pause();
-        let mut run = run_case(&*service(), case, 0, &options).await.unwrap();
+        let mut run = judge_case(&*service(), case, 0, &options).await.unwrap();
         tokio::time::resume();
         if run.reason.as_deref() == Some("needs HTTP") {
             let server = reference::start(settings(), Identities::default()).await;
             let reference::Reference { running, endpoint } = server.unwrap();
             let service = wrap(Arc::new(endpoint));
-            run = run_case(&*service, case, 0, &options).await.unwrap();
+            run = judge_case(&*service, case, 0, &options).await.unwrap();
             drop(running);
         }
         passed_count += usize::from(run.verdict == Verdict::Pass);
         let is_lost = matches!(run.verdict, Verdict::Fail | Verdict::Indeterminate);
         if is_lost || !run.leftovers.is_empty() {
-            let failure = run.failure.map(|it| it.summary());
+            let failure = run.failure.map(|it| lookback_cases::words::summary(&it));
             let (id, reason, leftovers) = (run.id, run.reason, run.leftovers);
             problems.push(format!("{id} {failure:?} {reason:?} {leftovers:?}"));
         }

@@ -85,7 +85,7 @@ mod tests {
             assert_eq!(replacements.is_needed(replaced).now_or_never(), None);
             let run = verdict.map(|verdict| {
                 let run = serde_json::json!({ "id": "", "verdict": verdict, "took_s": 0 });
-                CaseResult::from(&serde_json::from_value::<crate::run::CaseRun>(run).unwrap())
+                CaseResult::from(&serde_json::from_value::<crate::stored::CaseRun>(run).unwrap())
             });
             replacements.finish(replacing, run.as_ref());
             let decision = replacements.is_needed(replaced).now_or_never();

@@ -147,7 +147,7 @@ mod tests {
         .map(|id| corpus.cases.iter().find(|it| it.id == id).unwrap());
         let run = |verdict| {
             let run = serde_json::json!({ "id": "", "verdict": verdict, "took_s": 0 });
-            CaseResult::from(&serde_json::from_value::<crate::run::CaseRun>(run).unwrap())
+            CaseResult::from(&serde_json::from_value::<crate::stored::CaseRun>(run).unwrap())
         };
         for (result, is_needed) in [
             (Some(run("fail")), false),

@@ -18,10 +18,10 @@ use crate::journal::{Fact, Stop};
 use crate::json::Json;
 use crate::judge::generated::key_json;
 use crate::program;
-use crate::recording::earlier_releases::Added;
 use crate::run::observe::control::note_expected;
 use crate::run::observe::session::Session;
 use crate::run::steps::files::into_answer;
+use crate::stored::recording::Added;
 use crate::transcript::Items;
 
 pub async fn run_write(session: &mut Session<'_>, step: &program::Round) -> Result<(), Stop> {

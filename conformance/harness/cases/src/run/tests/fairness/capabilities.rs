@@ -46,9 +46,9 @@ async fn an_always_rejected_capability_fails_with_a_hint_until_it_is_declared_mi
             shared: Arc::new(Shared::with_unsupported(lacks)),
             ..options()
         };
-        let run = run_case(&network, case, number, &options).await.unwrap();
+        let run = judge_case(&network, case, number, &options).await.unwrap();
         assert_eq!(run.verdict, Verdict::Unsupported, "{name}");
-        let unaffected_run = run_case(
+        let unaffected_run = judge_case(
             &network,
             case_by_id("restore/all-items"),
             10 + number,

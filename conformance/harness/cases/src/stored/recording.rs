@@ -4,10 +4,24 @@ use std::collections::VecDeque;
 
 use serde_json::Value;
 
-use super::events::Event;
 use crate::finding::reads_items;
 use crate::journal::wire::Sent;
+use crate::recording::JournalWriter;
+use crate::recording::events::Event;
+use crate::recording::file::{Entry, Header};
 use crate::transcript::Omissions;
+use crate::verdict::{CaseResult, Verdict};
+
+/// The result of an entry that cannot be replayed, if another release has recorded it. Its case or the runner then sent other
+/// requests, and the verdict of that release stands.
+pub(crate) fn recorded_result(header: &Header, entry: &Entry) -> Option<CaseResult> {
+    let has_verdict = entry.invalid_reason.is_none()
+        && !matches!(entry.verdict, Verdict::Indeterminate | Verdict::Pending);
+    let reason = format!("as lookback {} has recorded it", header.lookback);
+    let reason = Some(reason).filter(|_| entry.verdict != Verdict::Pass);
+    (has_verdict && header.lookback != env!("CARGO_PKG_VERSION"))
+        .then(|| CaseResult::new(&entry.case, entry.verdict, reason))
+}
 
 /// Something that the runner has not always done, by the flag that marks it in a recording.
 #[derive(Clone, Copy)]
@@ -28,7 +42,7 @@ impl Added {
     pub const OPPOSITE_CONDITION: Self = Self("tries_opposite_condition");
 }
 
-impl super::JournalWriter {
+impl JournalWriter {
     /// Whether to do it now. A replay does so only where its recording did.
     pub fn does(&self, added: Added, is_due: bool) -> bool {
         self.flag(added.0, is_due)
@@ -54,7 +68,7 @@ impl super::JournalWriter {
 }
 
 /// Releases up to 0.3.0 read other controls, and too late to acquit a path.
-pub(super) fn without_former_requests(events: Vec<Event>) -> VecDeque<Event> {
+pub(crate) fn without_former_requests(events: Vec<Event>) -> VecDeque<Event> {
     let events = without_waits_for_neighbours(events);
     let has_flag = |flag| events.iter().any(|it| it.input(flag).is_some());
     match has_flag("has_controls") && !has_flag("reads_controls") {

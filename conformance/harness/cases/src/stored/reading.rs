@@ -1,5 +1,5 @@
-//! Reads findings back from a [`Failure`]: from the report of an earlier release, a `--resume` file, or a caller of the released
-//! API. It undoes [`super::wording`] as far as tier, identity and blame need, and keeps the rest as it is worded.
+//! Reads findings back from a [`Failure`]: from the report of an earlier release, or from a `--resume` file.
+//! It undoes [`super::wording`] as far as tier, identity and blame need, and keeps the rest as it is worded.
 
 use super::Failure;
 use super::wording::{

@@ -1,6 +1,6 @@
 //! Summarises a failure without case-specific details, for callers that generate cases. Expectations of `explore` hold these texts.
 
-use super::{Failure, wording};
+use super::wording;
 use crate::finding::{Blamed, Finding, Findings, Kind, Place, ReadBy, Tier, phrases};
 use crate::words;
 
@@ -19,13 +19,6 @@ pub struct StepDifference {
     /// What was expected, and what was found.
     pub detail: String,
     pub blamed: Blamed,
-}
-
-impl Failure {
-    /// The differences in the order of their steps.
-    pub fn by_step(&self) -> Vec<StepDifference> {
-        by_step(&self.into())
-    }
 }
 
 /// The differences in the order of their steps.

@@ -1,0 +1,108 @@
+//! The expectations of `check` that each release wrote keep their meaning.
+
+use std::path::PathBuf;
+
+use lookback_cases::expectations::standing::Rules;
+use lookback_cases::expectations::{Expectations, Policy, Standing};
+use lookback_cases::finding::Tier;
+use lookback_cases::pattern::Difference;
+use lookback_cases::run::{CaseResult, Verdict};
+use lookback_cases::stored::Failure;
+use lookback_check::report::file::ReportFile;
+
+use super::{RELEASES, lookback_in, unpacked};
+
+fn read(release: &str, name: &str) -> Expectations {
+    let path = unpacked(release);
+    Expectations::read(&path.path().join(name))
+        .unwrap()
+        .unwrap()
+}
+
+fn policy(corpus: &lookback_cases::corpus::Corpus, file: Expectations) -> Policy {
+    let rules = Rules {
+        expectations: Some(file),
+        wants_everything: true,
+        strict: false,
+    };
+    Policy::new(corpus, &rules, Tier::Wording)
+}
+
+/// A loss of items in a step that no file lists.
+fn new_loss(id: &str) -> CaseResult {
+    let got = "nothing (3 missing, 9 expected in all)";
+    let failure = Failure {
+        step: "steps/999 items of copy (backup)".to_owned(),
+        differences: vec![Difference::words("/Items/missing", "the item a", got)],
+        request: None,
+        answer: None,
+    };
+    CaseResult {
+        failure: Some((&failure).into()),
+        ..CaseResult::new(id, Verdict::Fail, None)
+    }
+}
+
+#[test]
+fn no_entry_of_any_release_hides_a_new_loss_or_is_erased_by_the_update_of_another() {
+    const OTHER: &str = "wire/unknown-operation";
+    let catalogue = lookback_cases::corpus::shared().unwrap();
+    for release in RELEASES {
+        let old = read(release, "expectations.json");
+        let is_known = |id: &String| old.expectations.contains_key(id) || old.ran.contains_key(id);
+        let corpus = catalogue.part(|it| is_known(&it.id) && it.id != OTHER);
+        assert!(!corpus.cases.is_empty(), "{release}");
+        let policy = policy(&corpus, old.clone());
+        for case in &corpus.cases {
+            let standing = policy.standing_of(&new_loss(&case.id));
+            assert_ne!(standing, Standing::Expected, "{release}: {}", case.id);
+        }
+
+        let (mut updated, other) = (old.clone(), catalogue.part(|it| it.id == OTHER));
+        let runs = [CaseResult::new(OTHER, Verdict::Pass, None)];
+        updated.record(&runs, &other.cases, &catalogue.ids(), "lb-r", "2027-01-01");
+        for id in corpus.cases.iter().map(|it| &it.id) {
+            let [before, after] = [&old, &updated].map(|it| {
+                (
+                    it.expectations.get(id),
+                    it.differences.get(id),
+                    it.ran.get(id),
+                )
+            });
+            assert_eq!(before, after, "{release}: {id}");
+        }
+    }
+}
+
+#[test]
+fn a_recording_fails_in_the_ways_that_the_expectations_of_its_release_know() {
+    for (release, count) in [("0be33f6e", 2), ("e48774f5", 4), ("be526b03", 3)] {
+        let line = "check --replay recording.jsonl --expectations expectations.json --strict";
+        let output = lookback_in(unpacked(release).path(), line, &[0]);
+        let expected = format!("{count} verdicts other than pass");
+        assert!(output.contains(&expected), "{release}: {output}");
+    }
+}
+
+/// A case that has not changed finds nothing more than it did.
+#[test]
+#[ignore = "needs the emulators' reports of .ci/run, in the folder LOOKBACK_REPORTS"]
+fn unchanged_emulators_are_green_with_their_released_expectations() {
+    let reports = PathBuf::from(std::env::var("LOOKBACK_REPORTS").unwrap());
+    let (corpus, mut red) = (lookback_cases::corpus::shared().unwrap(), Vec::new());
+    for name in ["moto.json", "ministack.json", "roto.json"] {
+        let policy = policy(corpus, read("e48774f5", name));
+        let report = ReportFile::read(&reports.join(name)).unwrap().judged();
+        assert!(!report.cases.is_empty(), "{name}");
+        for case in report.cases {
+            let result = CaseResult {
+                failure: case.failure,
+                ..CaseResult::new(&case.view.id, case.view.verdict, case.view.reason)
+            };
+            if policy.standing_of(&result) != Standing::Expected && !policy.needs_update(&result) {
+                red.push(format!("{name}: {}", result.id));
+            }
+        }
+    }
+    assert_eq!(red, [""; 0]);
+}
