@@ -43,7 +43,9 @@ use tracing::Level;
 /// Runs the command.
 pub fn main() -> ExitCode {
     lookback_command::on_large_stack(|| {
-        parse_and_run().unwrap_or_else(|error| report_usage_error(&error))
+        let status = parse_and_run().unwrap_or_else(|error| report_usage_error(&error));
+        lookback_command::end_run();
+        status
     })
 }
 

@@ -79,6 +79,7 @@ pub fn main() -> ExitCode {
                 Some(ReportCommand::Merge(args)) => merge::run(args),
             }
         });
+    lookback_command::end_run();
     match result {
         Ok(status) => ExitCode::from(status),
         Err(error) => report_error(&error),

@@ -49,7 +49,7 @@ pub async fn run(args: &BenchArgs) -> Result<u8, CommandError> {
         update_expectations: false,
         junit: args.junit.as_ref(),
     };
-    let files = causes::Gate::open(options, &[&args.json, &args.html])?;
+    let files = causes::Gate::open(options)?;
     match measure_and_report(args).await {
         // No comparison has written the JUnit report, and that of an earlier run must not stand for this one.
         ended @ (Err(_) | Ok(INTERRUPTED)) => files.close(ended),

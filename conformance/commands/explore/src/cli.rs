@@ -104,7 +104,7 @@ fn open_gate_files(args: &ExploreArgs) -> Result<Gate<'_>, CommandError> {
         update_expectations: args.update_expectations,
         junit: args.junit.as_ref(),
     };
-    Gate::open(options, &[&args.json, &args.html])
+    Gate::open(options)
 }
 
 /// One invocation of `lookback explore`: its options, and the contents of the files that they name.

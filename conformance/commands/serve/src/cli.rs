@@ -201,7 +201,7 @@ pub async fn run(args: &Args) -> ExitCode {
     let _ = write!(out, "{}", banner(&server, &args.s3)).and_then(|()| out.flush());
     drop(out);
     if let Some(warning) = exposure_warning(server.addr().ip()) {
-        lookback_command::print_diagnostic(&format!("warning: {warning}"));
+        lookback_command::warn(&warning);
     }
     let memory_monitor = tokio::spawn(resources::warn_on_high_memory());
     tokio::select! {

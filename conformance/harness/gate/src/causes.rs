@@ -4,11 +4,14 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
-use lookback_command::{CommandError, EXIT_ERROR, INTERRUPTED, counted, print};
+use lookback_command::{
+    CommandError, EXIT_ERROR, INTERRUPTED, counted, ensure_updatable, print, read, update,
+};
 use lookback_reporting::incidents::Incidents;
 use lookback_reporting::junit::{self, Status, Test};
 
 use crate::files;
+use crate::merge::merged;
 use crate::outcome::{self, FAILED, NOT_JUDGED};
 
 /// How many lines with the same label are printed.
@@ -32,6 +35,8 @@ pub struct Gate<'a> {
     unseen: BTreeSet<String>,
     /// The text of the updated expectations, and the number of their causes.
     update: Option<(String, usize)>,
+    /// What the file of the expectations had before the run, by which an update sees the changes of another run.
+    text_at_start: Option<String>,
     is_incomplete: bool,
     of_evidence: String,
     incidents: Incidents,
@@ -43,26 +48,20 @@ pub fn not_offered(feature: &str) -> String {
 }
 
 impl<'a> Gate<'a> {
-    /// Tries the files of the gate, and the command's other `reports`.
+    /// Opens the gate before the work, which may take hours.
     ///
     /// # Errors
-    /// A file cannot be written, or is named twice.
-    pub fn open(
-        options: Options<'a>,
-        reports: &[&'a Option<PathBuf>],
-    ) -> Result<Self, CommandError> {
-        let (updated, input) = match options.update_expectations {
-            true => (options.expectations, None),
-            false => (None, options.expectations),
-        };
-        let reports = reports.iter().copied().flatten();
-        files::check_report_paths(reports.chain(options.junit).chain(updated), input)?;
+    /// The expectations are to be updated, and cannot be written.
+    pub fn open(options: Options<'a>) -> Result<Self, CommandError> {
+        let updated = options.expectations.filter(|_| options.update_expectations);
+        updated.map(|it| ensure_updatable(it)).transpose()?;
         Ok(Self {
             options,
             started: Instant::now(),
             tests: Vec::new(),
             unseen: BTreeSet::new(),
             update: None,
+            text_at_start: updated.and_then(|it| read(it).ok()),
             is_incomplete: false,
             of_evidence: String::new(),
             incidents: Incidents::default(),
@@ -225,7 +224,18 @@ impl<'a> Gate<'a> {
         let is_complete = !self.is_incomplete && !matches!(status, EXIT_ERROR | INTERRUPTED);
         match self.update.as_ref().filter(|_| is_complete) {
             Some((text, count)) => {
-                lookback_command::write(path, text)?;
+                let changed = |why: &dyn std::fmt::Display| {
+                    CommandError(format!(
+                        "{} has changed during the run, and is left as it is: {why}",
+                        path.display()
+                    ))
+                };
+                update(path, || {
+                    let current = path.exists().then(|| read(path)).transpose();
+                    let current = current.map_err(|error| changed(&error))?;
+                    merged(self.text_at_start.as_deref(), text, current.as_deref())
+                        .map_err(|error| changed(&error))
+                })?;
                 print(&(files::updated(&path.display(), *count, "cause") + "\n"));
             }
             None => print(&format!(

@@ -1,54 +1,10 @@
-//! The files of a run. They are tried before the work, which may take hours.
+//! Writes the reports of a run, and words the messages about its expectations.
 
-use std::collections::BTreeSet;
 use std::fmt::Display;
-use std::fs::{self, OpenOptions};
-use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use lookback_command::{CommandError, counted, print, write};
+use lookback_command::{CommandError, counted, is_standard_output, print, write};
 use lookback_reporting::junit::SerializeError;
-
-/// Checks that a file can be written, without changing it.
-///
-/// # Errors
-/// The file or its folder cannot be opened or created.
-pub fn ensure_writable(path: &Path) -> io::Result<()> {
-    match fs::metadata(path) {
-        Ok(found) if found.is_file() || found.is_dir() => {
-            return OpenOptions::new().append(true).open(path).map(drop);
-        }
-        // Opening and closing a pipe would signal end of file to its reader.
-        Ok(_) => return Ok(()),
-        // A dangling link: its target is created by the write.
-        Err(_) if path.is_symlink() => return Ok(()),
-        Err(_) => {}
-    }
-    let folder = path.parent();
-    if let Some(folder) = folder.filter(|folder| !folder.as_os_str().is_empty()) {
-        fs::create_dir_all(folder)?;
-    }
-    OpenOptions::new().write(true).create_new(true).open(path)?;
-    fs::remove_file(path)
-}
-
-/// Checks that each file can be written, is named only once, and is not the `input`.
-pub fn check_report_paths<'p>(
-    files: impl Iterator<Item = &'p PathBuf>,
-    input: Option<&'p PathBuf>,
-) -> Result<(), CommandError> {
-    let mut used_paths = BTreeSet::from_iter(input);
-    for path in files {
-        if !used_paths.insert(path) && !path.starts_with("/dev") {
-            return Err(CommandError(format!(
-                "two reports would be written to {}; give each a file of its own",
-                path.display()
-            )));
-        }
-        ensure_writable(path).map_err(|error| CommandError::unwritable(path, error))?;
-    }
-    Ok(())
-}
 
 /// Writes a report, and says so.
 ///
@@ -56,7 +12,9 @@ pub fn check_report_paths<'p>(
 /// The file cannot be written.
 pub fn write_report(path: &Path, text: &str) -> Result<(), CommandError> {
     write(path, text)?;
-    print(&format!("wrote {}\n", path.display()));
+    if !is_standard_output(path) {
+        print(&format!("wrote {}\n", path.display()));
+    }
     Ok(())
 }
 

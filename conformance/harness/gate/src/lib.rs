@@ -8,7 +8,7 @@
 //! that for the commands whose work is random, and which therefore have causes in place of a fixed list of cases. `release` says what
 //! their files mean to another release.
 //!
-//! Both share the rest: `files` tries the files before the work, `outcome` ranks and words results, and
+//! Both share the rest: `files` writes the reports, `outcome` ranks and words results, and
 //! `actions` reports them. `folder` finds the cases and saved runs that a user keeps.
 
 pub mod actions;
@@ -18,5 +18,6 @@ pub mod confirmation;
 pub mod evidence;
 pub mod files;
 pub mod folder;
+mod merge;
 pub mod outcome;
 pub mod release;

@@ -121,7 +121,8 @@ impl Process {
         let mut text = vec![0; usize::try_from(end.saturating_sub(from)).unwrap_or_default()];
         let read = self.tree.read_output_at(&mut text, from);
         text.truncate(read.unwrap_or_default());
-        String::from_utf8_lossy(&text).into_owned()
+        // Later, a line may be shortened in the middle of a secret.
+        lookback_command::hide_secrets(&String::from_utf8_lossy(&text)).into_owned()
     }
 
     /// Ends the service at once, as a crash does.

@@ -67,7 +67,7 @@ where
             _ => "note",
         };
         if *event.metadata().level() <= Level::WARN {
-            crate::warnings::keep(&text);
+            crate::keep_warning(&text);
         }
         let line = format!("{label}: {}", crate::hide_secrets(&text));
         writeln!(writer, "{}", crate::sanitised(&line))

@@ -8,7 +8,7 @@ mod arguments;
 use std::fs::{self, File, Permissions};
 use std::io::{self, Read as _, Write as _};
 use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
 use clap::{ArgMatches, Command};
 
@@ -45,6 +45,8 @@ struct Output {
     is_input: bool,
     /// Those of the earlier file, which the user may have narrowed.
     permissions: Option<Permissions>,
+    /// The last text that was written, and how many warnings there were then.
+    written: Mutex<Option<(String, usize)>>,
 }
 
 /// Deletes the outputs of an earlier run, checks that the new ones can be written, and starts to collect warnings. A command line
@@ -87,6 +89,20 @@ pub fn begin_run(
     Ok(())
 }
 
+/// Writes those reports again that lack a later warning, such as one from stopping the service.
+pub fn end_run() {
+    for output in OF_THIS_RUN.get().into_iter().flatten() {
+        let (path, written) = (&output.named.path, output.written().take());
+        if let Some((text, warning_count)) = written
+            && warning_count < warnings().len()
+            && identity(path).is_some()
+            && let Err(error) = write(path, &text)
+        {
+            crate::warn(&error.0);
+        }
+    }
+}
+
 /// Whether a file that begins with these bytes can be the output of an option.
 fn is_written_by(option: &str, head: &[u8]) -> bool {
     let of_option = OUTPUTS.iter().filter(|it| it.0 == option);
@@ -117,6 +133,7 @@ impl Output {
             named,
             is_input: false,
             permissions: None,
+            written: Mutex::default(),
         };
         let Named { option, path, .. } = &output.named;
         let Some(file) = identity(path) else {
@@ -149,6 +166,10 @@ impl Output {
             output.permissions = deleted.map_err(|error| CommandError::unwritable(path, error))?;
         }
         Ok(output)
+    }
+
+    fn written(&self) -> MutexGuard<'_, Option<(String, usize)>> {
+        self.written.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn of(path: &Path) -> impl Iterator<Item = &'static Self> {
@@ -208,6 +229,9 @@ pub fn create(path: &Path, bytes: &[u8]) -> io::Result<File> {
 /// # Errors
 /// The file cannot be written.
 pub fn write(path: &Path, text: &str) -> Result<(), CommandError> {
+    for output in Output::of(path) {
+        *output.written() = Some((text.to_owned(), warnings().len()));
+    }
     // Several forms may go to one pipe.
     let mut options = Output::of(path).map(|it| it.named.option.as_str());
     let text = match options.find(|option| is_written_by(option, text.as_bytes())) {

@@ -31,13 +31,13 @@ pub(crate) fn collect() {
 
 /// Prints a warning on standard error, unless the run has done so before, and keeps it for the reports.
 pub fn warn(text: &str) {
-    if keep(text) {
+    if keep_warning(text) {
         print_diagnostic(&format!("warning: {text}"));
     }
 }
 
-/// Keeps a warning for the reports. Returns `false` if they already have it.
-pub(crate) fn keep(text: &str) -> bool {
+/// Keeps a warning for the reports, which the caller shows on the terminal. Returns `false` if they already have it.
+pub fn keep_warning(text: &str) -> bool {
     let text = hide_secrets(text).into_owned();
     match &mut *locked() {
         Some(all) if all.contains(&text) => return false,

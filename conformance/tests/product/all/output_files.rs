@@ -141,12 +141,14 @@ fn a_report_keeps_its_link_and_permissions_and_can_be_its_own_baseline() {
 fn a_warning_is_in_every_form_of_a_report() {
     let folder = tempfile::tempdir().unwrap();
     let read = |name| fs::read_to_string(folder.path().join(name)).unwrap();
-    let line = format!("{CHECK_ARGS} --region eu-west-1 {REPORTS}");
+    let line = format!("{CHECK_ARGS} --region eu-west-1 {REPORTS} --badge badge.json");
     let err = run(folder.path(), &line).err;
     let warning = "--region has no effect with --in-process, which makes no connection";
     assert!(err.contains(warning), "{err}");
     let json: serde_json::Value = read("r.json").parse().unwrap();
     assert_eq!(json["warnings"], json!([warning]));
+    // shields.io rejects a member that it does not know.
+    assert!(!read("badge.json").contains("warnings"));
     // A page that is made from the report has them too.
     run(folder.path(), "compare r.json r.json --html again.html");
     for name in ["r.xml", "r.html", "again.html"] {
@@ -229,6 +231,24 @@ fn an_update_keeps_what_another_run_has_added() {
     assert!(
         file["ran"].to_string().contains("answer-says-creating"),
         "{file}"
+    );
+}
+
+#[test]
+fn an_update_of_causes_keeps_what_another_run_has_added() {
+    let changed = json!({ "seed": 1, "causes": ["of the other run"] });
+    let line = "soak --seconds 0.1 --clients 1 --profile steady --lacks pitr --seed 7";
+    let file = update_beside_another_run(line, &changed);
+    assert_eq!(
+        file["causes"],
+        json!(["of the other run", "pitr: not offered"])
+    );
+
+    let changed = json!({ "seed": 1, "recovery": { "of the other run": "data" }, "items": {} });
+    let file = update_beside_another_run("explore --focus items --steps 1 --seed 7", &changed);
+    assert_eq!(
+        (&file["seed"], &file["recovery"]),
+        (&json!(7), &changed["recovery"])
     );
 }
 

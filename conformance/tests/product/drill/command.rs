@@ -140,7 +140,7 @@ async fn each_drill_outcome_has_its_exit_status_and_message() {
     let reports = paths
         .each_ref()
         .map(|it| std::fs::read_to_string(it).unwrap());
-    let notes = ["{}", "my notes", ""].map(str::to_owned);
+    let notes = ["[]", "my notes", ""].map(str::to_owned);
     for (table, status) in [("absent", 2), ("orders", 3)] {
         for (texts, remains) in [(&reports, false), (&notes, true)] {
             for (path, text) in paths.iter().zip(texts) {

@@ -65,7 +65,7 @@ fn status_beside(mut report: Report, listed: &Listed) -> u8 {
         update_expectations: false,
         junit: None,
     };
-    report.compare(Some(listed), &mut Gate::open(options, &[]).unwrap());
+    report.compare(Some(listed), &mut Gate::open(options).unwrap());
     report.conclusion().status()
 }
 

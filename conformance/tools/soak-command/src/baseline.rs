@@ -150,7 +150,7 @@ pub async fn run(
         let pair = match builds.run(&mut of_turn, false).await? {
             Ok(pair) => pair,
             Err(error) => {
-                print_diagnostic(&format!("warning: a repetition is not judged: {error}"));
+                lookback_command::warn(&format!("a repetition is not judged: {error}"));
                 is_interrupted = lookback_command::is_interrupted();
                 suspects.note_unjudged_turn(&turn);
                 continue;

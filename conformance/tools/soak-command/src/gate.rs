@@ -36,7 +36,7 @@ impl<'a> SoakGate<'a> {
             update_expectations: args.update_expectations,
             junit: args.junit.as_ref(),
         };
-        let gate = Gate::open(options, &[&args.history, &args.json, &args.html])?;
+        let gate = Gate::open(options)?;
         let expectations = gate.file_to_read()?.map(Expectations::read).transpose()?;
         let seed = args.seed.or(expectations.as_ref().map(|it| it.seed));
         Ok(Self {

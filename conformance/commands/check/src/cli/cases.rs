@@ -60,7 +60,7 @@ pub fn run(args: &CasesArgs) -> Result<(), CommandError> {
         .filter(|case| selection.includes(case))
         .collect();
     for filter in selection.unused_filters(&chosen) {
-        lookback_command::print_diagnostic(&format!("warning: {filter} matches no case"));
+        lookback_command::warn(&format!("{filter} matches no case"));
     }
     let width = chosen
         .iter()

@@ -161,12 +161,12 @@ impl<'a> Check<'a> {
         }
         let is_excluded = |id: &&String| cases.iter().all(|case| case.id != **id);
         for id in selection.ids.iter().filter(is_excluded) {
-            print_diagnostic(&format!(
-                "warning: {id} is not run, because --filter, --level or --tier excludes it"
+            lookback_command::warn(&format!(
+                "{id} is not run, because --filter, --level or --tier excludes it"
             ));
         }
         for filter in selection.unused_filters(&cases) {
-            print_diagnostic(&format!("warning: --filter {filter} selects no case"));
+            lookback_command::warn(&format!("--filter {filter} selects no case"));
         }
         if args.aws.aws || args.resume.is_some() {
             selection.drop_slow_cases(&mut cases, |case| args.has_time_for(case, false))?;

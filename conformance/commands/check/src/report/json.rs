@@ -35,6 +35,7 @@ struct Document<'a> {
     #[serde(default, skip_serializing_if = "<[_]>::is_empty")]
     promises: &'a [super::promises::Row],
     /// The warnings that the run has printed.
+    // Only for the schema: `lookback_command::write` adds them to every report.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
     /// The failures by cause, in the order in which to fix them.
@@ -61,7 +62,7 @@ pub fn render(
         outcome: Some(outcome),
         incidents: Some(outcome.incidents()).filter(|it| !it.is_empty()),
         promises: &report.promises,
-        warnings: lookback_command::warnings(),
+        warnings: Vec::new(),
         causes: causes::of(&report.cases),
         found: report.found(),
     };

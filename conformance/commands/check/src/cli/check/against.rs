@@ -89,7 +89,7 @@ impl Builds<'_> {
             Err(error)
                 if self.baseline.has_failed_start.get() || self.change.has_failed_start.get() =>
             {
-                print_diagnostic(&format!("warning: a repetition is not judged: {error}"));
+                lookback_command::warn(&format!("a repetition is not judged: {error}"));
                 Ok(None)
             }
             Err(error) => Err(error),
@@ -431,7 +431,7 @@ impl Check<'_> {
                     "no such case has run, and no entry has that name; give it as the report prints it"
                 }
             };
-            print_diagnostic(&format!("warning: --accept {id}: {why}"));
+            lookback_command::warn(&format!("--accept {id}: {why}"));
         }
     }
 }
