@@ -124,6 +124,9 @@ impl HttpClient {
         body: Option<Vec<u8>>,
         cut: Option<Cut>,
     ) -> Result<HttpResponse, Unreachable> {
+        if let Some(silence) = self.child.as_ref().and_then(|it| it.given_up_after()) {
+            return Err(Unreachable::Timeout(silence.as_secs()));
+        }
         let length = body
             .as_ref()
             .map(|body| ("content-length".to_owned(), body.len().to_string()));

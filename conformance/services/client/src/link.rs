@@ -1,7 +1,7 @@
 //! What the clients of a service that Lookback has started share.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
 use std::time::{Duration, SystemTime};
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
@@ -20,6 +20,8 @@ const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 pub struct ChildLink {
     clock_offset_us: AtomicU64,
     avoids_keep_alive: AtomicBool,
+    /// The silence after which the child was given up.
+    given_up_after: OnceLock<Duration>,
     pools: Mutex<Vec<Weak<Mutex<Pool>>>>,
 }
 
@@ -76,6 +78,16 @@ impl ChildLink {
         for pool in pools.iter().filter_map(Weak::upgrade) {
             pool.lock().unwrap_or_else(PoisonError::into_inner).close();
         }
+    }
+
+    /// Makes each further request time out at once, because the child has been silent for this long. A refused connection
+    /// would be tried again.
+    pub fn give_up(&self, silence: Duration) {
+        self.given_up_after.get_or_init(|| silence);
+    }
+
+    pub(crate) fn given_up_after(&self) -> Option<Duration> {
+        self.given_up_after.get().copied()
     }
 
     pub(crate) fn note_pool(&self, pool: &Arc<Mutex<Pool>>) {

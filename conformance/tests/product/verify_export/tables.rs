@@ -174,8 +174,9 @@ async fn no_table_is_read_in_a_region_that_nothing_names() {
         "verify-export s3://nightly --against dynamodb://orders",
         "drill --table orders --dry-run",
     ] {
+        let status_if_found = if line.ends_with("--dry-run") { 3 } else { 0 };
         for (region, status, expected) in [
-            ("us-east-1", 0, "orders"),
+            ("us-east-1", status_if_found, "orders"),
             ("eu-west-1", 2, "eu-west-1"),
             ("", 2, "give --region"),
         ] {

@@ -57,7 +57,7 @@ fn no_signal_leaves_a_child_running() {
     });
 }
 
-/// A run that waited for its request would report that it got no answer in time.
+/// A run that waited for its request, or tried to connect again, would report that.
 #[test]
 fn ctrl_c_gives_up_a_frozen_service_and_blames_it_for_nothing() {
     let test = |words: &str, operation: &str| {
@@ -70,7 +70,7 @@ fn ctrl_c_gives_up_a_frozen_service_and_blames_it_for_nothing() {
         let ran = CommandOutput::from(process.output());
         let text = format!("{words}\n{}{}", ran.out, ran.err);
         assert_eq!(ran.status, Some(130), "{text}");
-        for blame in ["no answer within", "crash", "FAIL"] {
+        for blame in ["no answer within 30", "cannot connect", "crash", "FAIL"] {
             assert!(!text.contains(blame), "{text}");
         }
     };

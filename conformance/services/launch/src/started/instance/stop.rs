@@ -63,6 +63,7 @@ impl Instance {
         tokio::spawn(async move {
             if let Some(instance) = until_silent(&weak).await {
                 let _ = instance.failed_start.set("interrupted".to_owned());
+                instance.recipe.link.give_up(SILENCE_AFTER_INTERRUPT_MAX);
                 instance.stop().await;
             }
         });
