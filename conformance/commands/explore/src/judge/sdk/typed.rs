@@ -79,9 +79,11 @@ from_json! {
     // The JSON has seconds since the epoch. They are rounded to microseconds, because an `f64` of that size has no exact nanoseconds.
     DateTime => |json| Self::from_nanos((json.as_f64()? * 1e6).round() as i128 * 1_000).ok();
     // Strings, and the enums that the API writes as strings.
-    String, types::AttributeAction, types::BackupTypeFilter, types::BillingMode, types::ExportFormat, types::ExportType,
-    types::ExportViewType, types::InputCompressionType, types::InputFormat, types::KeyType, types::ProjectionType,
-    types::ReturnValue, types::ScalarAttributeType, types::Select, types::StreamViewType => |json| json.as_str().map(Self::from);
+    String, types::AttributeAction, types::BackupTypeFilter, types::BillingMode,
+    types::ExportFormat, types::ExportType, types::ExportViewType, types::InputCompressionType,
+    types::InputFormat, types::KeyType, types::ProjectionType, types::ReturnConsumedCapacity,
+    types::ReturnValue, types::S3SseAlgorithm, types::ScalarAttributeType, types::Select,
+    types::SseType, types::StreamViewType, types::TableClass => |json| json.as_str().map(Self::from);
     // An object with exactly one member, whose name is the type, such as `{"S": "text"}`.
     AttributeValue => |json| {
         let (tag, value) = json.as_object().filter(|members| members.len() == 1)?.iter().next()?;
@@ -104,40 +106,57 @@ from_json! {
 // The structures with required members, whose `build` returns a `Result`.
 structures! { Result::ok:
     AttributeDefinition { AttributeName set_attribute_name, AttributeType set_attribute_type }
-    CreateGlobalSecondaryIndexAction { IndexName set_index_name, KeySchema set_key_schema, Projection set_projection }
-    Delete { TableName set_table_name, Key set_key, ConditionExpression set_condition_expression,
+    BatchStatementRequest { Statement set_statement, Parameters set_parameters }
+    ConditionCheck { Key set_key, TableName set_table_name, ConditionExpression set_condition_expression,
+        ExpressionAttributeNames set_expression_attribute_names, ExpressionAttributeValues set_expression_attribute_values }
+    CreateGlobalSecondaryIndexAction { IndexName set_index_name, KeySchema set_key_schema, Projection set_projection,
+        ProvisionedThroughput set_provisioned_throughput, OnDemandThroughput set_on_demand_throughput }
+    Delete { Key set_key, TableName set_table_name, ConditionExpression set_condition_expression,
         ExpressionAttributeNames set_expression_attribute_names, ExpressionAttributeValues set_expression_attribute_values }
     DeleteGlobalSecondaryIndexAction { IndexName set_index_name }
     DeleteRequest { Key set_key }
-    GlobalSecondaryIndex { IndexName set_index_name, KeySchema set_key_schema, Projection set_projection }
+    GlobalSecondaryIndex { IndexName set_index_name, KeySchema set_key_schema, Projection set_projection,
+        ProvisionedThroughput set_provisioned_throughput, OnDemandThroughput set_on_demand_throughput }
     KeySchemaElement { AttributeName set_attribute_name, KeyType set_key_type }
-    KeysAndAttributes { Keys set_keys, ConsistentRead set_consistent_read }
+    KeysAndAttributes { Keys set_keys, ConsistentRead set_consistent_read, ProjectionExpression set_projection_expression,
+        ExpressionAttributeNames set_expression_attribute_names }
     LocalSecondaryIndex { IndexName set_index_name, KeySchema set_key_schema, Projection set_projection }
+    ParameterizedStatement { Statement set_statement, Parameters set_parameters }
     PointInTimeRecoverySpecification { PointInTimeRecoveryEnabled set_point_in_time_recovery_enabled,
         RecoveryPeriodInDays set_recovery_period_in_days }
     ProvisionedThroughput { ReadCapacityUnits set_read_capacity_units, WriteCapacityUnits set_write_capacity_units }
-    Put { TableName set_table_name, Item set_item, ConditionExpression set_condition_expression,
+    Put { Item set_item, TableName set_table_name, ConditionExpression set_condition_expression,
         ExpressionAttributeNames set_expression_attribute_names, ExpressionAttributeValues set_expression_attribute_values }
     PutRequest { Item set_item }
-    S3BucketSource { S3Bucket set_s3_bucket, S3KeyPrefix set_s3_key_prefix }
+    S3BucketSource { S3BucketOwner set_s3_bucket_owner, S3Bucket set_s3_bucket, S3KeyPrefix set_s3_key_prefix }
     StreamSpecification { StreamEnabled set_stream_enabled, StreamViewType set_stream_view_type }
-    TableCreationParameters { TableName set_table_name, AttributeDefinitions set_attribute_definitions,
-        KeySchema set_key_schema, BillingMode set_billing_mode, GlobalSecondaryIndexes set_global_secondary_indexes }
+    TableCreationParameters { TableName set_table_name, AttributeDefinitions set_attribute_definitions, KeySchema set_key_schema,
+        BillingMode set_billing_mode, ProvisionedThroughput set_provisioned_throughput, OnDemandThroughput set_on_demand_throughput,
+        SSESpecification set_sse_specification, GlobalSecondaryIndexes set_global_secondary_indexes }
+    Tag { Key set_key, Value set_value }
     TimeToLiveSpecification { Enabled set_enabled, AttributeName set_attribute_name }
-    Update { TableName set_table_name, Key set_key, UpdateExpression set_update_expression,
+    Update { Key set_key, UpdateExpression set_update_expression, TableName set_table_name,
         ConditionExpression set_condition_expression, ExpressionAttributeNames set_expression_attribute_names,
         ExpressionAttributeValues set_expression_attribute_values }
+    UpdateGlobalSecondaryIndexAction { IndexName set_index_name, ProvisionedThroughput set_provisioned_throughput,
+        OnDemandThroughput set_on_demand_throughput }
 }
 
 // The structures without required members, whose `build` cannot fail.
 structures! { Some:
-    AttributeValueUpdate { Action set_action, Value set_value }
-    FilterSpecification { FilterExpression set_filter_expression, ExpressionAttributeNames set_expression_attribute_names }
-    GlobalSecondaryIndexUpdate { Create set_create, Delete set_delete }
+    AttributeValueUpdate { Value set_value, Action set_action }
+    CsvOptions { Delimiter set_delimiter, HeaderList set_header_list }
+    FilterSpecification { FilterExpression set_filter_expression, ProjectionExpression set_projection_expression,
+        KeyConditionExpression set_key_condition_expression, ExpressionAttributeNames set_expression_attribute_names,
+        ExpressionAttributeValues set_expression_attribute_values }
+    GlobalSecondaryIndexUpdate { Update set_update, Create set_create, Delete set_delete }
     IncrementalExportSpecification { ExportFromTime set_export_from_time, ExportToTime set_export_to_time,
         ExportViewType set_export_view_type }
+    InputFormatOptions { Csv set_csv }
+    OnDemandThroughput { MaxReadRequestUnits set_max_read_request_units, MaxWriteRequestUnits set_max_write_request_units }
     Projection { ProjectionType set_projection_type, NonKeyAttributes set_non_key_attributes }
-    TransactWriteItem { Put set_put, Update set_update, Delete set_delete }
+    SseSpecification { Enabled set_enabled, SSEType set_sse_type, KMSMasterKeyId set_kms_master_key_id }
+    TransactWriteItem { ConditionCheck set_condition_check, Put set_put, Delete set_delete, Update set_update }
     WriteRequest { PutRequest set_put_request, DeleteRequest set_delete_request }
 }
 
@@ -165,63 +184,87 @@ pub(super) fn call(
         };
     }
     operations! {
-        BatchGetItem batch_get_item { RequestItems set_request_items }
-        BatchWriteItem batch_write_item { RequestItems set_request_items }
+        BatchExecuteStatement batch_execute_statement { Statements set_statements }
+        BatchGetItem batch_get_item { RequestItems set_request_items, ReturnConsumedCapacity set_return_consumed_capacity }
+        BatchWriteItem batch_write_item { RequestItems set_request_items, ReturnConsumedCapacity set_return_consumed_capacity }
         CreateBackup create_backup { TableName set_table_name, BackupName set_backup_name }
-        CreateTable create_table { TableName set_table_name, AttributeDefinitions set_attribute_definitions,
-            KeySchema set_key_schema, BillingMode set_billing_mode, GlobalSecondaryIndexes set_global_secondary_indexes,
-            LocalSecondaryIndexes set_local_secondary_indexes }
+        CreateTable create_table { AttributeDefinitions set_attribute_definitions, TableName set_table_name, KeySchema set_key_schema,
+            LocalSecondaryIndexes set_local_secondary_indexes, GlobalSecondaryIndexes set_global_secondary_indexes,
+            BillingMode set_billing_mode, ProvisionedThroughput set_provisioned_throughput,
+            StreamSpecification set_stream_specification, SSESpecification set_sse_specification, Tags set_tags,
+            TableClass set_table_class, DeletionProtectionEnabled set_deletion_protection_enabled,
+            OnDemandThroughput set_on_demand_throughput }
         DeleteBackup delete_backup { BackupArn set_backup_arn }
         DeleteItem delete_item { TableName set_table_name, Key set_key, ReturnValues set_return_values,
-            ConditionExpression set_condition_expression, ExpressionAttributeNames set_expression_attribute_names,
-            ExpressionAttributeValues set_expression_attribute_values }
+            ReturnConsumedCapacity set_return_consumed_capacity, ConditionExpression set_condition_expression,
+            ExpressionAttributeNames set_expression_attribute_names, ExpressionAttributeValues set_expression_attribute_values }
         DeleteTable delete_table { TableName set_table_name }
         DescribeBackup describe_backup { BackupArn set_backup_arn }
         DescribeContinuousBackups describe_continuous_backups { TableName set_table_name }
         DescribeExport describe_export { ExportArn set_export_arn }
         DescribeImport describe_import { ImportArn set_import_arn }
         DescribeTable describe_table { TableName set_table_name }
-        ExportTableToPointInTime export_table_to_point_in_time { TableArn set_table_arn, S3Bucket set_s3_bucket,
-            ClientToken set_client_token, S3Prefix set_s3_prefix, ExportFormat set_export_format, ExportTime set_export_time, ExportType set_export_type,
-            IncrementalExportSpecification set_incremental_export_specification, FilterSpecification set_filter_specification }
-        GetItem get_item { TableName set_table_name, Key set_key, ConsistentRead set_consistent_read }
-        ImportTable import_table { S3BucketSource set_s3_bucket_source, InputFormat set_input_format,
-            InputCompressionType set_input_compression_type, ClientToken set_client_token,
+        DescribeTimeToLive describe_time_to_live { TableName set_table_name }
+        ExecuteStatement execute_statement { Statement set_statement, Parameters set_parameters }
+        ExecuteTransaction execute_transaction { TransactStatements set_transact_statements, ClientRequestToken set_client_request_token }
+        ExportTableToPointInTime export_table_to_point_in_time { TableArn set_table_arn, ExportTime set_export_time,
+            ClientToken set_client_token, S3Bucket set_s3_bucket, S3BucketOwner set_s3_bucket_owner, S3Prefix set_s3_prefix,
+            S3SseAlgorithm set_s3_sse_algorithm, S3SseKmsKeyId set_s3_sse_kms_key_id, ExportFormat set_export_format,
+            ExportType set_export_type, IncrementalExportSpecification set_incremental_export_specification,
+            FilterSpecification set_filter_specification }
+        GetItem get_item { TableName set_table_name, Key set_key, ConsistentRead set_consistent_read,
+            ReturnConsumedCapacity set_return_consumed_capacity, ProjectionExpression set_projection_expression,
+            ExpressionAttributeNames set_expression_attribute_names }
+        ImportTable import_table { ClientToken set_client_token, S3BucketSource set_s3_bucket_source, InputFormat set_input_format,
+            InputFormatOptions set_input_format_options, InputCompressionType set_input_compression_type,
             TableCreationParameters set_table_creation_parameters }
-        ListBackups list_backups { TableName set_table_name, BackupType set_backup_type,
-            TimeRangeLowerBound set_time_range_lower_bound, Limit set_limit,
-            ExclusiveStartBackupArn set_exclusive_start_backup_arn }
+        ListBackups list_backups { TableName set_table_name, Limit set_limit, TimeRangeLowerBound set_time_range_lower_bound,
+            TimeRangeUpperBound set_time_range_upper_bound, ExclusiveStartBackupArn set_exclusive_start_backup_arn,
+            BackupType set_backup_type }
         ListExports list_exports { TableArn set_table_arn, MaxResults set_max_results, NextToken set_next_token }
-        ListTables list_tables { Limit set_limit, ExclusiveStartTableName set_exclusive_start_table_name }
+        ListImports list_imports { TableArn set_table_arn, PageSize set_page_size, NextToken set_next_token }
+        ListTables list_tables { ExclusiveStartTableName set_exclusive_start_table_name, Limit set_limit }
+        ListTagsOfResource list_tags_of_resource { ResourceArn set_resource_arn, NextToken set_next_token }
         PutItem put_item { TableName set_table_name, Item set_item, ReturnValues set_return_values,
-            ConditionExpression set_condition_expression, ExpressionAttributeNames set_expression_attribute_names,
-            ExpressionAttributeValues set_expression_attribute_values }
-        Query query { TableName set_table_name, IndexName set_index_name, ConsistentRead set_consistent_read, Select set_select,
-            Limit set_limit, ExclusiveStartKey set_exclusive_start_key, KeyConditionExpression set_key_condition_expression,
-            ExpressionAttributeNames set_expression_attribute_names, ExpressionAttributeValues set_expression_attribute_values,
-            ScanIndexForward set_scan_index_forward }
-        RestoreTableFromBackup restore_table_from_backup { BackupArn set_backup_arn, TargetTableName set_target_table_name,
-            GlobalSecondaryIndexOverride set_global_secondary_index_override,
-            LocalSecondaryIndexOverride set_local_secondary_index_override, BillingModeOverride set_billing_mode_override,
-            ProvisionedThroughputOverride set_provisioned_throughput_override }
-        RestoreTableToPointInTime restore_table_to_point_in_time { SourceTableName set_source_table_name,
-            RestoreDateTime set_restore_date_time, UseLatestRestorableTime set_use_latest_restorable_time,
-            TargetTableName set_target_table_name, GlobalSecondaryIndexOverride set_global_secondary_index_override,
-            LocalSecondaryIndexOverride set_local_secondary_index_override, BillingModeOverride set_billing_mode_override,
-            ProvisionedThroughputOverride set_provisioned_throughput_override }
-        Scan scan { TableName set_table_name, IndexName set_index_name, ConsistentRead set_consistent_read, Select set_select,
-            Limit set_limit, ExclusiveStartKey set_exclusive_start_key, Segment set_segment, TotalSegments set_total_segments }
-        TransactWriteItems transact_write_items { TransactItems set_transact_items, ClientRequestToken set_client_request_token }
+            ReturnConsumedCapacity set_return_consumed_capacity, ConditionExpression set_condition_expression,
+            ExpressionAttributeNames set_expression_attribute_names, ExpressionAttributeValues set_expression_attribute_values }
+        Query query { TableName set_table_name, IndexName set_index_name, Select set_select, Limit set_limit,
+            ConsistentRead set_consistent_read, ScanIndexForward set_scan_index_forward, ExclusiveStartKey set_exclusive_start_key,
+            ReturnConsumedCapacity set_return_consumed_capacity, ProjectionExpression set_projection_expression,
+            FilterExpression set_filter_expression, KeyConditionExpression set_key_condition_expression,
+            ExpressionAttributeNames set_expression_attribute_names, ExpressionAttributeValues set_expression_attribute_values }
+        RestoreTableFromBackup restore_table_from_backup { TargetTableName set_target_table_name, BackupArn set_backup_arn,
+            BillingModeOverride set_billing_mode_override, GlobalSecondaryIndexOverride set_global_secondary_index_override,
+            LocalSecondaryIndexOverride set_local_secondary_index_override,
+            ProvisionedThroughputOverride set_provisioned_throughput_override,
+            OnDemandThroughputOverride set_on_demand_throughput_override, SSESpecificationOverride set_sse_specification_override }
+        RestoreTableToPointInTime restore_table_to_point_in_time { SourceTableArn set_source_table_arn,
+            SourceTableName set_source_table_name, TargetTableName set_target_table_name,
+            UseLatestRestorableTime set_use_latest_restorable_time, RestoreDateTime set_restore_date_time,
+            BillingModeOverride set_billing_mode_override, GlobalSecondaryIndexOverride set_global_secondary_index_override,
+            LocalSecondaryIndexOverride set_local_secondary_index_override,
+            ProvisionedThroughputOverride set_provisioned_throughput_override,
+            OnDemandThroughputOverride set_on_demand_throughput_override, SSESpecificationOverride set_sse_specification_override }
+        Scan scan { TableName set_table_name, IndexName set_index_name, Limit set_limit, Select set_select,
+            ExclusiveStartKey set_exclusive_start_key, ReturnConsumedCapacity set_return_consumed_capacity,
+            TotalSegments set_total_segments, Segment set_segment, ProjectionExpression set_projection_expression,
+            FilterExpression set_filter_expression, ExpressionAttributeNames set_expression_attribute_names,
+            ExpressionAttributeValues set_expression_attribute_values, ConsistentRead set_consistent_read }
+        TagResource tag_resource { ResourceArn set_resource_arn, Tags set_tags }
+        TransactWriteItems transact_write_items { TransactItems set_transact_items, ReturnConsumedCapacity set_return_consumed_capacity,
+            ClientRequestToken set_client_request_token }
+        UntagResource untag_resource { ResourceArn set_resource_arn, TagKeys set_tag_keys }
         UpdateContinuousBackups update_continuous_backups { TableName set_table_name,
             PointInTimeRecoverySpecification set_point_in_time_recovery_specification }
-        UpdateItem update_item { TableName set_table_name, Key set_key, UpdateExpression set_update_expression,
-            AttributeUpdates set_attribute_updates, ReturnValues set_return_values,
+        UpdateItem update_item { TableName set_table_name, Key set_key, AttributeUpdates set_attribute_updates,
+            ReturnValues set_return_values, ReturnConsumedCapacity set_return_consumed_capacity, UpdateExpression set_update_expression,
             ConditionExpression set_condition_expression, ExpressionAttributeNames set_expression_attribute_names,
             ExpressionAttributeValues set_expression_attribute_values }
-        UpdateTable update_table { TableName set_table_name, AttributeDefinitions set_attribute_definitions,
+        UpdateTable update_table { AttributeDefinitions set_attribute_definitions, TableName set_table_name,
+            BillingMode set_billing_mode, ProvisionedThroughput set_provisioned_throughput,
             GlobalSecondaryIndexUpdates set_global_secondary_index_updates, StreamSpecification set_stream_specification,
-            DeletionProtectionEnabled set_deletion_protection_enabled, BillingMode set_billing_mode,
-            ProvisionedThroughput set_provisioned_throughput }
+            SSESpecification set_sse_specification, TableClass set_table_class,
+            DeletionProtectionEnabled set_deletion_protection_enabled, OnDemandThroughput set_on_demand_throughput }
         UpdateTimeToLive update_time_to_live { TableName set_table_name, TimeToLiveSpecification set_time_to_live_specification }
     }
 }
