@@ -50,7 +50,7 @@ pub async fn run(args: &SweepArgs) -> Result<u8, CommandError> {
         prefix: args.prefix.clone(),
         older_than: args.older_than,
         now_ms: now_ms(),
-        resumable: resumable_runs,
+        ended: resumable_runs,
         held: suspended_prefixes,
     };
     let wait_max = Duration::try_from_secs_f64(args.max_wait.0).unwrap_or(Duration::MAX);
@@ -95,11 +95,14 @@ fn summary(args: &SweepArgs, report: &CleanupReport) -> String {
         count => format!("{count} tables, backups and buckets"),
     };
     // `young` and `held` count the resources that were kept, for the reasons in these messages.
-    if report.young > 0 {
+    for (run, count) in &report.young {
+        let reason = match args.older_than {
+            Some(age) => format!("started less than {} s ago (--older-than)", age.as_secs()),
+            None => format!("may still be going; if it has ended, add --prefix {run}-"),
+        };
         lines.push(format!(
-            "kept: {} of runs that started less than {} s ago (--older-than)",
-            resources(report.young),
-            args.older_than.as_secs()
+            "kept: {} of the run {run}, which {reason}",
+            resources(*count)
         ));
     }
     if report.held > 0 {

@@ -56,9 +56,9 @@ def catalogue(shell: Shell, record: Part, replay: Part, resume: Part) -> None:
 
 @example("aws", "lookback sweep")
 def killed_run(shell: Shell, dry_run: Part, sweep: Part) -> None:
-    """A run of two hours ago has left a table."""
+    """A run of eight days ago has left a table."""
     server = shell.serve_as_aws("eu-west-1")
-    left = f"lb-{base_36(int(time.time() - 7200) * 1000)}0q-3-music"
+    left = f"lb-{base_36(int(time.time() - 8 * 86400) * 1000)}0q-3-music"
     for name in (left, "lb-production"):
         server.client().create_table(TableName=name, **tables.SCHEMA)
     shell.run(dry_run, 0, f"would delete table {left}")

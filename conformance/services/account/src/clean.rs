@@ -8,7 +8,7 @@
 //! status 2, with two exceptions that are only printed: the search for the exports of drills, and a listing of the other region
 //! or of the buckets if access is denied or the region is not enabled.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use lookback_client::ledger::{Ledger, Resource};
@@ -46,8 +46,8 @@ pub struct CleanupReport {
     pub deleted: Vec<String>,
     /// Tables, backups and buckets that are still there, and why.
     pub left: Vec<String>,
-    /// How many resources were kept because their run started too recently.
-    pub young: usize,
+    /// For each run that may still be going, how many of its resources were kept.
+    pub young: BTreeMap<String, usize>,
     /// How many resources were kept because a `--resume` run, which spans several invocations, may still need them.
     pub held: usize,
     /// How many SYSTEM backups remain. They cannot be deleted and expire by themselves.

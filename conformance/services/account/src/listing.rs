@@ -1,6 +1,6 @@
 //! Finds leftover resources through ListTables, ListBackups and ListBuckets.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use lookback_client::ledger::Resource;
 use lookback_client::listing::{ListError, Listing};
@@ -8,7 +8,7 @@ use lookback_client::retry::Backoff;
 use serde_json::{Value, json};
 
 use super::listing_error::ListingError;
-use super::names::{Disposition, ResourceFilter};
+use super::names::{Disposition, ResourceFilter, run_of};
 use lookback_client::Need;
 use lookback_client::s3::S3Error;
 use lookback_client::{Caller, Target};
@@ -18,8 +18,8 @@ use lookback_client::{Caller, Target};
 pub(super) struct Inventory {
     /// Tables, USER backups and buckets to delete, and running exports to wait for; backups first.
     pub resources: Vec<Resource>,
-    /// The number of tables, USER backups and buckets that are kept because their run started too recently.
-    pub young: usize,
+    /// For each run that may still be going, the number of its tables, USER backups and buckets.
+    pub young: BTreeMap<String, usize>,
     /// The number of resources that are kept because a `--resume` run, which spans several invocations, may still need them.
     pub held: usize,
     /// The number of SYSTEM backups of selected tables. They cannot be deleted.
@@ -41,11 +41,11 @@ impl Inventory {
 }
 
 impl Inventory {
-    /// Adds a resource that is wanted, and counts one that is kept.
-    fn add(&mut self, disposition: Disposition, resource: Resource) {
-        match disposition {
+    /// Adds a resource that is wanted, and counts one that is kept. A backup has the `name` of its table.
+    fn add(&mut self, filter: &ResourceFilter, name: &str, resource: Resource) {
+        match filter.classify(name) {
             Disposition::Wanted => self.resources.push(resource),
-            Disposition::Young => self.young += 1,
+            Disposition::Young => *self.young.entry(run_of(name).to_owned()).or_default() += 1,
             Disposition::Held => self.held += 1,
             Disposition::Foreign => {}
         }
@@ -156,7 +156,7 @@ async fn list_buckets(
         names => names?,
     };
     for name in names {
-        inventory.add(filter.classify(&name), Resource::Bucket(name));
+        inventory.add(filter, &name, Resource::Bucket(name.clone()));
     }
     Ok(())
 }
@@ -175,7 +175,7 @@ async fn list_tables_and_backups(
     )? {
         let Some(name) = name.as_str() else { continue };
         let table = Resource::Table(caller, name.to_owned());
-        inventory.add(filter.classify(name), table);
+        inventory.add(filter, name, table);
     }
     let all_backups = json!({ "Limit": 100, "BackupType": "ALL" });
     for backup in offered(
@@ -187,10 +187,11 @@ async fn list_tables_and_backups(
         let (Some(table), Some(arn)) = (text("TableName"), text("BackupArn")) else {
             continue;
         };
-        let disposition = filter.classify(table);
         match text("BackupType") {
-            Some("SYSTEM") => inventory.system += usize::from(disposition == Disposition::Wanted),
-            _ => inventory.add(disposition, Resource::Backup(caller, arn.to_owned())),
+            Some("SYSTEM") => {
+                inventory.system += usize::from(filter.classify(table) == Disposition::Wanted)
+            }
+            _ => inventory.add(filter, table, Resource::Backup(caller, arn.to_owned())),
         }
     }
     Ok(())

@@ -24,6 +24,10 @@ const EARLIEST_RUN_MS: u64 = 1_767_225_600_000;
 /// The tolerated clock skew between machines.
 const CLOCK_SKEW_MS_MAX: u64 = 86_400_000;
 
+/// For how long a run may be going, unless the user says otherwise. One on AWS takes hours, and `--minutes` reaches to a day.
+/// Nothing at the service shows whether a run is alive, and what it leaves costs little, so the margin is wide.
+const RUN_TIME_MAX: Duration = Duration::from_hours(7 * 24);
+
 /// This machine's time in milliseconds since the Unix epoch.
 pub fn now_ms() -> u64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH);
@@ -90,12 +94,13 @@ pub fn started_ms(name: &str, now_ms: u64) -> Option<u64> {
 pub struct ResourceFilter {
     /// The required name prefix.
     pub prefix: String,
-    /// The minimum time since the start of the run.
-    pub older_than: Duration,
+    /// The minimum time since the start of the run. Without it, a run is spared for as long as it may be going, unless
+    /// `prefix` or `ended` names it.
+    pub older_than: Option<Duration>,
     /// This machine's time, in milliseconds since the Unix epoch.
     pub now_ms: u64,
-    /// The `--resume` runs (`lb-r<run id>`) to include.
-    pub resumable: BTreeSet<String>,
+    /// The runs (`lb-<run id>`) that are known not to be going now. They may be `--resume` runs.
+    pub ended: BTreeSet<String>,
     /// The name prefixes of the cases that are suspended until a later `--resume` invocation. Their resources are kept.
     pub held: BTreeSet<String>,
 }
@@ -105,7 +110,7 @@ pub struct ResourceFilter {
 pub enum Disposition {
     /// Ignored: not created by Lookback, possibly named by a person, or outside the prefix.
     Foreign,
-    /// Kept: its run started too recently.
+    /// Kept: its run may still be going.
     Young,
     /// Kept: it belongs to a suspended case, or to a `--resume` run that was not selected.
     Held,
@@ -118,7 +123,7 @@ impl ResourceFilter {
     pub fn of_run(prefix: &str) -> Self {
         Self {
             prefix: format!("{prefix}-"),
-            older_than: Duration::ZERO,
+            older_than: Some(Duration::ZERO),
             now_ms: now_ms(),
             ..Self::default()
         }
@@ -132,7 +137,11 @@ impl ResourceFilter {
             Some(_) if self.looks_hand_picked(name) => Disposition::Foreign,
             Some(started) => {
                 let age = Duration::from_millis(self.now_ms.saturating_sub(started));
-                if age >= self.older_than {
+                let default_age_min = match self.is_named(name) {
+                    true => Duration::ZERO,
+                    false => RUN_TIME_MAX,
+                };
+                if age >= self.older_than.unwrap_or(default_age_min) {
                     Disposition::Wanted
                 } else {
                     Disposition::Young
@@ -140,36 +149,33 @@ impl ResourceFilter {
             }
         }
     }
-}
 
-impl ResourceFilter {
+    /// Whether the run of a resource is selected by its whole id.
+    fn is_named(&self, name: &str) -> bool {
+        self.prefix.starts_with(run_of(name)) || self.ended.contains(run_of(name))
+    }
+
     /// Whether a person could have chosen the run id, as in `lb-monitor2-1`, and the run is not selected explicitly.
     /// An id looks hand-picked if it has no digits, or has them only at its end.
     fn looks_hand_picked(&self, name: &str) -> bool {
-        let id = name.split('-').nth(1).unwrap_or_default();
-        let run = format!("{PREFIX}{id}");
         let is_digit = |letter: char| letter.is_ascii_digit();
-        !id.trim_end_matches(is_digit).contains(is_digit)
-            && !self.prefix.starts_with(&run)
-            && !self.resumable.contains(&run)
+        !run_of(name).trim_end_matches(is_digit).contains(is_digit) && !self.is_named(name)
     }
 
-    /// Whether a resource belongs to a suspended case, or to a `--resume` run that was not selected.
+    /// Whether a resource belongs to a suspended case, or to a `--resume` run that was not selected. Such a run may go on for
+    /// any time, so a prefix that fits several selects them only together with an age.
     fn is_held(&self, name: &str) -> bool {
-        let is_suspended = self.held.iter().any(|case| has_prefix(name, case));
-        let selects_resumable_runs = self
-            .prefix
-            .starts_with(&format!("{PREFIX}{RESUMABLE_MARKER}"));
-        let is_selected = |run: &str| selects_resumable_runs || self.resumable.contains(run);
-        is_suspended || resumable_run(name).is_some_and(|run| !is_selected(run))
+        let is_resumable = |text: &str| text.starts_with(&format!("{PREFIX}{RESUMABLE_MARKER}"));
+        let is_selected =
+            self.is_named(name) || (is_resumable(&self.prefix) && self.older_than.is_some());
+        self.held.iter().any(|case| has_prefix(name, case)) || (is_resumable(name) && !is_selected)
     }
 }
 
-/// The `lb-r<run id>` prefix of a name, if the name belongs to a `--resume` run.
-fn resumable_run(name: &str) -> Option<&str> {
-    let id = name.strip_prefix(PREFIX)?.strip_prefix(RESUMABLE_MARKER)?;
-    let (id, _) = id.split_once('-')?;
-    name.get(..PREFIX.len() + RESUMABLE_MARKER.len_utf8() + id.len())
+/// The `lb-<run id>` with which a generated name begins.
+pub fn run_of(name: &str) -> &str {
+    let end = name.match_indices('-').nth(1).map(|(index, _)| index);
+    end.and_then(|end| name.get(..end)).unwrap_or(name)
 }
 
 #[cfg(test)]
@@ -268,7 +274,7 @@ mod tests {
     fn resources_of_a_recent_run_are_kept() {
         let filter = ResourceFilter {
             prefix: PREFIX.to_owned(),
-            older_than: Duration::from_secs(3600),
+            older_than: Some(Duration::from_secs(3600)),
             now_ms: NOW_MS,
             ..ResourceFilter::default()
         };
@@ -278,6 +284,26 @@ mod tests {
             Disposition::Wanted
         );
         assert_eq!(filter.classify("music"), Disposition::Foreign);
+    }
+
+    #[test]
+    fn by_default_a_run_that_may_be_going_is_kept_unless_it_is_named() {
+        let classify = |prefix: &str, name: &str| {
+            let filter = ResourceFilter {
+                prefix: prefix.to_owned(),
+                now_ms: NOW_MS,
+                ..ResourceFilter::default()
+            };
+            filter.classify(name)
+        };
+        let day_ms = 86_400_000;
+        let (recent, old) = (name(6 * day_ms, "1-t"), name(40 * day_ms, "1-t"));
+        assert_eq!(classify(PREFIX, &recent), Disposition::Young);
+        assert_eq!(classify(&recent[..5], &recent), Disposition::Young);
+        assert_eq!(classify(run_of(&recent), &recent), Disposition::Wanted);
+        assert_eq!(classify(PREFIX, &old), Disposition::Wanted);
+        let resumable = old.replacen("lb-", "lb-r", 1);
+        assert_eq!(classify("lb-r", &resumable), Disposition::Held);
     }
 
     #[test]
@@ -309,7 +335,7 @@ mod tests {
         };
         assert_eq!(by_prefix.classify(&table_name), Disposition::Wanted);
         let by_resumable_set = ResourceFilter {
-            resumable: [run].into(),
+            ended: [run].into(),
             ..filter
         };
         assert_eq!(by_resumable_set.classify(&table_name), Disposition::Wanted);

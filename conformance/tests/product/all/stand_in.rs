@@ -145,8 +145,10 @@ async fn a_second_signal_exits_at_once_and_prints_a_working_cleanup_command() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_sweep_keeps_recent_and_foreign_resources() {
     let service = StandIn::start(Throttling::Off).await;
-    let young = service.create_table(&table_name_with_age(60.0)).await;
-    let old = service.create_table(&table_name_with_age(7_200.0)).await;
+    let young = service.create_table(&table_name_with_age(86_400.0)).await;
+    let old = service
+        .create_table(&table_name_with_age(8.0 * 86_400.0))
+        .await;
     // The name has no run id, so Lookback did not create this table.
     let foreign = service.create_table("lb-production").await;
     service.speed_up();
@@ -170,6 +172,11 @@ async fn a_sweep_keeps_recent_and_foreign_resources() {
         leftovers.contains(&young) && leftovers.contains(&foreign) && !leftovers.contains(&old),
         "{leftovers}"
     );
+    let (_, advice) = output.text.split_once("if it has ended, add ").unwrap();
+    let mut arguments = Vec::from_iter(advice.split_whitespace().take(2));
+    arguments.push("--i-accept-costs");
+    let output = sweep(&arguments).wait_for_exit().await;
+    output.assert_exit(0, &["1 deleted, 0 left"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -218,6 +218,38 @@ async fn a_sweep_spares_a_running_drill() {
 }
 
 #[tokio::test]
+async fn by_default_a_recent_drill_is_swept_only_if_its_heartbeat_is_long_past() {
+    let service = TestService::new(Choices::exact(), 3_600.0).await;
+    service.set_hook(|operation, _| match operation {
+        "TagResource" => HookAction::Reject("AccessDeniedException"),
+        _ => HookAction::Forward,
+    });
+    let drill = service.plan_drill(service.options(Origin::Latest)).await;
+    let name = drill.run(pending()).await.copy;
+    let sweep = async || {
+        let (mut sweep, mut report) = (Sweep::default(), CleanupReport::default());
+        (sweep.filter.older_than, sweep.watch) = (None, Duration::ZERO);
+        sweep
+            .run(service.target(), &mut report, &|_| {})
+            .await
+            .unwrap();
+        (report.deleted.len(), report.young.len())
+    };
+    assert_eq!(sweep().await, (0, 1));
+    let copy = service
+        .call_ok("DescribeTable", serde_json::json!({ "TableName": name }))
+        .await;
+    let tag = serde_json::json!({ "Key": "lookback-drill-heartbeat", "Value": "1" });
+    let request = serde_json::json!({ "ResourceArn": copy["Table"]["TableArn"], "Tags": [tag] });
+    service.set_hook(|_, _| HookAction::Forward);
+    let request = lookback_client::Request::of("TagResource", &request);
+    assert_eq!(service.target().call(&request).await.unwrap().status, 200);
+    service.advance_s(60.0).await;
+    assert_eq!(sweep().await, (2, 0));
+    assert!(service.is_clean().await);
+}
+
+#[tokio::test]
 async fn lost_responses_create_nothing_twice() {
     let service = TestService::new(Choices::exact(), 3_600.0).await;
     let mut responses_to_lose = BTreeSet::from(PHASE_OPERATIONS);

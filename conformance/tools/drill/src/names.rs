@@ -47,10 +47,9 @@ pub fn classify(filter: &ResourceFilter, name: &str) -> Disposition {
     let Some(run) = run_of(name).filter(|_| name.starts_with(&filter.prefix)) else {
         return Disposition::Foreign;
     };
-    let named_runs = filter.prefix.starts_with(run).then(|| run.to_owned());
+    let prefix = Some(run).filter(|run| filter.prefix.starts_with(run));
     let filter = ResourceFilter {
-        prefix: String::new(),
-        resumable: named_runs.into_iter().collect(),
+        prefix: prefix.unwrap_or_default().to_owned(),
         ..filter.clone()
     };
     filter.classify(&format!("{run}-0"))

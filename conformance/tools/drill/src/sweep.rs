@@ -4,7 +4,8 @@
 //! cost the most, and are deleted before the files are searched.
 //!
 //! A running drill is one whose tag or file changes while the sweep watches it for 45 s. A drill that is still restoring is
-//! spared too, unless `--prefix` names it.
+//! spared too, unless `--prefix` names it. Without `--older-than`, a recent drill is spared as any other run is, unless its tag
+//! shows that it has stopped.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -12,7 +13,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use lookback_account::clean::CleanupReport;
-use lookback_account::names::{Disposition, ResourceFilter, started_ms};
+use lookback_account::names::{Disposition, ResourceFilter, run_of, started_ms};
 use lookback_client::ledger::Resource;
 use lookback_client::listing::Listing;
 use lookback_client::s3::S3Error;
@@ -79,8 +80,9 @@ impl Sweep {
         }
         let tables = reader.list(Listing::TABLES, json!({})).await?;
         let names = tables.iter().flatten().map(|name| name.text("").to_owned());
+        let sweep = self.with_stopped_drills(&reader, names.clone()).await;
         let copies = names.map(|name| (name.clone(), vec![Resource::Table(Caller::Own, name)]));
-        let spared = self
+        let spared = sweep
             .delete(&target, copies.collect(), report, on_progress)
             .await;
         let mut folders = BTreeMap::new();
@@ -94,8 +96,26 @@ impl Sweep {
                 .push(format!("files of drills may have been missed: {error}"));
         }
         folders.retain(|name, _| !spared.contains(name));
-        self.delete(&target, folders, report, on_progress).await;
+        sweep.delete(&target, folders, report, on_progress).await;
         Ok(())
+    }
+
+    /// Adds to the filter the recent drills that are known to have been killed. Their copies cost too much to be left for days.
+    async fn with_stopped_drills(
+        &self,
+        reader: &Service,
+        tables: impl Iterator<Item = String>,
+    ) -> Self {
+        let mut sweep = self.clone();
+        for name in tables.filter(|it| names::classify(&self.filter, it) == Disposition::Young) {
+            // A drill whose tag cannot be read may be running.
+            if let Ok(Some(copy)) = reader.table(&name).await
+                && heartbeat::has_stopped(reader, &copy).await.unwrap_or(false)
+            {
+                sweep.filter.ended.insert(run_of(&name).to_owned());
+            }
+        }
+        sweep
     }
 
     /// If the filter names a drill whose copy may be yet to come, waits for every job that could create it.
@@ -141,7 +161,10 @@ impl Sweep {
             resources.into_iter().for_each(|it| service.adopt(it));
             match names::classify(&self.filter, &name) {
                 Disposition::Foreign => {}
-                Disposition::Young => report.young += cleanup::labels(&service).len(),
+                Disposition::Young => {
+                    let count = report.young.entry(run_of(&name).to_owned()).or_default();
+                    *count += cleanup::labels(&service).len();
+                }
                 Disposition::Held => {
                     on_progress(&format!(
                         "kept: the drill {name} ran with --keep or --resume; to delete it, add --prefix {name}"

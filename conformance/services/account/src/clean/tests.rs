@@ -230,13 +230,16 @@ async fn recent_resources_are_counted_and_kept() {
     let (model, (prefix, _)) = (model(), new_run_prefix_and_filter());
     create_active_table(&model, create_table_request(&format!("{prefix}-0-music"))).await;
     let filter = ResourceFilter {
-        older_than: Duration::from_secs(3_600),
+        older_than: Some(Duration::from_secs(3_600)),
         ..ResourceFilter::of_run(&prefix)
     };
     let report = clean(&model, &filter, CLEANUP_TIMEOUT, |_| {})
         .await
         .unwrap();
-    assert_eq!((report.deleted.len(), report.young), (0, 1));
+    assert_eq!(
+        (report.deleted.len(), report.young),
+        (0, [(prefix, 1)].into())
+    );
     assert_eq!(table_names(&model).await.len(), 1);
 }
 

@@ -48,7 +48,7 @@ pub async fn send_periodically(work: &Work, copy: Option<&Value>) -> Infallible 
         }
         if let Some(problem) = problem.filter(|_| !std::mem::replace(&mut has_warned, true)) {
             lookback_command::warn(&format!(
-                "the drill cannot mark its copy or folder as in use ({problem}), so a sweep may take this drill for a killed one"
+                "the drill cannot mark its copy or folder as in use ({problem}), so a sweep with --older-than may take this drill for a killed one"
             ));
         }
         tokio::time::sleep(options.heartbeat_period).await;
@@ -61,12 +61,25 @@ pub async fn is_alive(
     copy: &Value,
     timeout: Duration,
 ) -> Result<bool, CommandError> {
-    let read = async || {
-        let tags = service.tags(copy).await?.unwrap_or_default();
-        let tag = tags.iter().find(|tag| tag.text("/Key") == TAG);
-        Ok(tag.map(|tag| tag.text("/Value").to_owned()))
-    };
-    changes(service, timeout, read).await
+    changes(service, timeout, async || read_tag(service, copy).await).await
+}
+
+/// Whether the drill that owns `copy` has had a heartbeat, and it is long past.
+pub async fn has_stopped(service: &Service, copy: &Value) -> Result<bool, CommandError> {
+    Ok(read_tag(service, copy)
+        .await?
+        .is_some_and(|it| is_stale(&it)))
+}
+
+async fn read_tag(service: &Service, copy: &Value) -> Result<Option<String>, CommandError> {
+    let tags = service.tags(copy).await?.unwrap_or_default();
+    let tag = tags.iter().find(|tag| tag.text("/Key") == TAG);
+    Ok(tag.map(|tag| tag.text("/Value").to_owned()))
+}
+
+fn is_stale(heartbeat: &str) -> bool {
+    let at_ms = heartbeat.parse::<u64>();
+    at_ms.is_ok_and(|at_ms| now_ms().saturating_sub(at_ms) > STALE_MS)
 }
 
 /// Whether a drill without a copy of its own is still running: the heartbeat file in its folder changes within `timeout`.
@@ -89,8 +102,7 @@ async fn changes(
     let propagation = Duration::from_secs(3);
     service.wait(propagation).await?;
     let first = read().await?;
-    let first_ms = first.as_ref().and_then(|text| text.parse::<u64>().ok());
-    if first_ms.is_some_and(|at_ms| now_ms().saturating_sub(at_ms) > STALE_MS) {
+    if first.as_deref().is_some_and(is_stale) {
         return Ok(false);
     }
     // The drill beats in real time, whatever the service's clock does.
