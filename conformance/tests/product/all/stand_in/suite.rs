@@ -97,7 +97,7 @@ async fn a_run_and_a_sweep_stay_below_the_prefix_of_a_shared_bucket() {
     let client = gateway.client(&gateway.server.url());
     let s3 = client.buckets().unwrap();
     s3.create("my-bucket").await.unwrap();
-    let stale_name = table_name_with_age(7200.0);
+    let stale_name = table_name_with_age(8.0 * 86_400.0);
     let keys_to_keep = [
         format!("{stale_name}/x"),
         "lookback/lb-production/x".to_owned(),
