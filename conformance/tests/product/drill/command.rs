@@ -199,6 +199,13 @@ async fn a_drill_reaches_aws_backup_and_a_second_account_over_http() {
         .await
         .unwrap();
     other.buckets().unwrap().create("theirs").await.unwrap();
+    let open = json!({ "Statement": { "Effect": "Allow", "Principal": "*", "Action": "s3:*", "Resource": "*" } });
+    other
+        .buckets()
+        .unwrap()
+        .put_policy("theirs", open.to_string().into())
+        .await
+        .unwrap();
     let call = async |target: &dyn Target, operation: &str, body: Value| {
         target.wait(Duration::from_hours(1)).await.unwrap();
         let answer = Answer::new(
