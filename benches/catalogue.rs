@@ -12,9 +12,9 @@ use criterion::{Criterion, SamplingMode, criterion_group, criterion_main};
 use lookback_cases::case::Case;
 use lookback_cases::corpus::{Corpus, Source};
 use lookback_cases::run::{CaseResult, Options, Verdict, judge_many};
-use lookback_cases::target::model::Model;
-use lookback_cases::target::reference;
 use lookback_client::{Identities, Target};
+use lookback_in_process::model::Model;
+use lookback_in_process::reference;
 use lookback_reference::Settings;
 use tokio::runtime::Runtime;
 

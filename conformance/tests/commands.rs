@@ -15,8 +15,8 @@ mod program;
 use std::path::Path;
 use std::process::Command;
 
-use lookback_cases::target::reference;
 use lookback_client::{Identities, Request, Target};
+use lookback_in_process::reference;
 use program::{program, run_to_end};
 use serde_json::{Value, json};
 use tempfile::tempdir;

@@ -28,10 +28,7 @@ pub fn main() -> Result<(), Box<dyn Error>> {
         let output = row.output.as_deref().unwrap_or("NoMembers");
         let signature = format!("{name}({input}) -> {output}");
         writeln!(operations, "operation_input!({signature});")?;
-        // Only some operations are variants of the `Operation`, `Request` and `Response` enums.
-        if row.in_enums {
-            writeln!(variants, "    {signature};")?;
-        }
+        writeln!(variants, "    {signature};")?;
         collect_reachable(&shapes, input, &mut request_shapes);
         for (side, shape) in [("request", input), ("response", output)] {
             if let Some(shape) = shapes.get_mut(shape) {

@@ -25,14 +25,12 @@ pub use restore::{RestorePoint, items_at};
 
 use crate::message::GroupId;
 
-/// All items of a partition as of a log record. The serialized names must not change: see [`crate::machine`].
+/// All items of a partition as of a log record.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Snapshot {
     /// The number of the last record included.
-    #[serde(rename = "last")]
     pub last_record: u64,
     /// No item changed later than this.
-    #[serde(rename = "stamp_us")]
     pub timestamp_us: i64,
     /// The items by storage key.
     pub items: BTreeMap<String, AnswerItem>,

@@ -136,26 +136,22 @@ pub enum ControlCommand {
     /// A request of a client: operation and body.
     Api(String, String),
     /// The Raft groups of a table were created.
-    #[serde(rename = "Made")]
     GroupsCreated(u64),
     /// The items of a restored table were loaded.
     Loaded(u64),
     /// The partitions of a table were closed.
     Closed(u64),
     /// All partitions of a table have received this TTL attribute.
-    #[serde(rename = "TtlKnown")]
     TtlPropagated(u64, Option<String>),
     /// A backup was built.
     Built(String),
     /// The files of an export were written.
     Exported(String),
     /// The replicas of a deleted table were removed.
-    #[serde(rename = "Retired")]
     ReplicasRemoved(u64),
     /// A table's archive was garbage-collected up to this time.
     Collected(u64, i64),
     /// The archive of a deleted table was deleted.
-    #[serde(rename = "Forgotten")]
     ArchiveDeleted(u64),
     /// A partition of a table has grown too large.
     SplitWanted(u64, GroupId),

@@ -1,7 +1,4 @@
 //! The replicated state machines and their commands.
-//!
-//! The serialized names must not change. A simulated crash truncates the encoded log at a random byte, so a name of a different
-//! length would change what a saved seed does.
 
 use std::rc::Rc;
 

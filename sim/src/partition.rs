@@ -85,20 +85,16 @@ pub struct Partition {
     /// The latest time of a record or of a [`PartitionCommand::Seal`].
     pub timestamp_us: i64,
     /// The number of the last record.
-    #[serde(rename = "last")]
     pub last_record: u64,
     /// The number of the last record of the partition that it was split from; 0 if there is none.
-    #[serde(rename = "parent_last")]
     pub parent_last_record: u64,
     /// The items by storage key.
     pub items: BTreeMap<String, Slot>,
     /// The records that are not in the archive yet.
     pub records: Vec<Record>,
     /// The number of the last archived record.
-    #[serde(rename = "archived")]
     pub last_archived_record: u64,
     /// The last record that a snapshot in the archive holds.
-    #[serde(rename = "snapshotted")]
     pub last_snapshot_record: u64,
     /// The id of the locking transaction, by storage key.
     pub locks: BTreeMap<String, String>,

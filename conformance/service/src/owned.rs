@@ -382,8 +382,8 @@ async fn second_signal(mut signals: Signals) {
 
 #[cfg(test)]
 mod tests {
-    use lookback_cases::target::model::Model;
     use lookback_client::Request;
+    use lookback_in_process::model::Model;
     use serde_json::json;
 
     use super::*;

@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use lookback_account::shared_bucket::SharedBucket;
-use lookback_cases::target::model::Model;
-use lookback_cases::target::reference;
 use lookback_client::account::describe_account;
 use lookback_client::connect::{ConnectError, connect_paced};
 use lookback_client::credentials::credentials;
 use lookback_client::endpoint::Endpoint;
 use lookback_client::{Description, Need, RateLimitedTarget, Target};
 use lookback_command::CommandError;
+use lookback_in_process::model::Model;
+use lookback_in_process::reference;
 use lookback_launch::started::{Instance, Launcher};
 use lookback_reference::Settings;
 use lookback_reference_server::ChoiceMode;

@@ -15,7 +15,7 @@ use lookback_allocator as _;
 use lookback_cases::case::Case;
 use lookback_cases::corpus::{Corpus, Source};
 use lookback_cases::run::{Options, Verdict, judge_case};
-use lookback_cases::target::model::Model;
+use lookback_in_process::model::Model;
 use lookback_reference::Settings;
 
 /// Whether a case has many or large items.

@@ -3,12 +3,12 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use lookback_cases::target::model::Model;
 use lookback_client::access::Access;
 use lookback_client::fault::Shutdown;
 use lookback_client::s3::S3Error;
 use lookback_client::wrapper::{Pending, S3Action, S3Reply, S3Request, Wrapper};
 use lookback_client::{RawAnswer, Request, Target};
+use lookback_in_process::model::Model;
 use lookback_reference::Settings;
 
 /// What has happened to the service.

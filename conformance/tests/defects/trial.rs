@@ -9,13 +9,13 @@ use lookback_cases::expectations::standing::Rules;
 use lookback_cases::expectations::{Policy, Standing};
 use lookback_cases::finding::Tier;
 use lookback_cases::run::{CaseResult, Options, Shared, Verdict, judge_case};
-use lookback_cases::target::model::Model;
 use lookback_check::report::terminal::{self, Layout};
 use lookback_check::report::{Judged, Outcome, RunInfo, TargetReport};
 use lookback_client::Target;
 use lookback_explore::cli::args::ExploreArgs;
 use lookback_explore::cli::one_by_one::{RecoveryProgram, Run};
 use lookback_explore::run::TargetFactory;
+use lookback_in_process::model::Model;
 use lookback_reference::Settings;
 use lookback_traffic::program::Program;
 

@@ -9,7 +9,7 @@ use lookback_cases::case::load;
 use lookback_cases::finding::Tier;
 use lookback_cases::program::Program;
 use lookback_cases::run::{Options, Verdict, judge_program};
-use lookback_cases::target::model::Model;
+use lookback_in_process::model::Model;
 use lookback_machine::{Goal, Group, Plan};
 use lookback_reference::{Choices, Settings};
 use lookback_reproduce::{Failure, Limits, reproduce};

@@ -6,10 +6,10 @@ use std::sync::atomic::Ordering;
 use lookback_cases::case::Case;
 use lookback_cases::run::{CaseResult, Options, Shared, Verdict, judge_many};
 use lookback_cases::stored::{CaseRun, converted};
-use lookback_cases::target::model::Model as ModelTarget;
-use lookback_cases::target::reference;
 use lookback_check::cli::{CheckArgs, Profile};
 use lookback_client::{Identities, Need, Target};
+use lookback_in_process::model::Model as ModelTarget;
+use lookback_in_process::reference;
 use lookback_reference::Settings;
 use tokio::runtime::{Builder, Runtime};
 

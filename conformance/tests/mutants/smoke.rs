@@ -19,11 +19,11 @@ use lookback_cases::expectations::Expectations;
 use lookback_cases::finding::Tier;
 use lookback_cases::run::CaseResult;
 use lookback_cases::stored::CaseRun;
-use lookback_cases::target::model::Model;
 use lookback_check::check::SmokeProfile;
 use lookback_check::cli::{CheckArgs, Profile};
 use lookback_check::report::paths::{self, Row};
 use lookback_client::{Need, RawAnswer, Request, Target, Unreachable};
+use lookback_in_process::model::Model;
 use lookback_reference::Settings;
 
 use crate::hooks::modified_target::{Hooks, ModifiedTarget};

@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use lookback_cases::target::model::Model;
 use lookback_client::{Need, RawAnswer, Request, Target, Unreachable};
+use lookback_in_process::model::Model;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep};
 

@@ -5,8 +5,8 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use lookback_cases::target::model::Model as ModelTarget;
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
+use lookback_in_process::model::Model as ModelTarget;
 use lookback_reference::Settings;
 use tokio::time::Instant;
 

@@ -7,11 +7,11 @@ use lookback_cases::expectations::Policy;
 use lookback_cases::expectations::standing::Rules;
 use lookback_cases::finding::Tier;
 use lookback_cases::run::{CaseResult, Options, judge_many};
-use lookback_cases::target::model::Model as ModelTarget;
 use lookback_check::check::Promise;
 use lookback_check::report::promises::{Answer, Row};
 use lookback_check::report::{Judged, RunInfo, TargetReport};
 use lookback_client::{Need, Target};
+use lookback_in_process::model::Model as ModelTarget;
 
 use crate::hooks::modified_target::ModifiedTarget;
 use crate::model;

@@ -12,9 +12,9 @@ use lookback_cases::case::{Case, load};
 use lookback_cases::corpus::{self, Corpus, Source};
 use lookback_cases::program::Program;
 use lookback_cases::run::{CaseResult, Options, Verdict, judge_program};
-use lookback_cases::target::model::Model;
 use lookback_client::wrapper::{Pending, Wrapper};
 use lookback_client::{RawAnswer, Request, Target};
+use lookback_in_process::model::Model;
 use lookback_reproduce::{
     Failure, Limits, NotReproduced, Reproduction, files, on_model, reproduce, spelled_out,
     test_of_whole_case,

@@ -1,12 +1,8 @@
 //! DynamoDB's errors and their wire format (WIRE-006..008, and clauses `ERRORS-*` in `corpus/clauses`).
 
-mod api_error;
-
 use std::fmt;
 
 use crate::value::Item;
-
-pub use api_error::ApiError;
 
 /// The namespace of the errors that DynamoDB itself defines (WIRE-006).
 const SERVICE_NAMESPACE: &str = "com.amazonaws.dynamodb.v20120810";
@@ -14,8 +10,8 @@ const SERVICE_NAMESPACE: &str = "com.amazonaws.dynamodb.v20120810";
 /// Generates [`ErrorCode`] from a list of names and namespaces.
 macro_rules! error_codes {
     ($($(#[$doc:meta])* $name:ident, $namespace:ident;)*) => {
-        /// The part of `__type` after `#`. New variants would break exhaustive matches, so further errors use
-        /// [`ApiError::named`].
+        /// The part of `__type` after `#`.
+        #[non_exhaustive]
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
         pub enum ErrorCode { $($(#[$doc])* $name,)* }
 
@@ -81,6 +77,8 @@ error_codes! {
     MissingAuthenticationTokenException, Framework;
     /// Point-in-time recovery is off (ERRORS-008).
     PointInTimeRecoveryUnavailableException, Service;
+    /// The table or stream has no resource policy, or none of the expected revision.
+    PolicyNotFoundException, Service;
     /// Throughput of a table is exhausted.
     ProvisionedThroughputExceededException, Service;
     /// The item is being modified in another region. Only replicated tables return this.

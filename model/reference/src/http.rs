@@ -4,7 +4,7 @@
 mod authorization;
 mod headers;
 
-use lookback_protocol::error::{ApiError, ErrorCode, ServiceError};
+use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::wire::error_body;
 
 use crate::aws_backup;
@@ -63,11 +63,7 @@ impl Service {
         }
         match self.respond(now_us, caller, target, body) {
             Ok(body) => Answer { status: 200, body },
-            Err(ApiError::Service(error)) => Answer::of_error(&error),
-            Err(error) => Answer {
-                status: error.http_status(),
-                body: error.to_json(),
-            },
+            Err(error) => Answer::of_error(&error),
         }
     }
 
@@ -112,7 +108,7 @@ impl Service {
         caller: &Caller,
         target: Option<&str>,
         body: &[u8],
-    ) -> Result<Vec<u8>, ApiError> {
+    ) -> Result<Vec<u8>, ServiceError> {
         if body.len() > BODY_BYTES_MAX {
             let code = ErrorCode::RequestEntityTooLargeException;
             return Err(ServiceError::new(code, "Request body is too large: at most 16 MB").into());

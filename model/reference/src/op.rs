@@ -49,7 +49,7 @@ mod update_indexes;
 mod update_item;
 mod update_table;
 
-use lookback_protocol::error::{ApiError, ErrorCode, ServiceError};
+use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::wire::{OperationInput, Request, Response, is_known_operation_name};
 
 use crate::service::{Call, Service};
@@ -58,13 +58,9 @@ pub(crate) use next_token::NextTokens;
 pub(crate) use start_restore::{RestorePlan, check_target_name_is_free, start_restore};
 pub(crate) use transact_write_items::TransactionTokens;
 
-/// Generates both dispatch functions from one table of handlers. Operations under `in_enums` have `Request` and
-/// `Response` variants; those under `by_name_only` can be called only as JSON.
+/// Generates both dispatch functions from one table of handlers.
 macro_rules! handlers {
-    (
-        in_enums { $($name:ident => $handler:expr,)* }
-        by_name_only { $($json_only_name:ident => $json_only_handler:expr,)* }
-    ) => {
+    ($($name:ident => $handler:expr,)*) => {
         /// Runs a typed request.
         pub(crate) fn dispatch(
             service: &mut Service,
@@ -82,79 +78,74 @@ macro_rules! handlers {
             call: &Call<'_>,
             operation: &str,
             body: &[u8],
-        ) -> Result<Vec<u8>, ApiError> {
+        ) -> Result<Vec<u8>, ServiceError> {
             match operation {
                 $(stringify!($name) => run_json(service, call, body, $handler),)*
-                $(stringify!($json_only_name) => run_json(service, call, body, $json_only_handler),)*
-                _ => Err(unsupported_operation(operation).into()),
+                _ => Err(unsupported_operation(operation)),
             }
         }
     };
 }
 
 handlers! {
-    in_enums {
-        CreateBackup => by_ref(create_backup::create_backup),
-        DescribeBackup => by_ref(describe_backup::describe_backup),
-        ListBackups => by_ref(list_backups::list_backups),
-        DeleteBackup => by_ref(delete_backup::delete_backup),
-        RestoreTableFromBackup => by_ref(restore_table_from_backup::restore_table_from_backup),
-        RestoreTableToPointInTime => by_ref(restore_table_to_point_in_time::restore_table_to_point_in_time),
-        DescribeContinuousBackups => by_ref(continuous_backups::describe_continuous_backups),
-        UpdateContinuousBackups => by_ref(continuous_backups::update_continuous_backups),
-        CreateTable => by_ref(create_table::create_table),
-        DescribeTable => by_ref(describe_table::describe_table),
-        UpdateTable => by_ref(update_table::update_table),
-        DeleteTable => by_ref(delete_table::delete_table),
-        ListTables => by_ref(list_tables::list_tables),
-        PutItem => put_item::put_item,
-        GetItem => get_item::get_item,
-        UpdateItem => update_item::update_item,
-        DeleteItem => delete_item::delete_item,
-        BatchWriteItem => batch::batch_write_item,
-        BatchGetItem => batch::batch_get_item,
-        TransactWriteItems => transact_write_items::transact_write_items,
-        TransactGetItems => transact_get_items::transact_get_items,
-        Query => query::query,
-        Scan => scan::scan,
-        UpdateTimeToLive => by_ref(time_to_live::update_time_to_live),
-        DescribeTimeToLive => by_ref(time_to_live::describe_time_to_live),
-        TagResource => by_ref(tag::tag_resource),
-        UntagResource => by_ref(tag::untag_resource),
-        ListTagsOfResource => by_ref(tag::list_tags_of_resource),
-        ExportTableToPointInTime => by_ref(export_table_to_point_in_time::export_table_to_point_in_time),
-        DescribeExport => by_ref(describe_export::describe_export),
-        ListExports => by_ref(list_exports::list_exports),
-        ImportTable => by_ref(import_table::import_table),
-        DescribeImport => by_ref(describe_import::describe_import),
-        ListImports => by_ref(list_imports::list_imports),
-        DescribeLimits => account::describe_limits,
-        DescribeEndpoints => account::describe_endpoints,
-    }
-    // New operations go here. Their handlers may return `ServiceError` or `ApiError`.
-    by_name_only {
-        PutResourcePolicy => by_ref(resource_policy::put_resource_policy),
-        GetResourcePolicy => by_ref(resource_policy::get_resource_policy),
-        DeleteResourcePolicy => by_ref(resource_policy::delete_resource_policy),
-        EnableKinesisStreamingDestination => kinesis_destination::enable,
-        UpdateKinesisStreamingDestination => kinesis_destination::update,
-        DisableKinesisStreamingDestination => kinesis_destination::disable,
-        DescribeKinesisStreamingDestination => by_ref(kinesis_destination::describe),
-        UpdateContributorInsights => by_ref(contributor_insights::update),
-        DescribeContributorInsights => by_ref(contributor_insights::describe),
-        ListContributorInsights => by_ref(contributor_insights::list),
-    }
+    CreateBackup => by_ref(create_backup::create_backup),
+    DescribeBackup => by_ref(describe_backup::describe_backup),
+    ListBackups => by_ref(list_backups::list_backups),
+    DeleteBackup => by_ref(delete_backup::delete_backup),
+    RestoreTableFromBackup => by_ref(restore_table_from_backup::restore_table_from_backup),
+    RestoreTableToPointInTime => by_ref(restore_table_to_point_in_time::restore_table_to_point_in_time),
+    DescribeContinuousBackups => by_ref(continuous_backups::describe_continuous_backups),
+    UpdateContinuousBackups => by_ref(continuous_backups::update_continuous_backups),
+    CreateTable => by_ref(create_table::create_table),
+    DescribeTable => by_ref(describe_table::describe_table),
+    UpdateTable => by_ref(update_table::update_table),
+    DeleteTable => by_ref(delete_table::delete_table),
+    ListTables => by_ref(list_tables::list_tables),
+    PutItem => put_item::put_item,
+    GetItem => get_item::get_item,
+    UpdateItem => update_item::update_item,
+    DeleteItem => delete_item::delete_item,
+    BatchWriteItem => batch::batch_write_item,
+    BatchGetItem => batch::batch_get_item,
+    TransactWriteItems => transact_write_items::transact_write_items,
+    TransactGetItems => transact_get_items::transact_get_items,
+    Query => query::query,
+    Scan => scan::scan,
+    UpdateTimeToLive => by_ref(time_to_live::update_time_to_live),
+    DescribeTimeToLive => by_ref(time_to_live::describe_time_to_live),
+    TagResource => by_ref(tag::tag_resource),
+    UntagResource => by_ref(tag::untag_resource),
+    ListTagsOfResource => by_ref(tag::list_tags_of_resource),
+    ExportTableToPointInTime => by_ref(export_table_to_point_in_time::export_table_to_point_in_time),
+    DescribeExport => by_ref(describe_export::describe_export),
+    ListExports => by_ref(list_exports::list_exports),
+    ImportTable => by_ref(import_table::import_table),
+    DescribeImport => by_ref(describe_import::describe_import),
+    ListImports => by_ref(list_imports::list_imports),
+    DescribeLimits => account::describe_limits,
+    DescribeEndpoints => account::describe_endpoints,
+
+    PutResourcePolicy => by_ref(resource_policy::put_resource_policy),
+    GetResourcePolicy => by_ref(resource_policy::get_resource_policy),
+    DeleteResourcePolicy => by_ref(resource_policy::delete_resource_policy),
+    EnableKinesisStreamingDestination => kinesis_destination::enable,
+    UpdateKinesisStreamingDestination => kinesis_destination::update,
+    DisableKinesisStreamingDestination => kinesis_destination::disable,
+    DescribeKinesisStreamingDestination => by_ref(kinesis_destination::describe),
+    UpdateContributorInsights => by_ref(contributor_insights::update),
+    DescribeContributorInsights => by_ref(contributor_insights::describe),
+    ListContributorInsights => by_ref(contributor_insights::list),
 }
 
 /// The initial capacity of a response body. Most responses with one item fit.
 const RESPONSE_CAPACITY_BYTES: usize = 2 * 1024;
 
-fn run_json<I: OperationInput, E: Into<ApiError>>(
+fn run_json<I: OperationInput>(
     service: &mut Service,
     call: &Call<'_>,
     body: &[u8],
-    handler: impl Fn(&mut Service, &Call<'_>, I) -> Result<I::Output, E>,
-) -> Result<Vec<u8>, ApiError> {
+    handler: impl Fn(&mut Service, &Call<'_>, I) -> Result<I::Output, ServiceError>,
+) -> Result<Vec<u8>, ServiceError> {
     let input = I::parse(body);
     if input.is_err() {
         service.throttle_invalid_request(call, I::OPERATION)?;
@@ -164,7 +155,7 @@ fn run_json<I: OperationInput, E: Into<ApiError>>(
     if service.has_table_denials {
         authorize(service, &call, I::OPERATION, body)?;
     }
-    let output = handler(service, &call, input).map_err(Into::into)?;
+    let output = handler(service, &call, input)?;
     let mut body = Vec::with_capacity(RESPONSE_CAPACITY_BYTES);
     I::write_output(&output, &mut body);
     Ok(body)

@@ -33,7 +33,6 @@ pub struct Prepare {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Action {
     /// Its index in the request.
-    #[serde(rename = "place")]
     pub index: usize,
     /// The write or condition check.
     pub write: WriteRequest,

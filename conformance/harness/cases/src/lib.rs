@@ -1,7 +1,7 @@
 //! Runs conformance cases against a DynamoDB-compatible service.
 //!
 //! The entry points are [`corpus::Corpus::load`] or [`case::load::parse`] to get cases, and [`run::judge_case`] or [`run::judge_many`]
-//! to run them on a [`target::Target`]. The last stage, the report, is the crate `lookback_check`.
+//! to run them on a [`lookback_client::Target`]. The last stage, the report, is the crate `lookback_check`.
 //!
 //! Each module uses only those of its own row and of the rows above it (`tests/stages.rs`). The first seven rows do no I/O, except
 //! to read the corpus and a file of expectations.
@@ -15,7 +15,7 @@
 //! | blame | `transcript`: what a case has done to its tables, and what they showed; `blame`: whose fault a wrong item is |
 //! | journal | `journal`: what has happened in a run of a case, from which its result, its transcript and its recording follow |
 //! | compare | [`expectations`]: known failures; `baseline`: the same case on another build |
-//! | service | [`target`]: what is checked; [`recording`] and [`resume`]: what a run writes down |
+//! | service | [`recording`] and [`resume`]: what a run writes down |
 //! | run | [`run`]: sends the steps, and passes what it observes through the stages above |
 //! | kinds of run | [`aws`]: runs that cost money; the replay of a recording, and the invocations of a run that takes days |
 //!
@@ -49,7 +49,6 @@ pub mod stored;
 pub use stored as released;
 pub mod story;
 mod sync;
-pub mod target;
 mod transcript;
 pub mod verdict;
 pub mod words;

@@ -21,13 +21,7 @@ const STAGES: [&[&str]; 11] = [
     &["transcript"],
     &["blame", "journal"],
     &["baseline", "expectations", "stored/expectations"],
-    &[
-        "recording",
-        "resume",
-        "stored/recording",
-        "stored/resume",
-        "target",
-    ],
+    &["recording", "resume", "stored/recording", "stored/resume"],
     &["fields", "run"],
     &["aws"],
     &[
@@ -92,7 +86,7 @@ fn no_module_uses_a_later_stage() {
 fn only_a_run_and_its_recording_talk_to_a_service() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
     for path in sources(&root) {
-        let is_pure = stage_of_file(&root, &path) < stage("target");
+        let is_pure = stage_of_file(&root, &path) < stage("recording");
         let text = std::fs::read_to_string(&path).unwrap();
         assert!(!(is_pure && text.contains(".await")), "{}", path.display());
     }

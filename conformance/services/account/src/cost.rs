@@ -10,12 +10,11 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use lookback_client::prices::{self, Dollars, gigabytes};
+use lookback_client::{Description, Need, RawAnswer, Request, Target, Unreachable};
 use serde_json::Value;
 use serde_json::value::RawValue;
 
 use crate::timetable::{CaseTime, Timetable};
-use lookback_client::Need;
-use lookback_client::{Description, RawAnswer, Request, Target, Unreachable};
 
 /// The S3 requests of one export or import, apart from its source objects: manifests, data files, listings and the bucket.
 const S3_REQUESTS_PER_EXPORT_OR_IMPORT: f64 = 20.0;
@@ -381,10 +380,11 @@ lookback_client::target_from_wrapper!(Meter);
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use lookback_cases::case::load::parse;
     use lookback_cases::run::{Options, Verdict, judge_case};
-    use lookback_cases::target::model::Model;
+    use lookback_in_process::model::Model;
+
+    use super::*;
 
     #[tokio::test(start_paused = true)]
     async fn loops_item_sizes_and_provisioned_hours_are_counted() {

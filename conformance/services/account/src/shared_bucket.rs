@@ -10,13 +10,13 @@ use std::str::FromStr;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use futures::future::BoxFuture;
+use lookback_client::s3::{Buckets, FetchedObject, ListedObject, S3Error};
+use lookback_client::wrapper::{S3Action, S3Reply, S3Request};
+use lookback_client::{RawAnswer, Request, Target, Unreachable, adapt_headers};
 use lookback_formats::Md5;
 use serde_json::Value;
 
 use super::names::PREFIX;
-use lookback_client::s3::{Buckets, FetchedObject, ListedObject, S3Error};
-use lookback_client::wrapper::{S3Action, S3Reply, S3Request};
-use lookback_client::{RawAnswer, Request, Target, Unreachable, adapt_headers};
 
 /// The key of the empty object that marks a folder as created. It is stored in S3, so a later invocation finds it too.
 const FOLDER_MARKER: &str = ".lookback";
@@ -375,8 +375,9 @@ lookback_client::target_from_wrapper!(SharedBucket);
 
 #[cfg(test)]
 mod tests {
+    use lookback_in_process::model::Model;
+
     use super::*;
-    use lookback_cases::target::model::Model;
 
     async fn shared() -> SharedBucket {
         let model = Model::new(Default::default());

@@ -8,10 +8,10 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use libtest_mimic::Trial;
-use lookback_cases::target::model::Model;
 use lookback_client::{Answer, RawAnswer, Request, Target, Unreachable};
 use lookback_drill::report::Status;
 use lookback_drill::{Bucket, Drill, Options, Origin, Plan, Report};
+use lookback_in_process::model::Model;
 use lookback_reference::Settings;
 use lookback_reference_server::storage::{Location, Store};
 use lookback_traffic::dataset::{Activity, Dataset};

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
 use async_trait::async_trait;
-use lookback_cases::target::model::Model;
 use lookback_client::s3::Buckets;
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
 use lookback_formats::{Format, Md5};
+use lookback_in_process::model::Model;
 use lookback_reference::Settings;
 use serde_json::{Value, json};
 

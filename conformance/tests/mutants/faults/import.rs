@@ -5,10 +5,10 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use lookback_cases::case::load;
 use lookback_cases::finding::Harm;
 use lookback_cases::run::{Options, Verdict, judge_program};
-use lookback_cases::target::model::Model;
 use lookback_client::fault::Shutdown;
 use lookback_client::wrapper::{Pending, Wrapper};
 use lookback_client::{Description, RawAnswer, Request, Target};
+use lookback_in_process::model::Model;
 use lookback_reference::Choices;
 use serde_json::{Value, json};
 

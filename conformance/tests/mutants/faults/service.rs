@@ -5,10 +5,10 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use lookback_cases::target::model::Model;
 use lookback_client::fault::{Cut, Shutdown};
 use lookback_client::wrapper::{Pending, Wrapper};
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
+use lookback_in_process::model::Model;
 use lookback_reference::{Buckets, Caller, Choices, Service, Settings};
 use serde_json::{Value, json};
 

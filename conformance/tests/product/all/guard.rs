@@ -3,11 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use lookback_cases::target::model::Model;
 use lookback_client::ledger::{GuardedTarget, Ledger};
 use lookback_client::retry::Backoff;
 use lookback_client::wait::Wait;
 use lookback_client::{Answer, Request, Target};
+use lookback_in_process::model::Model;
 use proptest::prelude::*;
 use proptest::sample::select;
 use serde_json::{Value, json};

@@ -1,8 +1,8 @@
 //! `--target NAME` and `--aws` label a run with a service's name. No command may report results of Lookback's built-in
 //! reference server under such a name.
 
-use lookback_cases::target::reference;
 use lookback_client::Identities;
+use lookback_in_process::reference;
 use lookback_reference::Settings;
 
 use crate::program::{lookback, program, run_to_end};

@@ -62,7 +62,7 @@ async fn an_operation_that_is_refused_for_some_tables_fails() {
 #[tokio::test(start_paused = true)]
 async fn items_that_expire_only_in_some_tables_fail_a_story() {
     use lookback_cases::run::{Options, Verdict, judge_case};
-    use lookback_cases::target::model::Model;
+    use lookback_in_process::model::Model;
 
     let corpus = lookback_cases::corpus::shared().unwrap();
     let mut cases = corpus.cases.iter();

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use lookback_cases::run::{Options, Verdict, judge_case};
-use lookback_cases::target::model::Model;
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
+use lookback_in_process::model::Model;
 use serde_json::{Value, json};
 use tokio::time::Instant;
 

@@ -1,7 +1,7 @@
 //! A case that can have no verdict on any service never leaves a run green.
 
-use lookback_cases::target::reference;
 use lookback_client::Identities;
+use lookback_in_process::reference;
 use lookback_reference::Settings;
 use serde_json::json;
 

@@ -7,9 +7,9 @@ use std::time::Duration;
 use lookback_cases::case::Case;
 use lookback_cases::corpus::Corpus;
 use lookback_cases::run::{CaseResult, Options, Verdict, judge_many};
-use lookback_cases::target::reference;
 use lookback_client::http::HttpClient;
 use lookback_client::{Identities, Request, Target};
+use lookback_in_process::reference;
 use lookback_reference::{Choices, Settings};
 use serde_json::{Value, json};
 

@@ -106,7 +106,7 @@ fn a_level_can_decide_the_exit_status_and_lists_what_blocks_it() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_service_is_not_named_after_the_documented_expectations_file() {
-    let started = lookback_cases::target::reference::start(Default::default(), Default::default());
+    let started = lookback_in_process::reference::start(Default::default(), Default::default());
     let (running, folder) = (started.await.unwrap().running, CaseFolder::new());
     let args = format!(
         "check --corpus corpus --case a/good --expectations lookback.json --update-expectations --endpoint {}",

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use lookback_cases::target::reference;
 use lookback_client::endpoint::Endpoint;
 use lookback_client::{Answer, Caller, Identities, Request, Target, aws_backup};
+use lookback_in_process::reference;
 use lookback_reference::Settings;
 use serde_json::{Value, json};
 

@@ -4,9 +4,9 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use lookback_cases::target::model::Model;
 use lookback_client::{Answer, RawAnswer, Request, Target, Unreachable};
 use lookback_drill::{Bucket, Drill, Options, Origin, Plan, Report};
+use lookback_in_process::model::Model;
 use lookback_reference::{Choices, Settings};
 use lookback_reference_server::storage::{Location, Store};
 use serde_json::{Value, json};

@@ -6,7 +6,6 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 
 use lookback_cases::finding::Tier;
-use lookback_cases::target::model::Model;
 use lookback_explore::baseline::{Build, Builds};
 use lookback_explore::judge::items::Pair;
 use lookback_explore::judge::items::known::{KnownCauses, Matchers};
@@ -16,6 +15,7 @@ use lookback_explore::save;
 use lookback_explore::search::regressions::load_regressions;
 use lookback_explore::settings::{CampaignControl, Plan, Settings};
 use lookback_gate::baseline::{Comparison, Standing};
+use lookback_in_process::model::Model;
 use lookback_reference::{Answer, Buckets, Service};
 use serde_json::{Value, json};
 

@@ -4,7 +4,6 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use lookback_cases::target::model::Model;
 use lookback_explore::judge::items::Pair;
 use lookback_explore::judge::items::known::{KnownCauses, Matchers};
 use lookback_explore::judge::recovery::Summary;
@@ -13,6 +12,7 @@ use lookback_explore::save::Drafts;
 use lookback_explore::search::items::explore_saving;
 use lookback_explore::search::regressions::load_regressions;
 use lookback_explore::settings::{CampaignControl, Plan, Settings};
+use lookback_in_process::model::Model;
 use lookback_reference::Service;
 use serde_json::json;
 

@@ -8,10 +8,10 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use async_trait::async_trait;
 use clap::FromArgMatches as _;
-use lookback_cases::target::model::Model;
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
 use lookback_conformance::cli;
 use lookback_conformance::cli::args::Cli;
+use lookback_in_process::model::Model;
 
 use crate::hooks::modified_target::{Hooks, ModifiedTarget};
 

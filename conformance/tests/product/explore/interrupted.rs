@@ -3,9 +3,9 @@
 use std::process::Stdio;
 use std::time::Duration;
 
-use lookback_cases::target::reference;
 use lookback_client::{Identities, Request, Target as _};
 use lookback_explore::report::Report;
+use lookback_in_process::reference;
 use lookback_reference::Settings;
 use serde_json::{Value, json};
 

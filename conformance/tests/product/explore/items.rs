@@ -5,7 +5,6 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
 use lookback_cases::case::load;
 use lookback_cases::corpus::Source;
-use lookback_cases::target::model::Model;
 use lookback_client::Target;
 use lookback_explore::judge::exploration::Exploration;
 use lookback_explore::judge::items::Pair;
@@ -19,6 +18,7 @@ use lookback_explore::search::items::explore;
 use lookback_explore::settings::{CampaignControl, Plan};
 use lookback_explore::shrink::assertion::asserting_case;
 use lookback_explore::shrink::{case_file, shrink};
+use lookback_in_process::model::Model;
 use lookback_reference::{Buckets, ChoiceKind, Choices, Service, Settings};
 use lookback_traffic::program::Programs;
 use serde_json::{Value, json};

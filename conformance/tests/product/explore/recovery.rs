@@ -8,7 +8,6 @@ use lookback_cases::case::{Case, load};
 use lookback_cases::corpus::Source;
 use lookback_cases::finding::Tier;
 use lookback_cases::run::{Options, Shared, UnsupportedCapabilities, Verdict, judge_case};
-use lookback_cases::target::model::Model;
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
 use lookback_explore::judge::expectations::Expectations;
 use lookback_explore::judge::exploration::Exploration;
@@ -21,6 +20,7 @@ use lookback_explore::run::{Explorer, TargetFactory};
 use lookback_explore::save::{self, Saver};
 use lookback_explore::search::regressions::load_regressions;
 use lookback_explore::settings::{Plan, Settings};
+use lookback_in_process::model::Model;
 use lookback_reference::{Buckets, Choices, Service};
 use serde_json::{Value, json};
 

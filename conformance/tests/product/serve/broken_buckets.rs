@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use futures::stream::BoxStream;
-use lookback_cases::target::model::Model;
 use lookback_client::Target as _;
+use lookback_in_process::model::Model;
 use lookback_reference::Settings;
 use lookback_reference_server::storage::Store;
 use object_store::memory::InMemory;

@@ -8,9 +8,9 @@ mod scenarios;
 
 use lookback_cases::case::Case;
 use lookback_cases::run::{CaseResult, Options, Verdict, judge_case};
-use lookback_cases::target::model::Model;
-use lookback_cases::target::reference;
 use lookback_client::Identities;
+use lookback_in_process::model::Model;
+use lookback_in_process::reference;
 use lookback_reference::{Choices, Settings};
 use regex::Regex;
 

@@ -14,12 +14,12 @@ mod sources;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use lookback_cases::target::model::Model;
 use lookback_checker::history::{Entry, Header, Stats, VERSION};
 use lookback_checker::judge::{Options, judge};
 use lookback_checker::{Contract, Verdict};
 use lookback_client::endpoint::Endpoint;
 use lookback_client::{Identities, Target};
+use lookback_in_process::model::Model;
 use lookback_reference::{Buckets, Choices, Service, Settings};
 use lookback_reference_server::server::backend::Backend;
 use lookback_reference_server::server::clock::ClockKind;

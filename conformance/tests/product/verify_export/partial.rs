@@ -2,9 +2,9 @@
 
 use std::fs;
 
-use lookback_cases::target::reference;
 use lookback_client::{Identities, Target};
 use lookback_formats::Format;
+use lookback_in_process::reference;
 use lookback_reference::Settings;
 use serde_json::json;
 use tempfile::tempdir;

@@ -3,8 +3,8 @@
 use std::time::{Duration, Instant};
 
 use lookback_cases::run::Answer;
-use lookback_cases::target::reference;
 use lookback_client::{Identities, Request, Target};
+use lookback_in_process::reference;
 use lookback_reference::Settings;
 use serde_json::{Value, json};
 

@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use flate2::read::GzDecoder;
 use indicatif::ProgressBar;
-use lookback_cases::target::model::Model;
 use lookback_formats::Format;
+use lookback_in_process::model::Model;
 use lookback_reference::Settings;
 use lookback_verifier::band::RestoreWindow;
 use lookback_verifier::finding::Findings;

@@ -41,6 +41,11 @@ impl Invariant {
         self.wording(true)
     }
 
+    /// The statement that is true if it does not.
+    pub(crate) fn negation(self) -> String {
+        self.wording(false)
+    }
+
     fn wording(self, holds: bool) -> String {
         let choose = |held: &str, violated: &str| if holds { held } else { violated }.to_owned();
         let equals = choose("equals", "differs from");
@@ -76,24 +81,10 @@ impl Invariant {
             ),
         }
     }
-
-    /// Finds the invariant by its statement, because the released [`Comparison`] holds only that text.
-    fn with_statement(statement: &str, input_count: usize) -> Option<Self> {
-        [
-            Self::OldImages,
-            Self::SameSides,
-            Self::ChainEqualsTable,
-            Self::ChainEqualsExport(input_count.saturating_sub(2)),
-            Self::Composed(View::NewAndOldImages),
-            Self::Composed(View::NewImage),
-        ]
-        .into_iter()
-        .find(|invariant| invariant.statement() == statement)
-    }
 }
 
-/// The result of a comparison of `input_count` exports and tables, as a statement.
-pub fn outcome(comparison: &Comparison, input_count: usize) -> String {
+/// The result of a comparison, as a statement.
+pub fn outcome(comparison: &Comparison) -> String {
     let counts = &comparison.difference_counts;
     if comparison.holds {
         comparison.law.clone()
@@ -103,10 +94,7 @@ pub fn outcome(comparison: &Comparison, input_count: usize) -> String {
         // No final state was found to differ, so the statement must not say that one does.
         WRONG_OLD_IMAGE.to_owned()
     } else {
-        Invariant::with_statement(&comparison.law, input_count).map_or_else(
-            || "the items differ".to_owned(),
-            |invariant| invariant.wording(false),
-        )
+        comparison.negation.clone()
     }
 }
 
@@ -117,6 +105,7 @@ mod tests {
     fn failed(invariant: Invariant, kinds: &[DifferenceKind]) -> Comparison {
         Comparison {
             law: invariant.statement(),
+            negation: invariant.negation(),
             holds: false,
             difference_counts: kinds.iter().map(|kind| (*kind, 1)).collect(),
             differences: Vec::new(),
@@ -125,39 +114,30 @@ mod tests {
 
     #[test]
     fn a_failed_comparison_states_what_is_wrong() {
-        for (invariant, input_count, expected) in [
-            (
-                Invariant::SameSides,
-                2,
-                "the two sides hold different items",
-            ),
+        for (invariant, expected) in [
+            (Invariant::SameSides, "the two sides hold different items"),
             (
                 Invariant::ChainEqualsTable,
-                3,
                 "applied differs from the table",
             ),
             (
                 Invariant::ChainEqualsExport(0),
-                2,
                 "the two full exports hold different items",
             ),
             (
                 Invariant::ChainEqualsExport(3),
-                5,
                 "3 incremental ones applied differs from the last one",
             ),
             (
                 Invariant::Composed(View::NewAndOldImages),
-                3,
                 "exports do not add up to the last one",
             ),
             (
                 Invariant::Composed(View::NewImage),
-                3,
                 "exports contradict the last one",
             ),
         ] {
-            let text = outcome(&failed(invariant, &[DifferenceKind::Missing]), input_count);
+            let text = outcome(&failed(invariant, &[DifferenceKind::Missing]));
             assert!(text.ends_with(expected), "{text}");
         }
     }
@@ -166,9 +146,9 @@ mod tests {
     fn items_are_said_to_differ_only_if_they_do() {
         let chain = Invariant::ChainEqualsExport(1);
         assert_eq!(
-            outcome(&failed(chain, &[DifferenceKind::OldImage]), 3),
+            outcome(&failed(chain, &[DifferenceKind::OldImage])),
             WRONG_OLD_IMAGE
         );
-        assert!(outcome(&failed(chain, &[]), 3).starts_with("it is not known whether"));
+        assert!(outcome(&failed(chain, &[])).starts_with("it is not known whether"));
     }
 }

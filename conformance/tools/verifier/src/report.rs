@@ -30,7 +30,7 @@ pub struct Report {
     pub notes: Vec<String>,
 }
 
-/// What a verification has found out beyond its [`Report`], whose members are fixed.
+/// What a verification has found out beyond its [`Report`].
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Circumstances {
     /// Whether every file was checked in full, and has no finding.
@@ -73,6 +73,9 @@ pub struct ExportRead {
 pub struct Comparison {
     /// The invariant that was checked, as text, such as "both full exports hold the same items".
     pub law: String,
+    /// The opposite statement, such as "the two full exports hold different items".
+    #[serde(skip)]
+    pub negation: String,
     /// Whether the invariant is known to hold: there is no difference, and every item could be judged.
     pub holds: bool,
     /// The number of differences of each kind.

@@ -47,7 +47,7 @@ pub fn text_under(report: &Report, circumstances: Circumstances) -> String {
         "--findings",
     );
     if let Some(comparison) = &report.comparison {
-        write_comparison(&mut text, comparison, report.exports.len());
+        write_comparison(&mut text, comparison);
     }
     text.push('\n');
     let last_line = mere_difference(report, circumstances);
@@ -112,12 +112,8 @@ fn write_omitted_count(text: &mut String, total: u64, shown: usize, option: &str
     }
 }
 
-fn write_comparison(text: &mut String, comparison: &Comparison, input_count: usize) {
-    let _ = writeln!(
-        text,
-        "\ncompared    {}",
-        invariant::outcome(comparison, input_count)
-    );
+fn write_comparison(text: &mut String, comparison: &Comparison) {
+    let _ = writeln!(text, "\ncompared    {}", invariant::outcome(comparison));
     for difference in &comparison.differences {
         write_difference(text, difference);
     }

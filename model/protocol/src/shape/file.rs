@@ -23,9 +23,6 @@ pub(super) struct ApiFile {
 pub(super) struct OperationRow {
     pub input: String,
     pub output: Option<String>,
-    /// Whether the `Operation`, `Request` and `Response` enums have a variant for this operation.
-    #[serde(default)]
-    pub in_enums: bool,
 }
 
 /// One type of the API with its constraints, which AWS calls a shape.

@@ -47,9 +47,10 @@ macro_rules! operation_input {
     };
 }
 
-/// Implements `From<$output>` for [`Response`], except for `NoMembers`, which several operations share.
+/// Implements `From<$output>` for [`Response`], except for the outputs that several operations share.
 macro_rules! impl_response_from {
     ($name:ident, NoMembers) => {};
+    ($name:ident, KinesisStreamingDestinationOutput) => {};
     ($name:ident, $output:ident) => {
         impl From<$output> for Response {
             fn from(output: $output) -> Self {
@@ -62,7 +63,7 @@ macro_rules! impl_response_from {
 /// Declares the operations once: name, type of the request, type of the response.
 macro_rules! operations {
     ($($name:ident($input:ident) -> $output:ident;)*) => {
-        /// An operation of the API. This enum gets no new variants; see [`OperationInput`].
+        /// An operation of the API.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
         pub enum Operation { $($name,)* }
 

@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 
-use lookback_protocol::error::{ApiError, ErrorCode, ServiceError};
+use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::time::MILLISECOND_US;
 use lookback_protocol::wire::policy::{
     DeleteResourcePolicyInput, DeleteResourcePolicyOutput, GetResourcePolicyInput,
@@ -25,7 +25,7 @@ pub(crate) fn put_resource_policy(
     service: &mut Service,
     call: &Call<'_>,
     input: &PutResourcePolicyInput,
-) -> Result<PutResourcePolicyOutput, ApiError> {
+) -> Result<PutResourcePolicyOutput, ServiceError> {
     let resource = find_resource(service, call, &input.resource_arn)?;
     let document = canonical_policy(&input.policy, call.caller)?;
     resource.check_revision(input.expected_revision_id.as_deref())?;
@@ -51,7 +51,7 @@ pub(crate) fn get_resource_policy(
     service: &mut Service,
     call: &Call<'_>,
     input: &GetResourcePolicyInput,
-) -> Result<GetResourcePolicyOutput, ApiError> {
+) -> Result<GetResourcePolicyOutput, ServiceError> {
     match find_resource(service, call, &input.resource_arn)?
         .policy
         .visible(call.now_us)
@@ -68,7 +68,7 @@ pub(crate) fn delete_resource_policy(
     service: &mut Service,
     call: &Call<'_>,
     input: &DeleteResourcePolicyInput,
-) -> Result<DeleteResourcePolicyOutput, ApiError> {
+) -> Result<DeleteResourcePolicyOutput, ServiceError> {
     let resource = find_resource(service, call, &input.resource_arn)?;
     resource.check_revision(input.expected_revision_id.as_deref())?;
     let revision_id = resource.revision_id();
@@ -96,7 +96,7 @@ impl Resource<'_> {
     }
 
     /// Checks ExpectedRevisionId (POLICY-002).
-    fn check_revision(&self, expected: Option<&str>) -> Result<(), ApiError> {
+    fn check_revision(&self, expected: Option<&str>) -> Result<(), ServiceError> {
         let current = self.revision_id();
         let Some(expected) = expected.filter(|id| *id != current.as_deref().unwrap_or("NO_POLICY"))
         else {
@@ -195,9 +195,9 @@ fn store_revision(
     Ok(changed_ms)
 }
 
-fn policy_not_found(detail: impl Display) -> ApiError {
-    ApiError::named(
-        "PolicyNotFoundException",
+fn policy_not_found(detail: impl Display) -> ServiceError {
+    ServiceError::new(
+        ErrorCode::PolicyNotFoundException,
         format!("Resource-based policy not found for the provided ResourceArn: {detail}"),
     )
 }

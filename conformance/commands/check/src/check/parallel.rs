@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use lookback_cases::case::Case;
 use lookback_cases::run::{CaseResult, Options, TargetLost, judge_many};
-use lookback_cases::target::reference;
 use lookback_client::{Identities, Target};
+use lookback_in_process::reference;
 use lookback_reference::Settings;
 
 /// The typical running time of a case with many or large generated items ("bulk data"), relative to a case without generated

@@ -16,12 +16,12 @@ use lookback_cases::program::Program;
 use lookback_cases::run::{
     CaseResult, Options, RerunPolicy, TargetLost, Verdict, judge_program, judge_programs_on,
 };
-use lookback_cases::target::model::Model;
 use lookback_cases::verdict::trail::Ending;
 use lookback_cases::words;
 use lookback_client::Identities;
 use lookback_command::CommandError;
 use lookback_gate::confirmation::Ruling;
+use lookback_in_process::model::Model;
 use lookback_machine::Feature;
 use lookback_reference::{Choices, Settings};
 use tokio::task::JoinSet;

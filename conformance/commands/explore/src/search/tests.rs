@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use lookback_cases::program::Action;
-use lookback_cases::target::model::Model;
+use lookback_in_process::model::Model;
 use lookback_machine::{Feature, Script};
 use serde_json::json;
 

@@ -18,7 +18,7 @@ use lookback_cases::json::Json as _;
 use lookback_cases::knowledge;
 use lookback_cases::program::Program;
 use lookback_cases::run::{CaseResult, Options, Verdict, judge_program};
-use lookback_cases::target::model::Model;
+use lookback_in_process::model::Model;
 use lookback_protocol::wire::Operation;
 use lookback_reproduce::{Failure, case_text, on_model};
 use lookback_traffic::program::ProgramStep;

@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use lookback_account::cost::Estimate;
 use lookback_client::{Request, Target};
+use lookback_in_process::model::Model;
 use lookback_reference::{Choices, Settings};
 use lookback_traffic::{Pause, Profile, Step, Traffic};
 
 use crate::case::Case;
 use crate::margins::LAG_WAIT_S;
 use crate::run::{Options, Shared, TargetLost, UnsupportedCapabilities, judge_case};
-use crate::target::model::Model;
 
 /// How many steps of one client are sampled to extrapolate the whole workload.
 const SAMPLE_STEPS: usize = 2_000;

@@ -149,7 +149,7 @@ fn new_model(table_arn: &str, now_s: f64) -> Option<Box<dyn Target>> {
         }
         _ => Identities::default(),
     };
-    Some(Box::new(crate::target::model::Model::instant(
+    Some(Box::new(lookback_in_process::model::Model::instant(
         identities, now_s,
     )))
 }

@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
 use lookback_client::shortened;
+use lookback_in_process::model::Model;
 use lookback_reference::{Choices, Settings};
 use regex::Regex;
 use serde_json::Value;
@@ -19,7 +20,6 @@ use crate::case::Case;
 use crate::journal::wire::{Received, Sent};
 use crate::recording::JournalWriter;
 use crate::run::{CaseResult, Options, Verdict, run_alone};
-use crate::target::model::Model;
 
 const DISPLAYED_CHARS_MAX: usize = 240;
 /// The largest response body that is compared with the model's. Larger ones hold generated data, which the case itself compares.

@@ -1,6 +1,7 @@
 use std::sync::Arc;
 
 use lookback_client::Target;
+use lookback_in_process::model::Model;
 use serde_json::json;
 
 use super::events::Event;
@@ -9,7 +10,6 @@ use crate::case::{Case, load};
 use crate::journal::Fact;
 use crate::recording::redact::Redactor;
 use crate::run::{Options, Shared, Verdict, judge_many};
-use crate::target::model::Model;
 
 const CASE: &str = r#"{"title": "t", "clauses": ["ITEM-001"], "tables": {"t": {"items": [{"pk": {"S": "a"}, "v": {"S": "right"}}]}},
     "steps": [{"wait_s": 5}, {"call": "GetItem", "in": {"TableName": "${t}", "Key": {"pk": {"S": "a"}}, "ConsistentRead": true},

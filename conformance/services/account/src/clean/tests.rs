@@ -1,14 +1,13 @@
 use std::time::Duration;
 
+use lookback_cases::run::Options;
+use lookback_client::{Answer, Caller, Request, Target};
+use lookback_in_process::model::Model;
 use lookback_reference::{Choices, Settings};
 use serde_json::{Value, json};
 
 use super::{clean, dry_run};
 use crate::names::ResourceFilter;
-use lookback_cases::run::Options;
-use lookback_cases::target::model::Model;
-use lookback_client::Answer;
-use lookback_client::{Caller, Request, Target};
 
 const CLEANUP_TIMEOUT: Duration = Duration::from_secs(1_800);
 

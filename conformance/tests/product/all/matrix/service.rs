@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use lookback_cases::target::model::Model;
+use lookback_in_process::model::Model;
 use lookback_reference::{Answer, Buckets, Service, Settings};
 use lookback_reference_server::server::clock::ClockKind;
 use lookback_reference_server::server::{Config, Running, Server};

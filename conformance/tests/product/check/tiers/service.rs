@@ -9,9 +9,9 @@ use lookback_cases::expectations::standing::Rules;
 use lookback_cases::expectations::{Expectations, Policy};
 use lookback_cases::finding::Tier;
 use lookback_cases::run::{CaseResult, Options, judge_case};
-use lookback_cases::target::model::Model;
 use lookback_check::report::{Judged, Outcome, RunInfo, TargetReport, terminal};
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
+use lookback_in_process::model::Model;
 use serde_json::Value;
 
 use crate::hooks::modified_target::{Hooks, ModifiedTarget};

@@ -9,8 +9,8 @@ use lookback_cases::expectations::standing::Rules;
 use lookback_cases::expectations::{Policy, Standing};
 use lookback_cases::finding::Tier;
 use lookback_cases::run::{CaseResult, Options, Verdict, judge_case, relies_on_transient_status};
-use lookback_cases::target::model::Model;
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
+use lookback_in_process::model::Model;
 
 use super::service::{CORPUS, expectations_from};
 use crate::hooks::modified_target::{Hooks, ModifiedTarget};

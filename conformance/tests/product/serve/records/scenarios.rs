@@ -7,8 +7,8 @@ use std::io::Read as _;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use lookback_cases::target::model::Model;
 use lookback_client::{Answer, Caller, Request, Target};
+use lookback_in_process::model::Model;
 use serde_json::{Value, json};
 
 const BUCKET: &str = "files";

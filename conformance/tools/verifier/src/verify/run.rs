@@ -331,6 +331,7 @@ impl Run<'_> {
     ) -> Result<Comparison, CommandError> {
         Ok(Comparison {
             law: Invariant::of(relation, &self.inputs).statement(),
+            negation: Invariant::of(relation, &self.inputs).negation(),
             holds: differences.counts.is_empty()
                 && differences.undecided + differences.uncompared == 0
                 && self.findings.unread().is_empty(),

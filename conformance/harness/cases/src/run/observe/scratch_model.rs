@@ -26,7 +26,7 @@ pub async fn on_the_model(
     operation: &str,
     input: &Value,
 ) -> Option<Vec<Option<Value>>> {
-    let model = Box::new(crate::target::model::Model::new(Default::default()));
+    let model = Box::new(lookback_in_process::model::Model::new(Default::default()));
     for keyed in before {
         let mut definition = keyed.definition.clone();
         definition.set("TableName", &*keyed.table);

@@ -1,11 +1,11 @@
 //! An export step that only rules items out must still be able to read the export.
 
+use lookback_in_process::model::Model;
 use serde_json::{Value, json};
 
 use crate::case::load;
 use crate::finding::Tier;
 use crate::run::{CaseResult, Options, Verdict, judge_case};
-use crate::target::model::Model;
 
 /// Exports a table of one item, runs `damage` on the files, and checks that the export lacks another item.
 async fn check_absence_after(damage: &[Value]) -> CaseResult {

@@ -7,12 +7,12 @@ mod capabilities;
 use std::sync::atomic::AtomicU32;
 use std::sync::{Arc, LazyLock};
 
+use lookback_in_process::model::Model;
 use lookback_reference::{Settings, Throttling};
 
 use super::*;
 use crate::corpus::Corpus;
 use crate::run::{Answer, Shared, UnsupportedCapabilities};
-use crate::target::model::Model;
 
 static CORPUS: LazyLock<&Corpus> = LazyLock::new(|| crate::corpus::shared().unwrap());
 

@@ -1,7 +1,7 @@
 //! The records about tables, items and signatures that no case cites, mostly because only their wording or timing is new.
 
-use lookback_cases::target::reference;
 use lookback_client::{Answer, Identities, Request, Target};
+use lookback_in_process::reference;
 use lookback_reference::Settings;
 use serde_json::{Value, json};
 

@@ -1,6 +1,6 @@
 //! The reference model as an in-process target. It uses no sockets and a simulated clock, and responds alike in every run.
 
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures::future::{BoxFuture, ready};
@@ -17,8 +17,7 @@ use lookback_reference_server::storage::{
 use tokio::runtime::Handle;
 use tokio::time::Instant;
 
-use crate::sync::lock;
-use crate::target::local_buckets::LocalBuckets;
+use crate::local_buckets::LocalBuckets;
 
 /// Where the clock starts: 1 January 2026, in microseconds since the Unix epoch.
 const START_US: i64 = 1_767_225_600_000_000;
@@ -73,7 +72,7 @@ impl Model {
     }
 
     /// A model without delays or lags, whose clock starts at this time.
-    pub(crate) fn instant(identities: Identities, now_s: f64) -> Self {
+    pub fn instant(identities: Identities, now_s: f64) -> Self {
         let choices = Choices {
             is_instant: true,
             restorable_lag_us: 0,
@@ -195,4 +194,9 @@ impl ModelHandle for SharedState {
         let now_us = state.now_us;
         state.backend.files().map(|service| work(service, now_us))
     }
+}
+
+/// A panic of a mutant must not end the other cases.
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
