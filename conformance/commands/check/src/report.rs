@@ -27,7 +27,6 @@ pub mod outcome;
 pub mod page;
 pub mod paths;
 pub mod promises;
-mod released;
 mod stored;
 pub mod table;
 pub mod terminal;

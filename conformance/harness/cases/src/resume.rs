@@ -8,7 +8,8 @@
 //! - a table's name is saved in the file before the request that creates it is sent;
 //! - a resumed case stays *waiting*, and can be resumed again, until it sends a mutating request;
 //! - a case that was *begun* when the program ended is cleaned up and restarted with new resource names;
-//! - a verdict is saved before clean-up begins.
+//! - a verdict is saved before clean-up begins;
+//! - the file carries each case, which waits and is reported as it began, whatever becomes of the catalogue.
 //!
 //! [`state`] defines the content, [`file`](mod@file) does the I/O, and [`keeper`] applies the transitions. [`invocation`] has the
 //! steps before and after the cases. A file that is rejected with an [`error`] is never modified.
@@ -16,6 +17,7 @@
 //! A case falls due by the service's `Date` headers, or else by this machine's clock. On AWS, the file of another account is
 //! recognised only because all its tables are missing.
 
+mod carried;
 pub(crate) mod created;
 pub mod error;
 pub mod file;

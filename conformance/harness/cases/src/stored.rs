@@ -13,6 +13,7 @@ pub(crate) mod expectations;
 pub mod outline;
 mod reading;
 pub(crate) mod recording;
+pub(crate) mod resume;
 pub mod wording;
 
 use schemars::JsonSchema;

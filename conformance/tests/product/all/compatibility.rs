@@ -8,8 +8,9 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use lookback_cases::case::load;
-use lookback_cases::corpus::Source;
+use lookback_cases::corpus::{Corpus, Source};
 use lookback_cases::expectations::Expectations;
+use lookback_cases::resume::ResumeStore;
 use lookback_cases::resume::file::StateFile;
 use lookback_check::report::file::ReportFile;
 use lookback_check::report::{Outcome, json as report_json};
@@ -152,6 +153,14 @@ fn open(folder: &Path, name: &str) -> Option<String> {
         "resume.json" | "resume-finished.json" => {
             let state = StateFile::lock(&path).unwrap().read().unwrap().unwrap();
             assert_kept(&value(&path)["state"], &json!(state), name);
+            // No case of the run is left in this catalogue.
+            let (store, mut empty) = (
+                ResumeStore::open(&path, &state.about).unwrap(),
+                Corpus::default(),
+            );
+            store.restore_cases(&mut empty).unwrap();
+            assert_eq!(store.verdicts().len(), state.cases.len());
+            assert_eq!(store.state(), state);
         }
         "case.json" => {
             let case = load::parse("g/n", name, &text(&path)).unwrap();

@@ -400,7 +400,7 @@ async fn a_damaged_or_mismatched_state_file_is_rejected_and_left_unchanged() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn resuming_is_refused_while_a_suspended_case_differs_from_its_original() {
+async fn a_run_goes_on_with_a_case_that_has_changed_or_is_gone() {
     let service = Service::start().await;
     let run = Run::new("changed", &[]);
     let corpus = run.corpus();
@@ -432,30 +432,47 @@ async fn resuming_is_refused_while_a_suspended_case_differs_from_its_original() 
     ];
     let first = run.invoke_with(&service, &args);
     assert_eq!(first.verdicts()["own/waits"], "pending", "{}", first.text);
-    let before = std::fs::read(run.state_file()).unwrap();
-    std::fs::write(&case, case_json(3601)).unwrap();
-    let refused = run.invoke_with(&service, &args);
-    assert_eq!(refused.status, 2);
-    assert!(
-        refused
-            .text
-            .contains("/state/cases/own~1waits: the case has changed since"),
-        "{}",
-        refused.text
-    );
-    assert_eq!(std::fs::read(run.state_file()).unwrap(), before);
-    std::fs::write(&case, case_json(3600)).unwrap();
     // The case is suspended once in each of its two loop iterations, and then reads both items.
-    for verdict in ["pending", "pass"] {
-        service.advance_to(run.first_due_s().unwrap() + 0.5).await;
-        let invocation = run.invoke_with(&service, &args);
-        assert_eq!(
-            invocation.verdicts()["own/waits"],
-            verdict,
-            "{}",
-            invocation.text
-        );
-    }
+    let invoke_when_due = async |verdict: &str, note: &str| {
+        if let Some(due_s) = run.first_due_s() {
+            service.advance_to(due_s + 0.5).await;
+        }
+        let it = run.invoke_with(&service, &args);
+        assert_eq!(it.verdicts()["own/waits"], verdict, "{}", it.text);
+        assert!(it.text.contains(note), "{}", it.text);
+    };
+    let forget_the_case = || {
+        let mut file: serde_json::Value =
+            serde_json::from_slice(&std::fs::read(run.state_file()).unwrap()).unwrap();
+        let entry = file["state"]["cases"]["own/waits"].as_object_mut().unwrap();
+        assert!(entry.remove("case").is_some());
+        std::fs::write(run.state_file(), format!("{file:#}")).unwrap();
+    };
+    // The catalogue is never empty.
+    let other =
+        r#"{ "title": "Two", "clauses": ["WIRE-001"], "steps": [{ "call": "ListTables" }] }"#;
+    std::fs::write(corpus.join("cases/own/other.json"), other).unwrap();
+
+    // The file of an earlier release lacks the case. Its tables stay while it is gone, and a changed one starts again.
+    forget_the_case();
+    let tables = run.tables();
+    std::fs::remove_file(&case).unwrap();
+    invoke_when_due("pending", "stays pending").await;
+    assert_eq!(run.tables(), tables);
+    std::fs::write(&case, case_json(3601)).unwrap();
+    invoke_when_due("pending", "own/waits has changed; it starts again").await;
+    assert_ne!(run.tables(), tables);
+
+    std::fs::write(&case, case_json(3601).replace("k2", "never written")).unwrap();
+    invoke_when_due("pending", "own/waits has changed; this run keeps it").await;
+    std::fs::remove_file(&case).unwrap();
+    invoke_when_due(
+        "pass",
+        "own/waits is not in the catalogue; this run keeps it",
+    )
+    .await;
+    forget_the_case();
+    invoke_when_due("pass", "it keeps its verdict").await;
     assert_clean(&service).await;
 }
 

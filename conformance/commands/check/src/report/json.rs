@@ -8,7 +8,6 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::causes::{self, Cause};
-pub use super::released::json::{text, with_outcome};
 use super::{Found, Judged, Outcome, Report};
 
 /// A whole run.

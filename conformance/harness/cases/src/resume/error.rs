@@ -65,18 +65,4 @@ pub enum ResumeError {
         /// The value of this run.
         ours: String,
     },
-    /// A case was edited or removed after it had started.
-    #[error(
-        "{path}: /state/cases/{id}: the case {what} since it was begun; use the original corpus (--corpus), or give another \
-         FILE and delete what the run has made (lookback sweep --prefix {prefix}- --older-than 0s)"
-    )]
-    Changed {
-        path: PathBuf,
-        /// The id of the case, escaped for use in a JSON pointer.
-        id: String,
-        /// How the case differs now: edited or removed.
-        what: &'static str,
-        /// The resource name prefix of the invocation that started the case.
-        prefix: String,
-    },
 }

@@ -8,11 +8,10 @@ use lookback_command::{CommandError, counted};
 
 use crate::case::Case;
 use crate::corpus::Corpus;
-use crate::released::converted;
 use crate::resume::ResumeStore;
 use crate::resume::file::StateFile;
 use crate::resume::state::{Stage, State};
-use crate::run::{CaseResult, CaseRun, Options, format_timestamp, is_gone};
+use crate::run::{CaseResult, Options, format_timestamp, is_gone};
 
 /// Reads a state file for `lookback sweep`, which deletes leftover resources. The returned [`StateFile`] holds the lock.
 ///
@@ -46,7 +45,7 @@ pub fn unjudged<'c>(
     corpus
         .cases
         .iter()
-        .filter(|case| is_selected(&case.id) && !has_verdict(&case.id))
+        .filter(|case| is_selected(&case.id) && !has_verdict(&case.id) && !case.is_placeholder())
         .collect()
 }
 
@@ -134,19 +133,13 @@ async fn cases_with_lost_tables(
 }
 
 /// Adds the verdicts of earlier invocations to those of this one, sorted by id.
-pub fn with_earlier_verdicts(store: &ResumeStore, runs: Vec<CaseRun>) -> Vec<CaseRun> {
-    converted(&with_earlier_results(store, converted(&runs)))
-}
-
-/// [`with_earlier_verdicts`] with the findings themselves.
 pub fn with_earlier_results(store: &ResumeStore, mut runs: Vec<CaseResult>) -> Vec<CaseResult> {
     let current_ids: BTreeSet<String> = runs.iter().map(|run| run.id.clone()).collect();
     let before = store.verdicts();
     runs.extend(
         before
-            .iter()
-            .filter(|run| !current_ids.contains(&run.id))
-            .map(CaseResult::from),
+            .into_iter()
+            .filter(|run| !current_ids.contains(&run.id)),
     );
     runs.sort_by(|a, b| a.id.cmp(&b.id));
     runs

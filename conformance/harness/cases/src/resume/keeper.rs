@@ -10,15 +10,18 @@ use std::sync::Mutex;
 use lookback_client::Request;
 use lookback_client::ledger::Ledger;
 
-use super::CreatedResources;
 use super::error::ResumeError;
 use super::file::StateFile;
-use super::state::{Entry, Stage, State, TargetIdentity, Waiting, hash, is_unchanged};
+use super::state::{Entry, Stage, State, TargetIdentity, Waiting, hash};
+use super::{CreatedResources, carried};
 use crate::case::Case;
+use crate::corpus::Corpus;
 use crate::finding::Verdict;
-use crate::released::CaseRun;
+use crate::stored::CaseRun;
+use crate::stored::resume::{is_unchanged, migrate};
 use crate::sync::lock;
 use crate::transcript::requests::is_read;
+use crate::verdict::CaseResult;
 
 /// The state file of `--resume`, shared by the running cases. After a failed update the caller must send no further request.
 #[derive(Debug)]
@@ -34,6 +37,8 @@ struct Inner {
     failure: Option<String>,
     /// The cases that this process has resumed.
     resumed_ids: BTreeSet<String>,
+    /// The unfinished cases that neither the file nor the catalogue has.
+    missing_ids: BTreeSet<String>,
 }
 
 impl ResumeStore {
@@ -75,36 +80,46 @@ impl ResumeStore {
         self.file.path()
     }
 
-    /// Checks that suspended and finished cases are unchanged. `find` looks up a case by id.
+    /// Puts the cases of the file into the corpus, where that lacks them or has changed them since they were suspended or judged.
+    /// Returns a note about each.
     ///
     /// # Errors
-    /// Such a case was edited or removed.
-    pub fn check_cases<'c>(
-        &self,
-        find: impl Fn(&str) -> Option<&'c Case>,
-    ) -> Result<(), ResumeError> {
-        for (id, entry) in &lock(&self.inner).state.cases {
-            // These cases restart anyway, so edits do not matter.
-            if matches!(entry.stage, Stage::Open | Stage::Begun) {
+    /// A case in the file is damaged.
+    pub fn restore_cases(&self, corpus: &mut Corpus) -> Result<Vec<String>, ResumeError> {
+        let (inner, mut notes) = (&mut *lock(&self.inner), Vec::new());
+        for (id, entry) in &mut inner.state.cases {
+            let mut cases = corpus.cases.iter();
+            let today = cases.find(|it| it.id == *id && !it.is_placeholder());
+            let restarts = matches!(entry.stage, Stage::Open | Stage::Begun);
+            if let Some(case) = today.filter(|it| restarts || is_unchanged(it, &entry.hash)) {
+                if entry.case.is_empty() && !restarts {
+                    entry.case = carried::pack(case).map_err(|error| self.damaged(id, &error))?;
+                }
                 continue;
             }
-            let what = match find(id) {
-                None => "has gone from the corpus",
-                Some(case) if !is_unchanged(case, &entry.hash) => "has changed",
-                Some(_) => continue,
+            let (case, fate) = match entry.case.is_empty() {
+                true => migrate(id, entry, today),
+                false => (
+                    carried::unpack(id, &entry.case).map_err(|error| self.damaged(id, &*error))?,
+                    "this run keeps it as it was",
+                ),
             };
-            let run_prefix = entry
-                .prefix
-                .rsplit_once('-')
-                .map_or("lb-r", |(run_prefix, _)| run_prefix);
-            return Err(ResumeError::Changed {
-                path: self.path().to_owned(),
-                id: lookback_files::json::segment(id),
-                what,
-                prefix: run_prefix.to_owned(),
-            });
+            let change = today.map_or("is not in the catalogue", |_| "has changed");
+            notes.push(format!("{id} {change}; {fate}"));
+            if case.is_placeholder() && !matches!(entry.stage, Stage::Judged(_)) {
+                inner.missing_ids.insert(id.clone());
+            }
+            corpus.adopt(case);
         }
-        Ok(())
+        Ok(notes)
+    }
+
+    fn damaged(&self, id: &str, error: &dyn std::error::Error) -> ResumeError {
+        ResumeError::Damaged {
+            path: self.path().to_owned(),
+            place: format!("/state/cases/{}/case", lookback_files::json::segment(id)),
+            reason: error.to_string(),
+        }
     }
 
     /// Registers this invocation: its cases and the prefix of its resource names. This is its first write to the file.
@@ -112,12 +127,16 @@ impl ResumeStore {
     /// # Errors
     /// The file cannot be written.
     pub fn begin_run(&self, run_prefix: &str, cases: &[&Case]) -> Result<(), String> {
+        let packed = cases.iter().map(|it| carried::pack(it));
+        let packed: Vec<String> = packed
+            .collect::<Result<_, _>>()
+            .map_err(|error| error.to_string())?;
         self.update(|state| {
             state.runs.push(run_prefix.to_owned());
-            for case in cases {
+            for (case, packed) in cases.iter().zip(packed) {
                 let entry = state.cases.entry(case.id.clone()).or_default();
                 if matches!(entry.stage, Stage::Open | Stage::Begun) {
-                    entry.hash = hash(case);
+                    (entry.hash, entry.case) = (hash(case), packed);
                 }
             }
             state.finished = false;
@@ -245,17 +264,17 @@ impl ResumeStore {
         })
     }
 
-    /// The verdicts so far.
-    pub fn verdicts(&self) -> Vec<CaseRun> {
+    /// The verdicts so far. A case that cannot go on is pending.
+    pub fn verdicts(&self) -> Vec<CaseResult> {
         let inner = lock(&self.inner);
-        let verdicts = inner
-            .state
-            .cases
-            .values()
-            .filter_map(|entry| match &entry.stage {
-                Stage::Judged(run) => Some(run.clone()),
-                _ => None,
-            });
+        let entries = inner.state.cases.iter();
+        let verdicts = entries.filter_map(|(id, entry)| match &entry.stage {
+            Stage::Judged(run) => Some(run.into()),
+            _ => inner.missing_ids.contains(id).then(|| {
+                let reason = "the case is not in the catalogue: give its --case-file or --corpus";
+                CaseResult::new(id, Verdict::Pending, Some(reason.to_owned()))
+            }),
+        });
         verdicts.collect()
     }
 

@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::CreatedResources;
 use crate::bind::Bindings;
 use crate::case::Case;
-use crate::released::CaseRun;
+use crate::stored::CaseRun;
 use crate::verdict::Observed;
 
 /// The progress of a run.
@@ -72,6 +72,9 @@ impl TargetIdentity {
 pub struct Entry {
     /// The [`hash`] of the case when it started.
     pub hash: String,
+    /// That case, packed. The files of earlier releases lack it.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub case: String,
     /// The prefix of the case's resource names (`${case}`); empty before the case starts.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub prefix: String,
@@ -146,12 +149,7 @@ pub fn hash(case: &Case) -> String {
     checksum(&executed)
 }
 
-/// Whether a case matches a saved checksum. Version 1 of the format hashed the whole case.
-pub fn is_unchanged(case: &Case, saved: &str) -> bool {
-    hash(case) == saved || checksum(&case.source) == saved
-}
-
-fn checksum(value: &Value) -> String {
+pub(crate) fn checksum(value: &Value) -> String {
     // A case that was suspended with bare names goes on with them.
     let text = crate::bind::without_unique_names(&value.to_string());
     format!("{:08x}", crc32fast::hash(text.as_bytes()))
@@ -161,6 +159,7 @@ fn checksum(value: &Value) -> String {
 mod tests {
     use super::*;
     use crate::case::load::parse;
+    use crate::stored::resume::is_unchanged;
 
     fn case(title: &str, call: &str) -> Case {
         let text = format!(

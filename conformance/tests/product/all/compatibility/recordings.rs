@@ -62,7 +62,20 @@ fn a_renamed_case_is_judged_by_a_new_recording() {
 fn renamed_cases_keep_their_verdicts_in_the_files_of_an_earlier_release() {
     let folder = unpacked("be526b03");
     let path = |name| folder.path().join(name);
-    for (name, options, status) in [("recording.jsonl", "--replay recording.jsonl", 1)] {
+    let url = value(&path("resume-finished.json"))["state"]["about"]["endpoint"].take();
+    // A finished run contacts no service.
+    let resume = format!(
+        "--endpoint {} --resume resume-finished.json",
+        url.as_str().unwrap()
+    );
+    for (name, options, status) in [
+        ("recording.jsonl", "--replay recording.jsonl", 1),
+        (
+            "resume-finished.json",
+            &format!("{resume} --case restore/earlier-all-items")[..],
+            3,
+        ),
+    ] {
         let renamed = text(&path(name)).replace("\"restore/", "\"restore/earlier-");
         std::fs::write(path(name), renamed).unwrap();
         lookback_in(

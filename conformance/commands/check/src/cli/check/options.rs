@@ -113,11 +113,31 @@ impl CheckArgs {
         )
     }
 
-    /// Locks and reads the state file that `--resume` names.
+    /// Takes the cases that the file of `--resume` carries into the corpus.
+    pub(super) fn add_resumed_cases(&self, corpus: &mut Corpus) -> Result<(), CommandError> {
+        if let Some(store) = self.open_resume_file()? {
+            for note in store.restore_cases(corpus)? {
+                lookback_command::print_diagnostic(&note);
+            }
+        }
+        Ok(())
+    }
+
+    /// The state file of `--resume`, locked for the run, with its entries adapted to a corpus that has its cases.
     pub(super) fn resume_store(
         &self,
         corpus: &Corpus,
     ) -> Result<Option<Arc<ResumeStore>>, CommandError> {
+        let Some(store) = self.open_resume_file()? else {
+            return Ok(None);
+        };
+        let begun = store.state().cases;
+        store.restore_cases(&mut corpus.part(|it| begun.contains_key(&it.id)))?;
+        Ok(Some(Arc::new(store)))
+    }
+
+    /// Locks and reads the state file that `--resume` names.
+    fn open_resume_file(&self) -> Result<Option<ResumeStore>, CommandError> {
         let Some(path) = &self.resume else {
             return Ok(None);
         };
@@ -138,9 +158,7 @@ impl CheckArgs {
                 self.at.access_key.clone()
             },
         };
-        let store = ResumeStore::open(path, &identity)?;
-        store.check_cases(|id| corpus.cases.iter().find(|case| case.id == id))?;
-        Ok(Some(Arc::new(store)))
+        Ok(Some(ResumeStore::open(path, &identity)?))
     }
 
     /// The name that identifies the target in the state file of `--resume`.
@@ -228,7 +246,6 @@ impl CheckArgs {
         Options {
             wait_s_max,
             poll_s_max: self.poll_s_max(),
-            policy: Some(Arc::new(policy.clone())),
             expecting: Some(policy.into_rerun_policy(self.update_expectations)),
             ..store.map_or_else(Options::new, |store| Options::resumable(store, wait_s_max))
         }
