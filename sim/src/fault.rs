@@ -138,8 +138,10 @@ fn storage_node(rng: &SeededRng, profile: &Profile) -> NodeId {
 #[serde(deny_unknown_fields)]
 pub struct ScheduledFault {
     /// When, in microseconds since the run began.
+    #[serde(deserialize_with = "lookback_files::bounded::time_us")]
     pub at_us: i64,
     /// How long it lasts, in microseconds.
+    #[serde(deserialize_with = "lookback_files::bounded::time_us")]
     pub lasts_us: i64,
     /// The fault to inject.
     pub fault: Fault,

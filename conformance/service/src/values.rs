@@ -9,12 +9,12 @@ pub struct Seconds(pub f64);
 
 /// Parses an option value that must be an HTTP or HTTPS URL.
 pub fn url(text: &str) -> Result<String, String> {
-    let host = text
-        .strip_prefix("http://")
-        .or_else(|| text.strip_prefix("https://"));
-    match host.filter(|host| !host.is_empty() && !host.contains(char::is_whitespace)) {
-        Some(_) => Ok(text.to_owned()),
-        None => Err("give a whole URL, such as http://127.0.0.1:8000".to_owned()),
+    // The parser also takes what browsers repair, such as a blank or a missing slash.
+    let is_plain = (text.starts_with("http://") || text.starts_with("https://"))
+        && !text.contains(char::is_whitespace);
+    match url::Url::parse(text) {
+        Ok(_) if is_plain => Ok(text.to_owned()),
+        _ => Err("give a whole URL, such as http://127.0.0.1:8000".to_owned()),
     }
 }
 

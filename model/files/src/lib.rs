@@ -2,14 +2,13 @@
 //!
 //! [`read`] parses a versioned JSON file, and [`describe`] adds the version to its schema.
 
-mod encoding;
+pub mod bounded;
 mod hidden;
 pub mod json;
 pub mod limits;
 mod number;
 mod version;
 
-pub use encoding::{EncodingError, text, text_begin};
 pub use hidden::is_hidden;
 pub use number::grouped;
 pub use version::{describe, read};

@@ -66,6 +66,14 @@ limits! {
     DATASET_LARGE = 1_000, Unit::Of("items"), "the `count` of a dataset of the kind large";
     /// Its items are small.
     DATASET_MANY = 1_000_000, Unit::Of("items"), "the `count` of a dataset of the kind many";
+    /// As for `soak --clients`.
+    LOAD_COUNT = 1_000, Unit::Of("each"), "the clients, nodes, routers and partitions of a plan or a saved run";
+    /// Generators keep something for each key.
+    LOAD_KEYS = 10_000_000, Unit::Of("keys"), "a table of a profile or a plan";
+    /// DynamoDB rejects items of less than half of this.
+    LOAD_PADDING = MIB, Unit::Bytes, "the `sizes` of a profile or a plan";
+    /// Sums of such times in microseconds cannot overflow.
+    LOAD_TIME = 10 * YEAR_S, Unit::Seconds, "a time in a profile, a plan or a saved run";
     /// DynamoDB's responses have at most 16 MB.
     RESPONSE = 64 * MIB, Unit::Bytes, "a response of a service";
     /// The files of a case's export are compared in memory.

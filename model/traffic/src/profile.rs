@@ -1,5 +1,6 @@
 //! The parameters of a load.
 
+use lookback_files::bounded;
 use serde::{Deserialize, Serialize};
 
 use crate::admin::AdminOperationKind;
@@ -25,6 +26,7 @@ pub struct Profile {
     /// The admin operations and their weights.
     pub deeds: Vec<(AdminOperationKind, u32)>,
     /// The minimum and maximum pause between admin operations, in microseconds.
+    #[serde(deserialize_with = "bounded::time_us")]
     pub deed_pause_us: (u64, u64),
 }
 
@@ -33,8 +35,10 @@ pub struct Profile {
 #[serde(deny_unknown_fields)]
 pub struct Sizes {
     /// The minimum, in bytes.
+    #[serde(deserialize_with = "bounded::padding")]
     pub bytes_min: u32,
     /// The maximum, in bytes.
+    #[serde(deserialize_with = "bounded::padding")]
     pub bytes_max: u32,
 }
 
@@ -57,6 +61,7 @@ pub struct Values {
 #[serde(deny_unknown_fields)]
 pub struct Pace {
     /// The minimum and maximum pause between two calls, in microseconds.
+    #[serde(deserialize_with = "bounded::time_us")]
     pub pause_us: (u64, u64),
     /// How many pauses in a thousand are followed by a burst: several calls without pauses.
     pub burst_per_mille: u32,
@@ -65,6 +70,7 @@ pub struct Pace {
     /// How many pauses in a thousand are long.
     pub quiet_per_mille: u32,
     /// The maximum length of a long pause, in microseconds.
+    #[serde(deserialize_with = "bounded::time_us")]
     pub quiet_us_max: u64,
 }
 

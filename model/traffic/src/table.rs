@@ -1,5 +1,6 @@
 //! The schemas of the tables under load.
 
+use lookback_files::bounded;
 use lookback_protocol::wire::Request;
 use lookback_protocol::wire::index::{GlobalSecondaryIndex, LocalSecondaryIndex, Projection};
 use lookback_protocol::wire::table::{AttributeDefinition, CreateTableInput, KeySchemaElement};
@@ -68,6 +69,7 @@ impl Projected {
 #[serde(deny_unknown_fields)]
 pub struct TableShape {
     /// The number of distinct primary keys that the workload uses.
+    #[serde(deserialize_with = "bounded::keys")]
     pub keys: u32,
     /// The type of the hash key `pk`.
     pub hash: KeyType,

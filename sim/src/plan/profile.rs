@@ -2,6 +2,7 @@
 
 mod kinds;
 
+use lookback_files::bounded;
 use lookback_protocol::time::SECOND_US;
 use lookback_traffic::TableShape;
 use serde::{Deserialize, Serialize};
@@ -16,43 +17,54 @@ pub struct Profile {
     /// The name on the command line.
     pub name: String,
     /// How many storage nodes there are: at least 3.
+    #[serde(deserialize_with = "bounded::count")]
     pub nodes: u32,
     /// How many routers.
+    #[serde(deserialize_with = "bounded::count")]
     pub routers: u32,
     /// How many clients.
+    #[serde(deserialize_with = "bounded::count")]
     pub clients: u32,
     /// How many partitions a new table has.
+    #[serde(deserialize_with = "bounded::count")]
     pub partitions: u32,
     /// The mix of client calls and admin operations.
     pub load: lookback_traffic::Profile,
     /// Whether there is a table whose items expire.
     pub expiry: bool,
     /// How long clients send requests and faults are injected, in microseconds.
+    #[serde(deserialize_with = "bounded::time_us")]
     pub load_us: i64,
     /// The time within which pending operations must finish. It starts after the last fault, and restarts whenever an
     /// admin operation finishes.
+    #[serde(deserialize_with = "bounded::time_us")]
     pub settle_us: i64,
     /// Whether nodes use hybrid logical clocks, which make backups consistent snapshots.
     pub hybrid: bool,
     /// How far any clock may be from the true time, in microseconds.
+    #[serde(deserialize_with = "bounded::time_us")]
     pub skew_us: i64,
     /// The maximum drift of a clock, in microseconds per second.
     pub drift_ppm: i64,
     /// How long a message takes.
+    #[serde(deserialize_with = "bounded::time_us")]
     pub latency_us: (i64, i64),
     /// How many messages in a thousand are lost.
     pub loss_per_mille: u32,
     /// How many messages between replicas in a thousand arrive twice.
     pub duplicates_per_mille: u32,
     /// How long a disk sync takes.
+    #[serde(deserialize_with = "bounded::time_us")]
     pub sync_us: (i64, i64),
     /// How long a call of the object store takes.
+    #[serde(deserialize_with = "bounded::time_us")]
     pub object_us: (i64, i64),
     /// The number of log records between archived snapshots of a partition.
     pub snapshot_every: u64,
     /// After how many log records a partition is split.
     pub split_after: u64,
     /// Fault frequencies.
+    #[serde(deserialize_with = "bounded::time_us")]
     pub rates: Rates,
 }
 

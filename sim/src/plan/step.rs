@@ -35,6 +35,7 @@ pub struct StepList {
 #[serde(deny_unknown_fields)]
 pub struct Step {
     /// The start time since the run began. A slow previous step of the same actor delays it.
+    #[serde(deserialize_with = "lookback_files::bounded::time_us")]
     pub at_us: i64,
     /// The actor that executes the step.
     pub by: Lane,

@@ -1,8 +1,6 @@
-//! Standard output and files.
+//! Standard output.
 
-use std::fs;
-use std::io::{self, IsTerminal as _, Write as _};
-use std::path::Path;
+use std::io::{IsTerminal as _, Write as _};
 
 /// The line width in CI logs.
 const LOG_COLUMNS: usize = 120;
@@ -25,23 +23,6 @@ pub fn print_verbatim(text: &str) {
     let text = crate::hide_secrets(text);
     let mut out = std::io::stdout().lock();
     let _ = out.write_all(text.as_bytes()).and_then(|()| out.flush());
-}
-
-/// Reads a text file and strips its byte-order mark.
-///
-/// # Errors
-/// It cannot be read, or is not in UTF-8.
-pub fn read(path: &Path) -> io::Result<String> {
-    let bytes = fs::read(path)?;
-    // A CI system hands out its reports in such archives.
-    if [&b"PK\x03\x04"[..], b"\x1f\x8b"]
-        .iter()
-        .any(|it| bytes.starts_with(it))
-    {
-        let why = "this is a zip or gzip archive; unpack it first";
-        return Err(io::Error::new(io::ErrorKind::InvalidData, why));
-    }
-    lookback_files::text(bytes).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
 }
 
 /// Replaces the part of `text` between two markers; `None` if they are missing.

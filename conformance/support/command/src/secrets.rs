@@ -299,17 +299,17 @@ mod tests {
             (
                 "API_KEY=x run",
                 "API_KEY=*** run",
-                r#"API_KEY="$API_KEY"' run'"#,
+                r#"'API_KEY='"$API_KEY"' run'"#,
             ),
             (
                 "PGPASSWORD='a b' run",
                 "PGPASSWORD='***' run",
-                r#"'PGPASSWORD='\'''"$PGPASSWORD"''\'' run'"#,
+                r#""PGPASSWORD='""$PGPASSWORD""' run""#,
             ),
             (
                 "run -e 'TOKEN=x' -e 'B=1'",
                 "run -e 'TOKEN=***' -e 'B=1'",
-                r#"'run -e '\''TOKEN='"$TOKEN"''\'' -e '\''B=1'\'''"#,
+                r#""run -e 'TOKEN=""$TOKEN""' -e 'B=1'""#,
             ),
             (
                 "run --env=TOKEN=x",
@@ -365,10 +365,10 @@ mod tests {
         assert_eq!(
             words.map(|it| secrets.quote(it, quote_plain)),
             [
-                r#"TOKEN="$TOKEN_2""#,
-                r#"TOKEN="$TOKEN_3""#,
+                r#"'TOKEN='"$TOKEN_2""#,
+                r#"'TOKEN='"$TOKEN_3""#,
                 r#"http://me:"$CI_PASSWORD"@h"#,
-                r#"--with="$CI_PASSWORD""#
+                r#"'--with='"$CI_PASSWORD""#
             ]
         );
     }

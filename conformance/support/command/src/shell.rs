@@ -9,12 +9,9 @@ pub fn quote(text: &str) -> String {
 }
 
 pub(crate) fn quote_plain(text: &str) -> String {
-    let is_safe =
-        |character: char| character.is_ascii_alphanumeric() || "-_./:=,@%+".contains(character);
-    if !text.is_empty() && text.chars().all(is_safe) {
-        return text.to_owned();
-    }
-    format!("'{}'", text.replace('\'', r"'\''"))
+    // With zero bytes allowed, quoting cannot fail.
+    let quoted = shlex::Quoter::new().allow_nul(true).quote(text);
+    quoted.unwrap_or_default().into_owned()
 }
 
 pub const IS_OPTIMISED: bool = option_env!("LOOKBACK_UNOPTIMISED").is_none();

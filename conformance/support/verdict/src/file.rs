@@ -21,11 +21,12 @@ pub fn for_each_entry(
     mut emit: impl FnMut(Entry),
 ) -> Result<Option<Truncation>, CommandError> {
     let input_error = |reason: String| CommandError(format!("{}: {reason}", name(path)));
-    let mut input: Box<dyn Read> = if path == Path::new("-") {
+    let bytes: Box<dyn Read> = if path == Path::new("-") {
         Box::new(io::stdin().lock())
     } else {
         Box::new(File::open(path).map_err(|error| input_error(error.to_string()))?)
     };
+    let mut input = lookback_command::decoded(bytes);
     let mut reader = Reader::new();
     let mut chunk = vec![0; CHUNK_BYTES];
     loop {

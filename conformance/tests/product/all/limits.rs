@@ -1,5 +1,8 @@
 //! Endless or oversized input from a service or a file ends with an error that names the cause.
 
+#[cfg(target_os = "linux")]
+mod readers;
+
 use std::io::Write;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};

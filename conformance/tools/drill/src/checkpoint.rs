@@ -137,7 +137,8 @@ fn parse(text: &str) -> Result<State, String> {
     let invalid = |why: &dyn std::fmt::Display| {
         format!("this is not the file of a drill ({why}); name a new file")
     };
-    let members: Value = serde_json::from_str(text).map_err(|error| invalid(&error))?;
+    let members: Value =
+        lookback_files::json::parse(text.as_bytes()).map_err(|error| invalid(&error))?;
     if members.get("subject").is_some()
         && members.get("version").and_then(Value::as_u64) > Some(VERSION)
     {

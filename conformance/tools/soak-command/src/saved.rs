@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use lookback_checker::Violation;
 use lookback_command::CommandError;
+use lookback_files::bounded;
 use lookback_gate::folder::Contents;
 use lookback_reference_server::ChoiceMode;
 use lookback_traffic::Profile;
@@ -16,8 +17,10 @@ pub struct SavedRun {
     /// The seed of the load, of the backups, restores and exports, and of the faults.
     pub seed: u64,
     /// How many clients there were.
+    #[serde(deserialize_with = "bounded::count")]
     pub clients: u32,
     /// The duration of the load, in seconds.
+    #[serde(deserialize_with = "bounded::time_s")]
     pub seconds: f64,
     /// Whether network faults were injected.
     pub faults: bool,

@@ -392,7 +392,10 @@ impl<'s, const N: usize> FileProcessor for Scan<'s, N> {
         let object = self
             .file_at(file)
             .map_or("", |(.., data_file)| data_file.shown.as_str());
-        CommandError(format!("reading {object} broke off: {error}; try again"))
+        CommandError(match error.kind() {
+            std::io::ErrorKind::FileTooLarge => format!("{object}: {error}"),
+            _ => format!("reading {object} broke off: {error}; try again"),
+        })
     }
 
     fn finish(&self, writer: Self::Own) -> Result<(), CommandError> {

@@ -136,11 +136,6 @@ impl Reader {
         if let Some(offset) = too_deep_at(line) {
             return Err(self.error_at(offset as u64 + 1, Exceeded::Limit(NESTING).into()));
         }
-        let raw_line = line;
-        let line = line
-            .strip_prefix("\u{feff}".as_bytes())
-            .filter(|_| self.offset == 0)
-            .unwrap_or(line);
         let is_blank = || line.iter().all(u8::is_ascii_whitespace);
         match serde_json::from_slice::<Entry>(line) {
             Ok(entry) => {
@@ -156,7 +151,7 @@ impl Reader {
         }
         self.lines += 1;
         // Include the newline.
-        self.offset += raw_line.len() as u64 + 1;
+        self.offset += line.len() as u64 + 1;
         Ok(())
     }
 

@@ -10,6 +10,7 @@
 #[cfg(unix)]
 #[path = "../../../../conformance/tests/product/guarded.rs"]
 mod guarded;
+mod limits;
 mod picture;
 mod reference;
 mod rows;

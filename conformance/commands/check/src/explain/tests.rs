@@ -50,7 +50,7 @@ fn every_kind_of_step() {
 #[test]
 fn quotes_are_escaped() {
     assert_eq!(quote("plain-1"), "plain-1");
-    assert_eq!(quote("it's"), r"'it'\''s'");
+    assert_eq!(quote("it's"), r#""it's""#);
     assert_eq!(text_word("a ${b.c}"), r#""a ${b_c}""#);
     assert_eq!(text_word("$a ${PATH}"), r#"'$a '"${v_PATH}""#);
 }

@@ -10,7 +10,8 @@ use flate2::Compression;
 use flate2::bufread::MultiGzDecoder;
 use flate2::write::GzEncoder;
 use lookback_client::Need;
-use lookback_command::CommandError;
+use lookback_command::{CommandError, decoded};
+use lookback_files::limits::{FIRST_LINE, LINE, Limit};
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
@@ -23,8 +24,7 @@ use crate::sync::lock;
 use crate::verdict::CaseResult;
 
 pub(crate) const VERSION: u32 = 2;
-const HEADER_MIB_MAX: u64 = 16;
-const LINE_MIB_MAX: u64 = 1024;
+const PIECE_BYTES: u64 = 1 << 20;
 
 /// The first line of a recording: what was tested, and the run's settings that affect verdicts.
 #[derive(Debug, Serialize, Deserialize)]
@@ -190,36 +190,40 @@ impl Lines {
     fn open(path: &Path) -> io::Result<Self> {
         let mut file = BufReader::new(File::open(path)?);
         // 0x1f 0x8b is the magic number of gzip.
-        let reader: Box<dyn BufRead + Send> = if file.fill_buf()?.starts_with(&[0x1f, 0x8b]) {
-            Box::new(BufReader::new(MultiGzDecoder::new(file)))
+        let bytes: Box<dyn Read + Send> = if file.fill_buf()?.starts_with(&[0x1f, 0x8b]) {
+            Box::new(MultiGzDecoder::new(file))
         } else {
             Box::new(file)
         };
         Ok(Self {
             path: path.to_owned(),
-            reader,
+            reader: Box::new(BufReader::new(decoded(bytes))),
             line_number: 0,
         })
     }
 
     /// The next line that is not blank; empty at the end.
-    fn next(&mut self, mib_max: u64) -> Result<Vec<u8>, CommandError> {
+    fn next(&mut self, limit: Limit) -> Result<Vec<u8>, CommandError> {
         loop {
             self.line_number += 1;
-            let mut line = Vec::new();
-            match self
-                .reader
-                .by_ref()
-                .take(mib_max << 20)
-                .read_until(b'\n', &mut line)
-            {
-                Ok(length) if length as u64 == mib_max << 20 => {
-                    return Err(self.error(format!("the line exceeds the limit of {mib_max} MiB")));
-                }
-                Ok(1..) if line.trim_ascii().is_empty() => {}
-                Err(error) if error.kind() != io::ErrorKind::UnexpectedEof => {
-                    return Err(self.error(error));
-                }
+            let line = self.read_line(limit).map_err(|error| self.error(error))?;
+            if line.is_empty() || !line.trim_ascii().is_empty() {
+                return Ok(line);
+            }
+        }
+    }
+
+    fn read_line(&mut self, limit: Limit) -> io::Result<Vec<u8>> {
+        let (mut line, mut piece) = (Vec::new(), Vec::new());
+        loop {
+            // In pieces, because `read_until` aborts the program when memory ends.
+            piece.clear();
+            let mut reader = self.reader.by_ref().take(PIECE_BYTES);
+            let read = reader.read_until(b'\n', &mut piece);
+            limit.append(&mut line, &piece)?;
+            match read {
+                Ok(1..) if !line.ends_with(b"\n") => {}
+                Err(error) if error.kind() != io::ErrorKind::UnexpectedEof => return Err(error),
                 _ => return Ok(line),
             }
         }
@@ -246,8 +250,8 @@ impl Recording {
     pub fn open(path: &Path) -> Result<Self, CommandError> {
         let mut lines = Lines::open(path)
             .map_err(|error| CommandError(format!("cannot read {}: {error}", path.display())))?;
-        let line = lines.next(HEADER_MIB_MAX)?;
-        let text = lookback_files::text(line).map_err(|error| lines.error(error))?;
+        let line = lines.next(FIRST_LINE)?;
+        let text = String::from_utf8(line).map_err(|error| lines.error(error))?;
         let header: Header =
             lookback_files::read(&text, VERSION).map_err(|error| lines.error(error))?;
         if header.wait_s_max.min(header.poll_s_max.unwrap_or(0.0)) < 0.0 {
@@ -271,8 +275,8 @@ impl Recording {
     }
 
     pub(crate) fn next_entry(&mut self) -> Result<Option<Entry>, CommandError> {
-        let line = self.lines.next(LINE_MIB_MAX)?;
-        match serde_json::from_slice(&line) {
+        let line = self.lines.next(LINE)?;
+        match lookback_files::json::parse(&line) {
             Ok(entry) => Ok(Some(entry)),
             // The end of the file, or the line that a killed run was writing.
             Err(error) if error.is_eof() && !line.ends_with(b"\n") => Ok(None),

@@ -32,7 +32,8 @@ impl<'a> Part<'a> {
             let why = why.to_string();
             format!("is no report of `lookback drill --json` ({why})")
         };
-        let members: Value = serde_json::from_str(&text).map_err(|it| foreign(&it))?;
+        let members: Value =
+            lookback_files::json::parse(text.as_bytes()).map_err(|it| foreign(&it))?;
         if members.at("/version") != 1 {
             return Err(foreign(&"it lacks the version 1"));
         }

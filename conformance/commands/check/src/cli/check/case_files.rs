@@ -1,10 +1,12 @@
 //! The files that `--case-file` names, directly or by their folder.
 
+use std::fs::File;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
 use lookback_cases::expectations::OWN;
 use lookback_command::CommandError;
+use lookback_files::limits::CASE_FILE;
 use lookback_gate::folder::Contents;
 use serde_json::Value;
 
@@ -78,6 +80,10 @@ fn in_folder(folder: &Path) -> Result<Vec<PathBuf>, CommandError> {
 /// Whether it is surely no case, but a schema, a report or data. In doubt the file is loaded, which says what is wrong with it.
 fn is_other_json(path: &Path) -> bool {
     let text = lookback_command::read(path).unwrap_or_default();
+    // Data of that size would take gigabytes as a `Value`.
+    if CASE_FILE.check(text.len()).is_err() {
+        return !text.contains("\"steps\"");
+    }
     let Ok(value) = serde_json::from_str::<Value>(&text) else {
         return false;
     };
@@ -94,12 +100,10 @@ fn is_other_json(path: &Path) -> bool {
 /// Whether it has the fields of a case, as JSON or YAML. A page or a program that only quotes one begins otherwise.
 fn is_misnamed_case(path: &Path) -> bool {
     let mut sample = Vec::new();
-    let read =
-        std::fs::File::open(path).and_then(|it| it.take(SAMPLE_BYTES).read_to_end(&mut sample));
-    // Without its zero bytes, ASCII in UTF-16 reads as UTF-8.
-    sample.retain(|byte| *byte != 0);
+    let text = File::open(path).map(|it| lookback_command::decoded(it).take(SAMPLE_BYTES));
+    let read = text.and_then(|mut it| it.read_to_end(&mut sample));
     let text = String::from_utf8_lossy(&sample);
-    let lines = || text.trim_start_matches(['\u{feff}', '\u{fffd}']).lines();
+    let lines = || text.lines();
     let first = lines()
         .map(str::trim)
         .find(|it| !it.is_empty() && !it.starts_with("//"));
