@@ -79,6 +79,9 @@ impl Explorer {
             return;
         }
         summary.not_compared.push(reason.to_owned());
+        if let Some(cause) = execution.only_unconfirmed_cause() {
+            summary.unconfirmed.insert(reason.to_owned(), cause.clone());
+        }
     }
 
     /// Adds what a program has tested: features, response fields, goals (things that a run should try at least once), injected faults and

@@ -120,6 +120,7 @@ impl<'a> Search<'a> {
         // `lost` says why the search had to be aborted, such as an unreachable service.
         self.summary.lost = outcome.err().map(|why| why.to_string());
         self.record_judged_paths();
+        self.summary.settle_confirmed_causes();
         // When comparing with a baseline, only differences between the two builds count.
         if self.builds.is_none() {
             // A partial refusal is an operation that works for some tables, and is rejected as not implemented for others.

@@ -101,6 +101,20 @@ impl Execution {
         if let Some(why) = &self.not_judged {
             return Some((Verdict::Indeterminate, why));
         }
+        self.early_end()
+    }
+
+    /// The cause that did not come again, if nothing else makes the program inconclusive.
+    pub(crate) fn only_unconfirmed_cause(&self) -> Option<&String> {
+        let mut open = self.rulings.iter();
+        let is_open =
+            |ruling: &Ruling| matches!(ruling, Ruling::NotJudged | Ruling::FaultOfLookback);
+        let (cause, ruling) = open.find(|it| is_open(it.1))?;
+        let is_alone = !open.any(|it| is_open(it.1)) && self.early_end().is_none();
+        (*ruling == Ruling::NotJudged && is_alone).then_some(cause)
+    }
+
+    fn early_end(&self) -> Option<(Verdict, &str)> {
         match (&self.run.failure, self.run.verdict) {
             (Some(failure), _) => failure.ending(),
             (None, Verdict::Pass) => None,

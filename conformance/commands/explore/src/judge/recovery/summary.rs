@@ -329,6 +329,9 @@ pub struct Summary {
     /// The reason for each program or saved case that ended inconclusively, and for each program that also fails on the
     /// reference model.
     pub not_compared: Vec<String>,
+    /// For those reasons that only say that a cause did not come again, that cause.
+    #[serde(skip)]
+    pub(crate) unconfirmed: BTreeMap<String, String>,
     /// For each reason, how often the fields of a response could not be compared with the reference model's.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) fields_not_compared: BTreeMap<NotCompared, u64>,
@@ -379,6 +382,15 @@ impl Summary {
         self.findings.sort_by_key(Finding::rank);
     }
 
+    /// Withdraws the doubt about each cause that did not come again in one program, but that another has confirmed.
+    pub(crate) fn settle_confirmed_causes(&mut self) {
+        let confirmed: BTreeSet<&String> = self.findings.iter().flat_map(Finding::causes).collect();
+        self.not_compared.retain(|reason| {
+            let cause = self.unconfirmed.get(reason);
+            cause.is_none_or(|it| !confirmed.contains(it))
+        });
+    }
+
     /// The findings that fail the run.
     pub(crate) fn new_findings(&self) -> impl Iterator<Item = &Finding> {
         self.findings.iter().filter(|finding| finding.is_new)
@@ -387,5 +399,24 @@ impl Summary {
     /// Whether any finding fails the run.
     pub fn has_new_findings(&self) -> bool {
         self.new_findings().next().is_some()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_cause_that_another_program_has_confirmed_is_no_longer_in_doubt() {
+        let mut summary = Summary::default();
+        for cause in ["confirmed", "seen once"] {
+            let reason = format!("{cause}: it did not happen again");
+            summary.not_compared.push(reason.clone());
+            summary.unconfirmed.insert(reason, cause.to_owned());
+        }
+        let finding = Finding::new(Tier::Behaviour, "confirmed".to_owned(), String::new());
+        summary.add(finding, &Gate::default());
+        summary.settle_confirmed_causes();
+        assert_eq!(summary.not_compared, ["seen once: it did not happen again"]);
     }
 }
