@@ -174,40 +174,27 @@ impl ExpectationFile {
         Ok(files::updated(&self.display_path, known.expectations.len(), "case") + " not to pass\n")
     }
 
-    /// A warning about cases that the file lists as failing without saying how they fail; empty if there are none.
-    pub fn missing_differences_warning(&self, runs: &[CaseRun]) -> String {
-        let Some(known) = &self.known else {
-            return String::new();
+    /// Warns of listed cases that do not exist, and of failures of which the file does not say how they fail.
+    pub(crate) fn warn_of_gaps(&self, ids: &BTreeSet<&str>, runs: &[CaseRun]) {
+        let (Some(known), file) = (&self.known, &self.display_path) else {
+            return;
         };
+        let unknown = known.unknown_among(ids).join(", ");
+        if !unknown.is_empty() {
+            lookback_command::warn(&format!(
+                "{file} expects a verdict of cases that do not exist: {}; --update-expectations takes them out",
+                lookback_cases::pattern::difference::shortened(&unknown, UNKNOWN_CHARS_MAX)
+            ));
+        }
         let failed = runs.iter().filter(|run| run.failure.is_some());
         let without_differences = failed.filter(|run| {
             !known.differences.contains_key(&run.id) && known.lists(&run.id, run.verdict, None)
         });
-        match without_differences.count() {
-            0 => String::new(),
-            count => format!(
-                "warning: {} does not say what fails in {count} of its cases, so a new loss of data there is accepted; --update-expectations records it\n",
-                self.display_path
-            ),
+        if let count @ 1.. = without_differences.count() {
+            lookback_command::warn(&format!(
+                "{file} does not say what fails in {count} of its cases, so a new loss of data there is accepted; --update-expectations records it"
+            ));
         }
-    }
-
-    /// A warning about listed cases that do not exist; empty if there are none.
-    pub fn unknown_cases_warning(&self, cases: &[Case]) -> String {
-        self.unknown_ids_warning(&Case::ids(cases))
-    }
-
-    pub(crate) fn unknown_ids_warning(&self, ids: &BTreeSet<&str>) -> String {
-        let unknown = self.known.as_ref().map(|it| it.unknown_among(ids));
-        let unknown = unknown.unwrap_or_default();
-        if unknown.is_empty() {
-            return String::new();
-        }
-        format!(
-            "{} expects a verdict of cases that do not exist: {}; --update-expectations takes them out\n",
-            self.display_path,
-            lookback_cases::pattern::difference::shortened(&unknown.join(", "), UNKNOWN_CHARS_MAX)
-        )
     }
 }
 

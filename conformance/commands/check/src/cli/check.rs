@@ -450,9 +450,9 @@ impl<'a> Check<'a> {
             .expectations()
             .is_some_and(|it| it.is_of_earlier_release(ids))
         {
-            print(
-                "The expectations are from an earlier release, so only a step down counts. --update-expectations renews them.\n\
-                 Until then, other wrong data in a case that has changed is not judged.\n\n",
+            lookback_command::warn(
+                "the expectations are from an earlier release, so only a step down counts, and other wrong data in a case that has \
+                 changed is not judged; --update-expectations renews them",
             );
         }
         self.output.print(&report, &outcome, self.corpus);
@@ -520,16 +520,9 @@ impl<'a> Check<'a> {
                 print(&format!("hint: {suggestion}\n"));
             }
         }
-        print(
-            &self
-                .expectation_file
-                .unknown_ids_warning(&self.corpus.ids()),
-        );
-        print(
-            &self
-                .expectation_file
-                .missing_differences_warning(&Vec::from_iter(results.runs.iter().map(Into::into))),
-        );
+        let runs = Vec::from_iter(results.runs.iter().map(Into::into));
+        self.expectation_file
+            .warn_of_gaps(&self.corpus.ids(), &runs);
     }
 
     fn update_expectations(

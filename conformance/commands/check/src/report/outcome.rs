@@ -65,11 +65,8 @@ impl Outcome {
         if let new @ 1.. = report.cases.iter().filter(|case| case.is_new()).count() {
             success += &format!("; not counted: {}", counted(new, "new case"));
         }
-        if let Some(unsupported) = mostly_unsupported(report) {
-            success += &format!(
-                "; warning: {unsupported} of {} were not judged, because they are unsupported",
-                counted(report.cases.len(), "case")
-            );
+        if let Some(warning) = mostly_unsupported(report) {
+            success += &format!("; warning: {warning}");
         }
         let (unexpected, unsettled) = (
             cases_with(Standing::Unexpected).count(),
@@ -221,11 +218,16 @@ fn pending_cases(report: &Report) -> Option<String> {
         .then(|| format!("{PENDING}: {cases} to be judged by a later start"))
 }
 
-/// The number of unsupported cases that no expectation lists, if they are at least half of the run.
-fn mostly_unsupported(report: &Report) -> Option<usize> {
+/// A warning about the unsupported cases that no expectation lists, if they are at least half of the run.
+pub(crate) fn mostly_unsupported(report: &Report) -> Option<String> {
     let cases = report.cases.iter();
     let count = cases
         .filter(|case| case.verdict == Verdict::Unsupported && case.expected.is_none())
         .count();
-    (count > 0 && count * 2 >= report.cases.len()).then_some(count)
+    (count > 0 && count * 2 >= report.cases.len()).then(|| {
+        format!(
+            "{count} of {} were not judged, because they are unsupported",
+            counted(report.cases.len(), "case")
+        )
+    })
 }

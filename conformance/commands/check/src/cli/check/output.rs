@@ -179,6 +179,10 @@ impl Output {
                 changes::render(baseline, report)
             ));
         }
+        if let Some(warning) = crate::report::outcome::mostly_unsupported(report) {
+            // The terminal has it in the result.
+            lookback_command::keep_warning(&warning);
+        }
         self.write_files(report, outcome, corpus, None)?;
         let report = &self.located(report);
         if let Some(path) = &self.junit {
