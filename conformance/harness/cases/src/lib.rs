@@ -46,7 +46,6 @@ pub mod recording;
 pub mod resume;
 pub mod run;
 pub mod stored;
-pub use stored as released;
 pub mod story;
 mod sync;
 mod transcript;

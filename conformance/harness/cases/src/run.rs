@@ -46,8 +46,6 @@ use crate::resume::ResumeStore;
 use crate::sync::lock;
 use observe::identity::Identity;
 
-pub use crate::stored::CaseRun;
-
 /// How cases are run.
 #[derive(Clone, Debug)]
 pub struct Options {
@@ -67,7 +65,6 @@ pub struct Options {
     pub keeper: Option<Arc<ResumeStore>>,
     /// The rerun policy. If set, cases with unexpected verdicts run a second time.
     pub expecting: Option<RerunPolicy>,
-    pub policy: Option<Arc<crate::expectations::Policy>>,
     /// Whether a case does without a further attempt that could only say whose fault its wrong items are.
     pub spares_blame: bool,
     /// From this time on, cases stop at their next step with what they have found, as after an interruption.
@@ -206,7 +203,6 @@ impl Options {
             shared: Arc::default(),
             keeper: None,
             expecting: None,
-            policy: None,
             spares_blame: false,
             stops_at: None,
             compares_fields: false,

@@ -17,7 +17,7 @@ const STAGES: [&[&str]; 11] = [
         "program",
         "tier",
     ],
-    &["judge", "released", "stored"],
+    &["judge", "stored"],
     &["transcript"],
     &["blame", "journal"],
     &["baseline", "expectations", "stored/expectations"],

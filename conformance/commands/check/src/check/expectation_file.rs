@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use lookback_cases::case::Case;
 use lookback_cases::corpus::{CorpusError, Source};
 use lookback_cases::expectations::Expectations;
-use lookback_cases::run::{CaseResult, CaseRun};
+use lookback_cases::run::CaseResult;
 use lookback_command::{CommandError, ensure_updatable, update};
 use lookback_gate::files;
 
@@ -129,23 +129,6 @@ impl ExpectationFile {
     ///
     /// # Errors
     /// The file cannot be written.
-    pub fn update(
-        &mut self,
-        versions: &[String],
-        runs: &[CaseRun],
-        cases: &[Case],
-        prefix: &str,
-    ) -> Result<String, CommandError> {
-        self.record(
-            versions,
-            &lookback_cases::released::converted(runs),
-            cases,
-            &Case::ids(cases),
-            prefix,
-        )
-    }
-
-    /// [`Self::update`] with the findings themselves.
     pub fn record(
         &mut self,
         versions: &[String],
@@ -157,6 +140,7 @@ impl ExpectationFile {
         let (Some(destination), Some(known)) = (&self.destination, &mut self.known) else {
             return Ok(String::new());
         };
+        let mut gone = String::new();
         let today = Timestamp::now().strftime("%Y-%m-%d").to_string();
         update(destination, || {
             if let Some(mut current) = Expectations::read(destination)? {
@@ -165,17 +149,22 @@ impl ExpectationFile {
                 }
                 *known = current;
             }
+            gone = known.unknown_among(ids).join(", ");
             known.record(runs, cases, ids, prefix, &today);
             if !versions.is_empty() {
                 known.versions = versions.to_vec();
             }
             Ok(known.text())
         })?;
-        Ok(files::updated(&self.display_path, known.expectations.len(), "case") + " not to pass\n")
+        if !gone.is_empty() {
+            gone = format!("taken out, because their cases do not exist: {gone}\n");
+        }
+        let updated = files::updated(&self.display_path, known.expectations.len(), "case");
+        Ok(format!("{gone}{updated} not to pass\n"))
     }
 
     /// Warns of listed cases that do not exist, and of failures of which the file does not say how they fail.
-    pub(crate) fn warn_of_gaps(&self, ids: &BTreeSet<&str>, runs: &[CaseRun]) {
+    pub(crate) fn warn_of_gaps(&self, ids: &BTreeSet<&str>, runs: &[CaseResult]) {
         let (Some(known), file) = (&self.known, &self.display_path) else {
             return;
         };
@@ -188,7 +177,7 @@ impl ExpectationFile {
         }
         let failed = runs.iter().filter(|run| run.failure.is_some());
         let without_differences = failed.filter(|run| {
-            !known.differences.contains_key(&run.id) && known.lists(&run.id, run.verdict, None)
+            !known.differences.contains_key(&run.id) && known.expects(&run.id, run.verdict, None)
         });
         if let count @ 1.. = without_differences.count() {
             lookback_command::warn(&format!(
@@ -229,6 +218,19 @@ mod tests {
                 .contains("--update-expectations makes one"),
             "{error}"
         );
+    }
+
+    #[test]
+    fn an_update_names_the_entries_that_it_takes_out() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("lookback.json");
+        let text = r#"{"target": "t", "expectations": {"gone/x": {"verdict": "fail"}}}"#;
+        std::fs::write(&path, text).unwrap();
+        let mut file = open_file(&path, true).unwrap();
+        let message = file
+            .record(&[], &[], &[], &BTreeSet::new(), "lb-r")
+            .unwrap();
+        assert!(message.contains("do not exist: gone/x\n"), "{message}");
     }
 
     #[test]

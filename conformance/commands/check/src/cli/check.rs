@@ -71,10 +71,18 @@ pub async fn run(
         return Ok(0);
     }
     if let Some(path) = &args.replay {
-        return replay::run(args, path, &corpus_source, &corpus, &selection, &case_files).await;
+        return replay::run(args, path, &corpus_source, corpus, &selection, &case_files).await;
     }
 
-    let mut check = Check::prepare(args, &corpus_source, &corpus, &selection, &case_files)?;
+    let resume_store = args.resume_store(&mut corpus)?;
+    let mut check = Check::prepare(
+        args,
+        &corpus_source,
+        &corpus,
+        &selection,
+        &case_files,
+        resume_store,
+    )?;
     if args.against.name().is_some() {
         let ended = Box::pin(check.run_against_baseline()).await;
         return ended.inspect_err(|error| publish_error("check", args.junit.as_ref(), error));
@@ -138,6 +146,7 @@ impl<'a> Check<'a> {
         corpus: &'a Corpus,
         selection: &'a Selection,
         case_files: &[CaseFile],
+        resume_store: Option<Arc<ResumeStore>>,
     ) -> Result<Self, CommandError> {
         setup::require_address(
             args.target.as_deref(),
@@ -171,7 +180,6 @@ impl<'a> Check<'a> {
         if args.aws.aws || args.resume.is_some() {
             selection.drop_slow_cases(&mut cases, |case| args.has_time_for(case, false))?;
         }
-        let resume_store = args.resume_store(corpus)?;
         if let Some(resume_store) = &resume_store {
             cases = invocation::unjudged(resume_store, corpus, &cases);
         }
@@ -323,7 +331,7 @@ impl<'a> Check<'a> {
         options.shared = Arc::new(shared.with_recorder(recorder.clone().or(spare_recorder)));
         // Each of its cases has run alone anyway, so only a server error or a lost connection is worth a second run.
         if is_first_look && movable_clock && setup.started.is_some() {
-            (options.policy, options.expecting) = (None, None);
+            options.expecting = None;
         }
         let table = TableOfPaths(self.corpus);
         let question = is_first_look.then_some(&table as &dyn PathQuestion);
@@ -444,17 +452,6 @@ impl<'a> Check<'a> {
             ),
         };
 
-        let ids = report.cases.iter().map(|it| it.id.as_str());
-        if self
-            .expectation_file
-            .expectations()
-            .is_some_and(|it| it.is_of_earlier_release(ids))
-        {
-            lookback_command::warn(
-                "the expectations are from an earlier release, so only a step down counts, and other wrong data in a case that has \
-                 changed is not judged; --update-expectations renews them",
-            );
-        }
         self.output.print(&report, &outcome, self.corpus);
         for id in flaky {
             print(&format!(
@@ -520,9 +517,8 @@ impl<'a> Check<'a> {
                 print(&format!("hint: {suggestion}\n"));
             }
         }
-        let runs = Vec::from_iter(results.runs.iter().map(Into::into));
         self.expectation_file
-            .warn_of_gaps(&self.corpus.ids(), &runs);
+            .warn_of_gaps(&self.corpus.ids(), &results.runs);
     }
 
     fn update_expectations(

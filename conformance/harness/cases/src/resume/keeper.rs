@@ -88,8 +88,7 @@ impl ResumeStore {
     pub fn restore_cases(&self, corpus: &mut Corpus) -> Result<Vec<String>, ResumeError> {
         let (inner, mut notes) = (&mut *lock(&self.inner), Vec::new());
         for (id, entry) in &mut inner.state.cases {
-            let mut cases = corpus.cases.iter();
-            let today = cases.find(|it| it.id == *id && !it.is_placeholder());
+            let today = corpus.cases.iter().find(|it| it.id == *id);
             let restarts = matches!(entry.stage, Stage::Open | Stage::Begun);
             if let Some(case) = today.filter(|it| restarts || is_unchanged(it, &entry.hash)) {
                 if entry.case.is_empty() && !restarts {

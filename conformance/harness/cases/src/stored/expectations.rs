@@ -51,21 +51,6 @@ impl Expectations {
         self.ran.is_empty() && self.not_run.is_empty() && !self.measured_on.is_empty()
     }
 
-    pub fn is_of_earlier_release<'i>(&self, mut ids: impl Iterator<Item = &'i str>) -> bool {
-        let is_old =
-            |it: &crate::expectations::RecordedVerdict| it.revision < COMPARABLE_REVISION_MIN;
-        self.hides_what_ran() || ids.any(|id| self.ran.get(id).is_some_and(is_old))
-    }
-
-    pub fn lists(
-        &self,
-        id: &str,
-        verdict: crate::verdict::Verdict,
-        failure: Option<&crate::finding::Findings>,
-    ) -> bool {
-        self.expects(id, verdict, failure)
-    }
-
     /// Whether the entry of a case blames by evidence about each item.
     pub fn has_evidence_of_blame(&self, id: &str) -> bool {
         self.ran.get(id).map(|it| it.revision) >= Some(BLAMING_REVISION_MIN)

@@ -113,31 +113,11 @@ impl CheckArgs {
         )
     }
 
-    /// Takes the cases that the file of `--resume` carries into the corpus.
-    pub(super) fn add_resumed_cases(&self, corpus: &mut Corpus) -> Result<(), CommandError> {
-        if let Some(store) = self.open_resume_file()? {
-            for note in store.restore_cases(corpus)? {
-                lookback_command::print_diagnostic(&note);
-            }
-        }
-        Ok(())
-    }
-
-    /// The state file of `--resume`, locked for the run, with its entries adapted to a corpus that has its cases.
+    /// Locks and reads the state file that `--resume` names, and takes its cases into the corpus.
     pub(super) fn resume_store(
         &self,
-        corpus: &Corpus,
+        corpus: &mut Corpus,
     ) -> Result<Option<Arc<ResumeStore>>, CommandError> {
-        let Some(store) = self.open_resume_file()? else {
-            return Ok(None);
-        };
-        let begun = store.state().cases;
-        store.restore_cases(&mut corpus.part(|it| begun.contains_key(&it.id)))?;
-        Ok(Some(Arc::new(store)))
-    }
-
-    /// Locks and reads the state file that `--resume` names.
-    fn open_resume_file(&self) -> Result<Option<ResumeStore>, CommandError> {
         let Some(path) = &self.resume else {
             return Ok(None);
         };
@@ -158,7 +138,11 @@ impl CheckArgs {
                 self.at.access_key.clone()
             },
         };
-        Ok(Some(ResumeStore::open(path, &identity)?))
+        let store = ResumeStore::open(path, &identity)?;
+        for note in store.restore_cases(corpus)? {
+            lookback_command::print_diagnostic(&note);
+        }
+        Ok(Some(Arc::new(store)))
     }
 
     /// The name that identifies the target in the state file of `--resume`.

@@ -21,14 +21,13 @@ pub async fn run(
     args: &CheckArgs,
     path: &Path,
     corpus_source: &Source,
-    corpus: &Corpus,
+    mut corpus: Corpus,
     selection: &Selection,
     case_files: &[super::case_files::CaseFile],
 ) -> Result<u8, CommandError> {
     let output = args.output(selection, case_files)?;
     let mut expectation_file = args.expectation_file(corpus_source)?;
     let recording = Recording::open(path)?;
-    let mut corpus = corpus.clone();
     let known_ids = corpus.ids();
     let gone = recording.case_ids().iter();
     let gone = Vec::from_iter(gone.filter(|id| !known_ids.contains(id.as_str())));

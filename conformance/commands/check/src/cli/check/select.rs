@@ -86,7 +86,6 @@ impl CheckArgs {
                 .ids
                 .extend(add_case_file_as(&mut corpus, &file.path, &file.id)?);
         }
-        self.add_resumed_cases(&mut corpus)?;
         let known_ids = corpus.ids();
         let unknown = failed_ids
             .iter()
