@@ -103,7 +103,11 @@ pub fn sweep_command(args: &AwsArgs, region: &str, endpoint: Option<&str>, prefi
 }
 
 /// Like [`sweep_command`], with all connection options.
-pub fn sweep_command_with_connection(args: &AwsArgs, connection: &At, prefix: &str) -> String {
+pub(crate) fn sweep_command_with_connection(
+    args: &AwsArgs,
+    connection: &At,
+    prefix: &str,
+) -> String {
     let extra_options = [
         (
             "s3-endpoint",

@@ -61,7 +61,7 @@ pub enum Command {
     #[command(after_help = soak::EXAMPLES)]
     Soak(Box<SoakArgs>),
     /// Check, show or summarise a recorded history
-    History(HistoryArgs),
+    History(Box<HistoryArgs>),
     /// Verify an export on disk or in S3, or compare it with others
     #[command(after_help = verify::EXAMPLES, after_long_help = verify::MORE_EXAMPLES)]
     VerifyExport(Box<VerifyExportArgs>),
@@ -72,13 +72,13 @@ pub enum Command {
     Explore(Box<ExploreArgs>),
     /// Compare the speed of services under the same load
     #[command(after_help = bench::EXAMPLES)]
-    Bench(BenchArgs),
+    Bench(Box<BenchArgs>),
     /// Print what changed between two reports
     #[command(after_help = compare::EXAMPLES)]
     Compare(CompareArgs),
     /// Go through unexpected verdicts, and record those you accept
     #[command(after_help = triage::EXAMPLES)]
-    Triage(TriageArgs),
+    Triage(Box<TriageArgs>),
     /// Delete what interrupted runs have left behind
     #[command(after_help = SWEEP_EXAMPLES)]
     Sweep(Box<SweepArgs>),
@@ -89,7 +89,7 @@ pub enum Command {
     #[command(hide = true)]
     Clauses(ClausesArgs),
     /// Compare several services in a Markdown table
-    Table(TableArgs),
+    Table(Box<TableArgs>),
     /// Print the JSON Schema of a file format
     Schema(SchemaArgs),
     /// Print completions for a shell

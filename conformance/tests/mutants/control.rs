@@ -139,7 +139,7 @@ fn assert_paths_are_right(result: &CaseResult) {
     }
 }
 
-/// Neither other words nor the way through the released view change what a failure is known by.
+/// Neither other words nor the way through the stored form change what a failure is known by.
 fn assert_identity_is_in_the_data(findings: &Findings) {
     let mut reworded = findings.clone();
     for finding in &mut reworded.0 {

@@ -217,11 +217,11 @@ fn trials_of_stories(cases: &'static [Case], smoke: &'static SmokeProfile) -> Ve
 /// The test of each mutant, and tests that a mere change of encoding passes.
 ///
 /// The case that catches a defect has to be one that `--profile quick` runs on a real clock. Only incremental exports are exempt,
-/// since their period lasts at least a quarter of an hour. It also has to turn `released_gate` red.
+/// since their period lasts at least a quarter of an hour. It also has to turn `stored_gate` red.
 pub fn trials(
     cases: &'static [Case],
     smoke: &'static SmokeProfile,
-    released_gate: &'static Policy,
+    stored_gate: &'static Policy,
 ) -> Vec<Trial> {
     let mut trials = drill::trials();
     trials.extend(situations::trials(cases));
@@ -272,7 +272,7 @@ pub fn trials(
             let run = mutant.run(case);
             let (is_caught, standing) = (
                 shows_wrong_copy(&run),
-                released_gate.standing_of(&(&run).into()),
+                stored_gate.standing_of(&(&run).into()),
             );
             assert!(is_caught, "not caught: {}", format_verdicts(&[run]));
             assert_eq!(standing, Standing::Unexpected, "{case_id}");

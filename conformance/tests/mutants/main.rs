@@ -205,11 +205,11 @@ fn main() {
     trials.extend(dimensions::trials(whole_corpus));
     trials.extend(shared_prefix::trials(whole_corpus));
     trials.extend(gate::trials(whole_corpus));
-    let released_gate = Box::leak(Box::new(gate::of_release(whole_corpus)));
+    let stored_gate = Box::leak(Box::new(gate::of_release(whole_corpus)));
     trials.extend(data::trials(
         generated_data_cases.leak(),
         smoke,
-        released_gate,
+        stored_gate,
     ));
     trials.extend(smoke::trials(mutants, whole_corpus, smoke, folder));
     let mutant_trial = |mutant: &'static Mutant| {

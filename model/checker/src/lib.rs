@@ -51,7 +51,6 @@ pub mod conclusion;
 pub mod contract;
 pub mod differences;
 pub mod history;
-pub mod item;
 pub mod judge;
 pub mod judged;
 mod lifecycle;

@@ -13,7 +13,7 @@
 
 pub mod search;
 pub mod windows;
-pub mod zones;
+pub(crate) mod zones;
 
 /// The id of an interned item value.
 pub type ValueId = u32;
@@ -146,7 +146,12 @@ impl Solver {
 
     /// The latest instant that any partial linearization reaches, in microseconds. If the operations are not linearizable,
     /// reads that begin later are not the cause.
-    pub fn farthest_us(&mut self, initial: ValueId, ops: &[Op], changes: &mut dyn Changes) -> i64 {
+    pub(crate) fn farthest_us(
+        &mut self,
+        initial: ValueId,
+        ops: &[Op],
+        changes: &mut dyn Changes,
+    ) -> i64 {
         let result = search::search(initial, ops, changes, self.steps_max);
         self.steps += result.steps;
         result.farthest_us

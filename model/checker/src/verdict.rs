@@ -119,12 +119,6 @@ impl Verdict {
     pub fn is_pass(&self) -> bool {
         self.outcome() == Outcome::Pass
     }
-
-    /// Whether any violation is of a documented guarantee, as opposed to an inferred one.
-    pub fn breaks_a_documented_bound(&self) -> bool {
-        let is_documented = |violation: &Violation| violation.grade == Grade::Documented;
-        self.violations.iter().any(is_documented)
-    }
 }
 
 /// A rule and how often it was applied.

@@ -22,7 +22,7 @@ use lookback_protocol::wire::import::ImportTableDescription;
 use lookback_protocol::wire::{WireItem, WireValue, item_from_wire};
 
 pub use compression::Compression;
-pub use csv_items::CsvSource;
+pub(crate) use csv_items::CsvSource;
 
 use crate::error::FormatError;
 use crate::ion;

@@ -27,7 +27,7 @@ mod same;
 use std::collections::BTreeMap;
 
 pub use compose::{composed, composed_effect, composed_key};
-pub use gather::{KeyNames, KeyedRecords, changes_of, key_text, table_of};
+pub use gather::{KeyNames, changes_of, key_text, table_of};
 pub use import::{ImportCounts, ImportMismatch, imported};
 pub use replay::{check_replay, check_replay_for_key};
 pub use same::{formats_agree, quiet_backup, restored, same_items, same_key};

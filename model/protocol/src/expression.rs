@@ -19,7 +19,7 @@ mod parser;
 pub mod path;
 pub mod placeholders;
 pub mod projection;
-pub mod reserved_words;
+pub(crate) mod reserved_words;
 pub mod update;
 
 pub use apply_update::Applied;
@@ -36,10 +36,10 @@ use crate::error::ServiceError;
 pub const EXPRESSION_BYTES_MAX: usize = 4096;
 
 /// The maximum number of operators and functions in one expression.
-pub const OPERATORS_MAX: usize = 300;
+pub(crate) const OPERATORS_MAX: usize = 300;
 
 /// The maximum number of operands of one IN.
-pub const IN_OPERANDS_MAX: usize = 100;
+pub(crate) const IN_OPERANDS_MAX: usize = 100;
 
 /// The request parameter that contains an expression. Error messages start with its name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

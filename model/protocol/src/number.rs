@@ -9,13 +9,13 @@ use std::fmt;
 use crate::error::ServiceError;
 
 /// The maximum number of significant digits a number may have (ITEM-007).
-pub const SIGNIFICANT_DIGITS_MAX: u32 = 38;
+pub(crate) const SIGNIFICANT_DIGITS_MAX: u32 = 38;
 
 /// The largest power of ten of a number's first digit: 9.99...E+125 is the largest number (ITEM-007).
-pub const MAGNITUDE_MAX: i16 = 125;
+pub(crate) const MAGNITUDE_MAX: i16 = 125;
 
 /// The smallest power of ten of a number's first digit: 1E-130 is the smallest positive number (ITEM-007).
-pub const MAGNITUDE_MIN: i16 = -130;
+pub(crate) const MAGNITUDE_MIN: i16 = -130;
 
 /// An exact decimal number, normalised: equal values are equal bit for bit.
 ///

@@ -111,7 +111,10 @@ impl Service {
     ) -> Result<Vec<u8>, ServiceError> {
         if body.len() > BODY_BYTES_MAX {
             let code = ErrorCode::RequestEntityTooLargeException;
-            return Err(ServiceError::new(code, "Request body is too large: at most 16 MB").into());
+            return Err(ServiceError::new(
+                code,
+                "Request body is too large: at most 16 MB",
+            ));
         }
         let operation = target
             .and_then(|target| target.strip_prefix(TARGET_PREFIX))

@@ -77,6 +77,6 @@ pub use http::{Answer, BODY_BYTES_MAX, CONTENT_TYPE, END_US, answer_headers, req
 pub use import::DueImport;
 pub use invariants::InvariantViolation;
 pub use pending::PendingTransfer;
-pub use promises::backup_band::BAND_US;
+pub(crate) use promises::backup_band::BAND_US;
 pub use promises::rate_limits::Throttling;
 pub use service::{Buckets, Service, Settings};

@@ -199,7 +199,7 @@ mod tests {
         let call = Call { now_us: 0, caller };
         for name in lookback_protocol::shape::api().unwrap().operations.keys() {
             let result = dispatch_json(&mut Service::default(), &call, name, b"{}");
-            assert_ne!(result, Err(unsupported_operation(name).into()), "{name}");
+            assert_ne!(result, Err(unsupported_operation(name)), "{name}");
         }
     }
 }

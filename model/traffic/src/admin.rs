@@ -55,7 +55,7 @@ impl AdminOperationKind {
     ];
 
     /// The default relative frequency.
-    pub fn usual_weight(self) -> u32 {
+    pub(crate) fn usual_weight(self) -> u32 {
         match self {
             Self::Backup => 10,
             Self::BackupTwice | Self::RestoreToLatest => 2,

@@ -28,7 +28,7 @@ pub use cache::ContentsCache;
 pub use contents::Contents;
 pub use operations::{Effect, Expected, Write};
 pub use schema::{Index, Key, Scalar, Schema};
-pub use values::edge_case_attributes_json;
+pub(crate) use values::edge_case_attributes_json;
 
 /// The class of edge cases that a dataset covers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -136,7 +136,7 @@ pub enum Activity {
 
 impl Activity {
     /// The rounds that differ from [`Self::Plain`] only in how their requests are written.
-    pub const NOTATIONS: [Self; 2] = [Self::ByArn, Self::Respelled];
+    pub(crate) const NOTATIONS: [Self; 2] = [Self::ByArn, Self::Respelled];
 
     /// Whether it is [`Self::Plain`], in any notation.
     pub fn is_plain(self) -> bool {

@@ -86,7 +86,7 @@ pub struct Mix(pub BTreeMap<Family, u32>);
 
 impl Mix {
     /// Mostly single writes and strong reads, with some of every other family.
-    pub fn balanced() -> Self {
+    pub(crate) fn balanced() -> Self {
         let weight = |family| match family {
             Family::Put | Family::Set => 12,
             Family::GetStrong => 14,

@@ -117,7 +117,7 @@ fn is_unsupported(status: u16, body: &[u8]) -> bool {
 }
 
 /// Summarises an error response in one line.
-pub fn error_summary(body: &[u8]) -> String {
+pub(crate) fn error_summary(body: &[u8]) -> String {
     let value: Value = serde_json::from_slice(body).unwrap_or_default();
     let text = |name: &str| value.get(name).and_then(Value::as_str);
     let kind = text("__type").and_then(|kind| kind.rsplit('#').next());

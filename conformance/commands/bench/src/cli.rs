@@ -87,8 +87,8 @@ async fn measure_and_report(args: &BenchArgs) -> Result<u8, CommandError> {
         Outcome::Gate(report) => {
             let comparison = report.comparison(crashes.clone());
             let status = publish_gate(report, &comparison, args)?;
-            let html = report.html_with(&comparison);
-            (report.json_with(comparison), html, status)
+            let html = report.html(&comparison);
+            (report.json(comparison), html, status)
         }
     };
     let json = crashes.add_to_json(json);

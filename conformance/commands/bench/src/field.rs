@@ -24,7 +24,7 @@ const CLEAN_UP_TIMEOUT: Duration = Duration::from_secs(600);
 /// The access key that every request names. Emulators derive the account from it.
 pub const ACCESS_KEY: &str = "lookback";
 /// The interval between status polls.
-pub const POLL: Duration = Duration::from_millis(2);
+pub(crate) const POLL: Duration = Duration::from_millis(2);
 /// The number of connections that fill a table.
 const FILL_CONNECTIONS: usize = 8;
 /// How long it may take to fill a table that every service has to hold whole.
@@ -170,11 +170,6 @@ impl Participant {
                 .remove(&endpoint, resource, &Backoff::default())
                 .await;
         }
-    }
-
-    /// Registers a table for deletion at the end.
-    pub fn track_table(&mut self, name: &str) {
-        self.ledger.adopt(table(name));
     }
 
     /// Waits until a table is ACTIVE.

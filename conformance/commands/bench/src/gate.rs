@@ -31,7 +31,7 @@ pub use rounds::measure;
 
 /// The JSON report of a gate. It is also a [`Report`], without tables.
 #[derive(Clone, Debug, PartialEq, Serialize)]
-pub struct GateReport {
+pub(crate) struct GateReport {
     /// The conditions of the measurement, and the services: first the baseline, then the candidate.
     #[serde(flatten)]
     pub conditions: Report,
@@ -169,14 +169,7 @@ impl Gate {
 
 impl GateReport {
     /// Serialises the report, as `--json` writes it.
-    pub fn json(&self) -> String {
-        self.json_with(self.against_baseline())
-    }
-
-    pub(crate) fn json_with(
-        &self,
-        against_baseline: lookback_gate::baseline::Comparison,
-    ) -> String {
+    pub(crate) fn json(&self, against_baseline: lookback_gate::baseline::Comparison) -> String {
         #[derive(Serialize)]
         struct Document<'a> {
             #[serde(flatten)]

@@ -3,8 +3,6 @@
 
 use serde_json::{Value, json};
 
-/// The size of an item, in bytes.
-pub const ITEM_BYTES: usize = 1_024;
 /// How many items share a partition key.
 pub const GROUP: usize = 100;
 
@@ -95,7 +93,7 @@ fn notes(number: usize) -> String {
     text
 }
 
-/// The text length that brings the item to [`ITEM_BYTES`].
+/// The text length that brings the item to 1,024 bytes.
 const NOTES_BYTES: usize = 964;
 
 #[cfg(test)]
@@ -117,7 +115,7 @@ mod tests {
                         value.len()
                     }
             });
-            assert_eq!(bytes.sum::<usize>(), ITEM_BYTES);
+            assert_eq!(bytes.sum::<usize>(), 1_024);
         }
     }
 }

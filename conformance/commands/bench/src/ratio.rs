@@ -11,7 +11,7 @@ const SIGNIFICANCE: f64 = 0.05;
 
 /// The fewest pairs for a 95 % interval. With five, even the range from the smallest ratio to the largest misses the true
 /// median with a probability of 1/16.
-pub const PAIRS_MIN: usize = 6;
+pub(crate) const PAIRS_MIN: usize = 6;
 
 /// A median ratio with its 95 % confidence interval.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]

@@ -63,7 +63,7 @@ impl Plan {
     }
 
     /// Whether any operation is selected.
-    pub fn selects_any(&self) -> bool {
+    pub(crate) fn selects_any(&self) -> bool {
         !self.workloads().is_empty() || !self.backup_operations().is_empty()
     }
 

@@ -139,12 +139,12 @@ impl Service {
     }
 
     /// Its CPU time so far, if the benchmark started it.
-    pub fn cpu_ms(&self) -> Option<u64> {
+    pub(crate) fn cpu_ms(&self) -> Option<u64> {
         crate::usage::cpu_ms(self.process.as_ref()?.id())
     }
 
     /// Its resident memory, if the benchmark started it.
-    pub fn memory_bytes(&self) -> Option<u64> {
+    pub(crate) fn memory_bytes(&self) -> Option<u64> {
         crate::usage::memory_bytes(self.process.as_ref()?.id())
     }
 }

@@ -5,7 +5,7 @@
 use lookback_command::counted;
 
 /// Processor time so far, in milliseconds.
-pub type CpuMs = u64;
+pub(crate) type CpuMs = u64;
 
 #[cfg(target_os = "linux")]
 mod linux {
@@ -75,17 +75,17 @@ mod linux {
 }
 
 /// Processor time of a service and its processes. `pid` is that of its supervisor.
-pub fn cpu_ms(pid: u32) -> Option<CpuMs> {
+pub(crate) fn cpu_ms(pid: u32) -> Option<CpuMs> {
     linux::service_usage(pid).map(|(cpu_ms, _)| cpu_ms)
 }
 
 /// Resident memory of a service and its processes. `pid` is that of its supervisor.
-pub fn memory_bytes(pid: u32) -> Option<u64> {
+pub(crate) fn memory_bytes(pid: u32) -> Option<u64> {
     linux::service_usage(pid).map(|(_, bytes)| bytes)
 }
 
 /// The CPU time of this process, which is the load generator.
-pub fn own_cpu_ms() -> Option<CpuMs> {
+pub(crate) fn own_cpu_ms() -> Option<CpuMs> {
     // This excludes the services, which are child processes.
     #[cfg(not(unix))]
     return None;
@@ -97,12 +97,12 @@ pub fn own_cpu_ms() -> Option<CpuMs> {
 }
 
 /// The total processor time of all processes on this machine.
-pub fn machine_cpu_ms() -> Option<CpuMs> {
+pub(crate) fn machine_cpu_ms() -> Option<CpuMs> {
     linux::machine_busy_ms()
 }
 
 /// Describes the machine: its CPU model, number of processors and operating system.
-pub fn hardware() -> String {
+pub(crate) fn hardware() -> String {
     let count = std::thread::available_parallelism().map_or(1, usize::from);
     let name = linux::cpu_model().unwrap_or_else(|| std::env::consts::ARCH.to_owned());
     format!(

@@ -29,18 +29,6 @@ pub fn operation(host: &str, name: &str, body: &[u8]) -> Vec<u8> {
     request("POST", "/", host, "dynamodb", &target, body)
 }
 
-/// Serializes an S3 request without a body.
-pub fn s3_request(host: &str, method: &str, path: &str) -> Vec<u8> {
-    request(
-        method,
-        path,
-        host,
-        "s3",
-        "X-Amz-Content-Sha256: UNSIGNED-PAYLOAD\r\n",
-        b"",
-    )
-}
-
 /// Serializes any request. `service` is the AWS service in the signature, and `extra_headers` consists of complete
 /// header lines.
 pub fn request(

@@ -9,14 +9,14 @@ mod selection;
 mod smoke;
 mod suspects;
 
-pub use expectation_file::{ExpectationFile, ExpectationFileError};
+pub(crate) use expectation_file::{ExpectationFile, ExpectationFileError};
 pub use lookback_cases::baseline::{Examined, table_probe};
-pub use parallel::judge_on_two_servers;
+pub(crate) use parallel::judge_on_two_servers;
 pub use promises::{Promise, Sampled};
-pub use recount::{RECOUNTS, needs_recount, varies_by_chance};
-pub use selection::{
-    Selection, SelectionError, add_case_file, add_case_file_as, case_file_id, filter_matches,
-    find_case,
+pub(crate) use recount::{RECOUNTS, needs_recount, varies_by_chance};
+pub use selection::{Selection, SelectionError};
+pub(crate) use selection::{
+    add_case_file, add_case_file_as, case_file_id, filter_matches, find_case,
 };
 pub use smoke::SmokeProfile;
 pub use suspects::{BuildRun, Pair, Sighting, Suspect, Suspects};

@@ -57,7 +57,7 @@ pub fn script(case: &Case, endpoint: Option<&str>) -> String {
 ///
 /// # Errors
 /// There is no such case, or the file is unreadable or invalid.
-pub fn script_by_name(
+pub(crate) fn script_by_name(
     corpus: &mut Corpus,
     id_or_file: &str,
     case_files: &[PathBuf],

@@ -145,7 +145,7 @@ pub struct RunInfo {
 
 impl Report {
     /// Records that the soak test which this level requires has passed.
-    pub fn record_passed_soak(&mut self, level: levels::Level) {
+    pub(crate) fn record_passed_soak(&mut self, level: levels::Level) {
         let found = self.levels.iter_mut().find(|it| it.name == level.name);
         if let Some(level) = found {
             level.needs_soak = false;

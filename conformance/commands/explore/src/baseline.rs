@@ -146,7 +146,7 @@ impl<'a> Builds<'a> {
     ///
     /// # Errors
     /// The baseline cannot be reached.
-    pub async fn failed_table_probe(&self) -> Result<Option<CaseResult>, CommandError> {
+    pub(crate) async fn failed_table_probe(&self) -> Result<Option<CaseResult>, CommandError> {
         let has_compared = self.state().has_compared();
         if has_compared || self.is_interrupted() || self.has_given_up() {
             return Ok(None);

@@ -126,7 +126,7 @@ impl Explorer {
     }
 
     /// The number of paths on which a recovery has been judged, and the total number of paths.
-    pub fn judged_paths(&self) -> (usize, usize) {
+    pub(crate) fn judged_paths(&self) -> (usize, usize) {
         let count = self.judged_paths.lock().map_or(0, |paths| paths.len());
         (count, RecoveryPath::ALL.len())
     }
@@ -149,7 +149,7 @@ impl Explorer {
 
     /// An error message if a process that Lookback started no longer follows the clock that Lookback moves. No result is then
     /// reliable.
-    pub async fn clock_error(&self) -> Option<String> {
+    pub(crate) async fn clock_error(&self) -> Option<String> {
         self.instances.clock_error().await
     }
 }

@@ -76,7 +76,7 @@ impl Options {
     /// The folder for the cases: the one that the user has named, or else `traces`. `source` says where the corpus is.
     ///
     /// In `traces`, the pytest files get names that pytest does not collect, so that they do not join the user's test suite unasked.
-    pub fn folder_in(&self, source: &Source) -> Folder {
+    pub(crate) fn folder_in(&self, source: &Source) -> Folder {
         match (&self.folder, source) {
             (Some(folder), _) => Folder::of_tests(folder.clone()),
             (None, Source::Folder(root)) if !self.spares_corpus => {

@@ -1,6 +1,5 @@
 //! Cases on real DynamoDB, where resources cost money.
 //!
-//! - [`consent`] counts the resources of cases.
 //! - [`plan`] estimates the cost of cases and of a soak.
 //! - [`guard`] runs cases and cleans up at the end, on Ctrl-C and on SIGTERM.
 //!
@@ -10,6 +9,5 @@
 //! with `lb-`, and may be indeterminate under the documented policy. Its last three statements cover what DynamoDB does in
 //! other services on the caller's behalf, so no test compares them with requests.
 
-pub mod consent;
 pub mod guard;
 pub mod plan;

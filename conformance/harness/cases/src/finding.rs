@@ -409,13 +409,13 @@ impl Finding {
     }
 
     /// Whether the case ended here because a transient status, such as CREATING, was already over. That depends on latency.
-    pub fn is_missed_status(&self) -> bool {
+    pub(crate) fn is_missed_status(&self) -> bool {
         self.early_end_verdict().is_some()
             && ReasonKind::parse(self.why_unchecked()) == ReasonKind::TransientStatusMissed
     }
 
     /// Why a check was not made.
-    pub fn why_unchecked(&self) -> &str {
+    pub(crate) fn why_unchecked(&self) -> &str {
         match (&self.wanted, &self.got) {
             (Wanted::Items, Got::Words(why)) => why,
             _ => "",

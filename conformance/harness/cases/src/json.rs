@@ -131,7 +131,7 @@ pub fn repetition(name: &str) -> Option<(&str, usize)> {
 type Checked = Result<(), (String, String)>;
 
 /// Applies a check to each field or element.
-pub fn check_each(value: &Value, check: fn(&Value) -> Checked) -> Checked {
+pub(crate) fn check_each(value: &Value, check: fn(&Value) -> Checked) -> Checked {
     for (name, inner) in value.as_object().into_iter().flatten() {
         check(inner).map_err(|(at, why)| (format!("/{name}{at}"), why))?;
     }

@@ -14,7 +14,8 @@ mod pairing;
 use serde_json::Value;
 
 use crate::finding::Finding;
-pub use check::{check, check_regex};
+pub use check::check;
+pub(crate) use check::check_regex;
 pub use difference::Difference;
 
 /// How `actual` differs from `pattern`; empty if it matches. `None` is an absent value.

@@ -23,7 +23,7 @@ use crate::case::{TableSpec, generated};
 use crate::margins::{EXPIRY_WAIT_S_MIN, LAG_WAIT_S, NO_LAG_WAIT_S};
 pub use action::{Action, Call, Each, Group, Overlap, Restart, Round};
 pub use kind::Kind;
-pub use templates::Templates;
+pub(crate) use templates::Templates;
 
 /// The fields that a [`Case`](crate::case::Case) has too mean the same.
 #[derive(Clone, Debug, Default)]

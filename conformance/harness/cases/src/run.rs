@@ -29,14 +29,15 @@ pub(crate) use schedule::attempt::run_alone;
 pub use schedule::case::{judge_case, judge_program};
 pub use schedule::instances::{PathQuestion, run_on_instances};
 pub use schedule::many::TargetLost;
-pub use schedule::many::{judge_many, judge_programs, judge_programs_on};
+pub use schedule::many::{judge_many, judge_programs_on};
 pub use steps::call::CALL_WITHIN_S;
 pub use steps::export::EXPORT_WITHIN_S;
 pub use steps::generated::source::generated_objects;
 pub use steps::table::TABLE_WITHIN_S;
 
 pub use crate::resume::created::CreatedResources;
-pub use steps::suspend::{format_timestamp, is_gone};
+pub(crate) use steps::suspend::format_timestamp;
+pub use steps::suspend::is_gone;
 
 use lookback_account::names;
 use lookback_client::retry::Backoff;

@@ -45,7 +45,7 @@ pub struct State {
 
 impl State {
     /// The states of the same table up to this one, the latest first.
-    pub fn and_earlier(self) -> impl Iterator<Item = Self> {
+    pub(crate) fn and_earlier(self) -> impl Iterator<Item = Self> {
         (0..=self.number)
             .rev()
             .map(move |number| Self { number, ..self })

@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::finding::{Blamed, Finding, Findings, Kind, Tier};
 use crate::words;
+pub use reason::NOT_SHOWN;
 use reason::ReasonKind;
-pub use reason::{CONTINUED_LATE, CUT_SHORT, NOT_SHOWN};
 pub use trail::Trail;
 
 /// The verdict of a case. A case that passes or fails counts as *attempted*.

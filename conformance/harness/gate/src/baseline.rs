@@ -297,7 +297,7 @@ impl Comparison {
     ///
     /// # Errors
     /// The summary cannot be written.
-    pub fn tell_github(&self, command: &str) -> Result<(), CommandError> {
+    pub(crate) fn tell_github(&self, command: &str) -> Result<(), CommandError> {
         if !actions::is_in_github_actions() {
             return Ok(());
         }

@@ -13,7 +13,7 @@ use crate::reproduction::Reproduction;
 
 /// The subfolder for differences from the reference model that violate no *clause*, that is, no known rule of DynamoDB. Its `.skip` suffix
 /// excludes it from runs of the parent folder.
-pub const UNCONFIRMED: &str = "unconfirmed.skip";
+pub(crate) const UNCONFIRMED: &str = "unconfirmed.skip";
 /// The file name prefix of tests that pytest collects automatically.
 const COLLECTED: &str = "test";
 /// The file name prefix of tests that the user has not asked for. pytest runs them only if it is given their path.

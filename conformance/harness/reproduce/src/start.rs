@@ -244,7 +244,7 @@ fn unmark_final_race(steps: &mut [Step]) {
 
 impl Ending {
     /// An ending whose check is not the one that has found the failure.
-    pub fn with_new_check(position: usize, check: Step) -> Self {
+    pub(crate) fn with_new_check(position: usize, check: Step) -> Self {
         Self {
             position,
             check,
@@ -257,7 +257,7 @@ impl Ending {
     }
 
     /// The steps of `whole` before this ending, without their assertions, and then its check.
-    pub fn applied_to(&self, whole: &Sequence, finding: &Finding) -> Sequence {
+    pub(crate) fn applied_to(&self, whole: &Sequence, finding: &Finding) -> Sequence {
         let setup = whole.iter().take(self.position);
         let mut steps = Vec::from_iter(setup.filter_map(without_assertions));
         let mut check = self.check.clone();

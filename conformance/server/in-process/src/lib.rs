@@ -1,5 +1,5 @@
 //! The reference model as a target: in process ([`model`]) or behind a local server ([`mod@reference`]).
 
-pub mod local_buckets;
+mod local_buckets;
 pub mod model;
 pub mod reference;

@@ -18,7 +18,7 @@ fn s3_error(error: StoreError) -> S3Error {
 
 /// One account's view of an in-process S3 store.
 #[derive(Clone, Debug)]
-pub struct LocalBuckets {
+pub(crate) struct LocalBuckets {
     /// The store that holds the buckets of all accounts.
     pub store: Arc<Store>,
     /// The account that owns newly created buckets.

@@ -31,7 +31,7 @@ mod operation;
 mod origin;
 mod other_services;
 pub(crate) mod patience;
-pub mod s3_api;
+pub(crate) mod s3_api;
 mod s3_faults;
 pub(crate) mod scheduler;
 mod sts;

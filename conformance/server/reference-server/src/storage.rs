@@ -20,4 +20,5 @@ pub use location::Location;
 pub use lookback_client::s3::Connector;
 pub use store::{ObjectInfo, OpenError, Store};
 pub use transfers::{ModelHandle, has_due_transfers, run_due_transfers};
-pub use upload::{Upload, etag_of_parts};
+pub use upload::Upload;
+pub(crate) use upload::etag_of_parts;

@@ -35,7 +35,7 @@ pub struct AwsArgs {
 
 impl AwsArgs {
     /// `--profile-name` and `--bucket`, if set, as text to append to a printed command. Each starts with a space.
-    pub fn command_options(&self) -> String {
+    pub(crate) fn command_options(&self) -> String {
         let values = [
             ("profile-name", self.profile_name.clone()),
             ("bucket", self.bucket.as_ref().map(ToString::to_string)),

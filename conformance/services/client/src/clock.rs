@@ -55,7 +55,7 @@ impl MovableClock {
     ///
     /// # Errors
     /// A request fails, or the clock goes backwards or does not move; the text says which.
-    pub async fn self_test(&self) -> Result<(), Unreachable> {
+    pub(crate) async fn self_test(&self) -> Result<(), Unreachable> {
         let before = self.now().await?;
         let advanced_to = self.advance(1.0).await?;
         let after = self.now().await?;

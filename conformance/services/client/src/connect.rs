@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use aws_credential_types::provider::SharedCredentialsProvider;
 use lookback_command::CommandError;
 use serde_json::json;
 
@@ -140,22 +139,7 @@ impl ConnectOptions {
     }
 }
 
-/// Connects to real DynamoDB in a region, or to a substitute at `url`.
-///
-/// # Errors
-/// It does not respond, or rejects ListTables.
-pub async fn connect_aws(
-    credentials: SharedCredentialsProvider,
-    region: &str,
-    url: Option<&str>,
-    unsupported: impl IntoIterator<Item = Need>,
-) -> Result<RateLimitedTarget, ConnectError> {
-    let endpoint = Endpoint::aws(credentials, region, url).without(unsupported);
-    connect_paced(Arc::new(endpoint)).await
-}
-
-/// Adds client-side rate limits to a target and checks that it accepts ListTables. Use it instead of [`connect_aws`] for an
-/// [`Endpoint::aws`] that needs further configuration or wrapping.
+/// Adds client-side rate limits to a target and checks that it accepts ListTables.
 ///
 /// # Errors
 /// It does not respond, or rejects ListTables.

@@ -1,6 +1,6 @@
 //! The client through which Lookback reaches DynamoDB and S3.
 //!
-//! - [`ConnectOptions::connect`] turns a URL into a [`Target`]; [`connect::connect_aws`] does so for real DynamoDB.
+//! - [`ConnectOptions::connect`] turns a URL into a [`Target`].
 //! - [`Target::call`] sends one [`Request`] exactly as given; [`retry::call`] also retries transient failures.
 //! - [`s3`] reads and writes objects.
 //! - `body` reads the tables and the writes of a request, for the runner and the shrinker alike.

@@ -1,9 +1,9 @@
 //! The limits that keep a broken service from hanging a command or exhausting its memory.
 
 /// Connect timeout, in seconds.
-pub const CONNECT_S_MAX: u64 = 5;
+pub(crate) const CONNECT_S_MAX: u64 = 5;
 /// Response timeout, in seconds. A streamed S3 object may take longer, as long as it never stalls for this long.
-pub const ANSWER_S_MAX: u64 = 30;
+pub(crate) const ANSWER_S_MAX: u64 = 30;
 /// The largest response that is read into memory.
 pub const BODY_BYTES_MAX: usize = lookback_files::limits::RESPONSE.max;
 /// The slowest expected upload. It extends the response timeout of large uploads.

@@ -69,7 +69,7 @@ impl Pacer {
     }
 
     /// Delays subsequent calls after a throttle.
-    pub fn delay_until(&self, caller: Caller, operation: &str, until: Instant) {
+    pub(crate) fn delay_until(&self, caller: Caller, operation: &str, until: Instant) {
         let bucket = bucket(operation);
         if bucket == "tables" || per_second(operation).is_some() {
             let mut full_at = self.full_at.lock().unwrap_or_else(PoisonError::into_inner);

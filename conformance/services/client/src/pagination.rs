@@ -87,7 +87,7 @@ impl Cursors {
     ///
     /// # Errors
     /// An earlier page had the same cursor, or the listing is too long.
-    pub fn advance_within_limits(
+    pub(crate) fn advance_within_limits(
         &mut self,
         cursor: &impl ToString,
         entries: usize,

@@ -61,7 +61,7 @@ pub(crate) fn roots() -> RootCertStore {
 }
 
 /// An HTTP client for the AWS SDK that trusts the same authorities. It also accepts `http:` URLs.
-pub fn sdk_http_client() -> SharedHttpClient {
+pub(crate) fn sdk_http_client() -> SharedHttpClient {
     let tls = Provider::Rustls(CryptoMode::Ring);
     let Some(proxy) = route().and_then(|route| route.proxies.for_credentials()) else {
         let builder = Builder::new().tls_provider(tls);

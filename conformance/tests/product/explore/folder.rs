@@ -46,7 +46,7 @@ fn files(folder: &Path) -> BTreeMap<String, String> {
 }
 
 /// A shrunk case and an unshrunk one, each with its test, as commit 6df66ef4 has written them.
-fn released_folder() -> TempDir {
+fn stored_folder() -> TempDir {
     let (folder, root) = (
         tempfile::tempdir().unwrap(),
         Path::new(env!("CARGO_MANIFEST_DIR")),
@@ -58,8 +58,8 @@ fn released_folder() -> TempDir {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn of_a_released_folder_only_the_unshrunk_case_is_replaced() {
-    let folder = released_folder();
+async fn of_a_stored_folder_only_the_unshrunk_case_is_replaced() {
+    let folder = stored_folder();
     let before = files(folder.path());
     let ran = explore(EMPTY_RESTORES, folder.path(), "exports", "").await;
     assert!(
@@ -92,7 +92,7 @@ async fn a_replay_names_what_passes_what_fails_differently_and_what_is_new() {
     let rejects_restores: Defect = |operation, _, _, _| {
         (operation == "RestoreTableFromBackup").then_some("ValidationException")
     };
-    let folder = released_folder();
+    let folder = stored_folder();
     let ran = explore(RIGHT, folder.path(), "pitr", "--shrink 0 --tier data").await;
     assert!(
         ran.out.contains("2 replayed; 1 now passes, 1 not judged\n"),

@@ -350,9 +350,10 @@ fn a_file_of_another_form_is_one_finding_in_plain_words() {
 
 #[test]
 fn what_could_not_be_read_is_no_difference() {
+    type Damaging<'a> = &'a dyn Fn(&Path, &Path);
     let lines = |keys: &str| String::from_iter(keys.split(' ').map(|key| item_line(key, "1")));
     // Each makes the items c and d unreadable, which are in the second file.
-    let damages: [&dyn Fn(&Path, &Path); 6] = [
+    let damages: [Damaging<'_>; 6] = [
         &|_, file| fs::remove_file(file).unwrap(),
         &|_, file| fs::write(file, &fs::read(file).unwrap()[..20]).unwrap(),
         &|export, _| drop(rewrite_data_file(export, 1, "", 2)),

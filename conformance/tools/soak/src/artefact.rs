@@ -148,7 +148,7 @@ impl Bands {
     }
 
     /// The first end of a backup's time window after `now_us`.
-    pub fn next_edge_us(&self, now_us: i64) -> Option<i64> {
+    pub(crate) fn next_edge_us(&self, now_us: i64) -> Option<i64> {
         lock(&self.0).range(now_us + 1..).next().copied()
     }
 }

@@ -17,7 +17,7 @@ use lookback_client::Answer;
 use lookback_client::{Request, Target, Unreachable};
 
 /// The header that carries a call's id to the fault proxy.
-pub const CALL_HEADER: &str = "x-lookback-call";
+pub(crate) const CALL_HEADER: &str = "x-lookback-call";
 
 /// After this time, a call's outcome is recorded as uncertain.
 const CALL_TIMEOUT: Duration = Duration::from_secs(15);
@@ -155,7 +155,7 @@ impl Caller {
     }
 
     /// Updates the clock estimate, and periodically records it.
-    pub fn add_clock_reading(&self, reading: ClockReading) {
+    pub(crate) fn add_clock_reading(&self, reading: ClockReading) {
         let mut estimator = lock(&self.estimator);
         if let Some(bounds) = estimator.add(self.time.real_us(), reading) {
             self.recorder.estimate(bounds);
@@ -163,7 +163,7 @@ impl Caller {
     }
 
     /// The best estimate of the target's current time, in microseconds since the Unix epoch.
-    pub fn target_now_us(&self) -> Option<i64> {
+    pub(crate) fn target_now_us(&self) -> Option<i64> {
         let mut estimator = lock(&self.estimator);
         let (low_us, high_us) = estimator.bounds(self.time.real_us())?;
         Some(self.time.now_us() + low_us + (high_us - low_us) / 2)
@@ -177,7 +177,7 @@ impl Caller {
     }
 
     /// Whether the run is restarting the target.
-    pub fn is_restarting(&self) -> bool {
+    pub(crate) fn is_restarting(&self) -> bool {
         self.away.load(Ordering::Relaxed)
     }
 }

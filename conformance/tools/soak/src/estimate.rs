@@ -134,7 +134,7 @@ fn intersection(left: (i64, i64), right: (i64, i64)) -> (i64, i64) {
 }
 
 /// The time of a Date header, in microseconds since the Unix epoch.
-pub fn date_us(header: &str) -> Option<i64> {
+pub(crate) fn date_us(header: &str) -> Option<i64> {
     let date = jiff::fmt::rfc2822::DateTimeParser::new()
         .parse_timestamp(header)
         .ok()?;

@@ -51,7 +51,7 @@ pub struct Pacer<'a> {
 ///
 /// # Errors
 /// The target's clock cannot be read.
-pub async fn stands_still(caller: &Caller) -> Result<bool, String> {
+pub(crate) async fn stands_still(caller: &Caller) -> Result<bool, String> {
     let now = || async { caller.target.now().await.map_err(|error| error.to_string()) };
     let before_s = now().await?;
     tokio::time::sleep(Duration::from_millis(60)).await;

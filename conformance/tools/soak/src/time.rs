@@ -41,7 +41,7 @@ struct Sleepers {
 /// A guard that keeps a task registered with the clock. While the task is not sleeping, the run briefly delays advancing a
 /// movable clock.
 #[derive(Debug)]
-pub struct Awake<'a>(&'a Time);
+pub(crate) struct Awake<'a>(&'a Time);
 
 impl Drop for Awake<'_> {
     fn drop(&mut self) {
@@ -114,13 +114,13 @@ impl Time {
     }
 
     /// Registers the current task until the guard is dropped, so that it gets time to run before a movable clock advances.
-    pub fn register_task(&self) -> Awake<'_> {
+    pub(crate) fn register_task(&self) -> Awake<'_> {
         self.awake.fetch_add(1, Ordering::Relaxed);
         Awake(self)
     }
 
     /// Whether all registered tasks are sleeping.
-    pub fn all_asleep(&self) -> bool {
+    pub(crate) fn all_asleep(&self) -> bool {
         self.awake.load(Ordering::Relaxed) == 0
     }
 
@@ -151,7 +151,7 @@ impl Time {
     }
 
     /// Like [`Self::sleep_until`], but a movable clock never jumps past `at_us`.
-    pub async fn sleep_exactly_until(&self, at_us: i64) {
+    pub(crate) async fn sleep_exactly_until(&self, at_us: i64) {
         self.wait(at_us, true).await;
     }
 
@@ -193,7 +193,7 @@ impl Time {
     }
 
     /// The earliest wake-up time of all sleepers, and of those in [`Self::sleep_exactly_until`].
-    pub fn next_wakes(&self) -> (Option<i64>, Option<i64>) {
+    pub(crate) fn next_wakes(&self) -> (Option<i64>, Option<i64>) {
         let sleepers = lock(&self.sleepers);
         let earliest_us = sleepers.wakes.values().map(|(at_us, _)| *at_us).min();
         let exact_wakes = sleepers.wakes.values().filter(|(_, exactly)| *exactly);

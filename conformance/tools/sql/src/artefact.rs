@@ -46,7 +46,7 @@ pub struct PlannedRestore {
 
 /// Schedules a run's restores, in order. The last of each kind follows the load, because users usually restore the
 /// newest state.
-pub fn plan_restores(seed: u64, profile: &Profile) -> Vec<PlannedRestore> {
+pub(crate) fn plan_restores(seed: u64, profile: &Profile) -> Vec<PlannedRestore> {
     let mut rng = Rand64::new(u128::from(seed) << 64);
     let mut restores = Vec::new();
     for (kind, commands) in profile.artefacts.iter().enumerate() {
@@ -368,7 +368,7 @@ struct RestoreJob<'a> {
 }
 
 /// Formats a time for PostgreSQL, with an explicit UTC offset.
-pub fn timestamp_text(us: i64) -> String {
+pub(crate) fn timestamp_text(us: i64) -> String {
     let time = Timestamp::from_microsecond(us).unwrap_or_default();
     time.strftime("%F %T.%6f+00").to_string()
 }

@@ -57,7 +57,7 @@ impl Clock {
     }
 
     /// Converts the recorder's time to the server's, in microseconds since the Unix epoch.
-    pub fn on_server_us(&self, at_us: i64, time: &Time) -> Option<i64> {
+    pub(crate) fn on_server_us(&self, at_us: i64, time: &Time) -> Option<i64> {
         let mut estimator = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let (low_us, high_us) = estimator.bounds(time.real_us())?;
         Some(at_us + low_us + (high_us - low_us) / 2)

@@ -118,7 +118,7 @@ impl Shell {
     ///
     /// # Errors
     /// It cannot be created, or its owner cannot be changed.
-    pub fn make_folder(&self, folder: &Path) -> std::io::Result<()> {
+    pub(crate) fn make_folder(&self, folder: &Path) -> std::io::Result<()> {
         std::fs::create_dir_all(folder)?;
         #[cfg(unix)]
         if let Some((user, group)) = self.owner {

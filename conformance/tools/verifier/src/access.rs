@@ -14,7 +14,7 @@ use object_store::aws::AwsCredentialProvider;
 /// A client for the tables in a region of AWS, or at `endpoint`. A custom endpoint gets dummy keys if there are no
 /// credentials and no profile is named.
 ///
-/// Unlike [`lookback_client::connect::connect_aws`], this does not probe the service with ListTables, so that permission to
+/// This does not probe the service with ListTables, so that permission to
 /// describe and scan the tables is sufficient.
 ///
 /// # Errors

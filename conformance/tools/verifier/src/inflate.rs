@@ -109,7 +109,7 @@ impl<B: BufRead> Source<B> {
 }
 
 /// Reads one data file in batches of lines. The file may be gzipped, as exported, or already decompressed.
-pub struct Inflater<R> {
+pub(crate) struct Inflater<R> {
     source: Source<BufReader<Md5Reader<R>>>,
     /// Decompressed bytes that have not been returned in a batch yet.
     pending: Vec<u8>,

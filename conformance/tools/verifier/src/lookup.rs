@@ -10,7 +10,6 @@ use serde_json::Value;
 
 use super::compare::{DifferenceKind, ImagePosition, KeyDifference, Side};
 use super::inflate::{Inflater, Step};
-use super::manifests::Export;
 use super::spill::RecordPosition;
 use crate::compared_inputs::ComparedInputs;
 use lookback_command::CommandError;
@@ -54,19 +53,7 @@ pub struct AttributeDifference {
     pub found: Option<Value>,
 }
 
-/// Adds keys, locations and differing attributes to differences.
-///
-/// # Errors
-/// A data file cannot be read.
-pub fn describe_differences(
-    exports: &[Export],
-    key: Option<&KeyNames>,
-    differences: &BTreeSet<KeyDifference>,
-) -> Result<Vec<Difference>, CommandError> {
-    describe(&ComparedInputs::of(exports), key, differences)
-}
-
-/// Like [`describe_differences`], but the inputs may include live tables.
+/// Reads the items of the differences again, from the exports and the live tables, and describes them for a report.
 pub(crate) fn describe(
     inputs: &ComparedInputs,
     key: Option<&KeyNames>,

@@ -68,7 +68,7 @@ impl Objects {
     ///
     /// # Errors
     /// The read fails, or the object exceeds [`FILE`].
-    pub fn read_manifest(&self, path: &str) -> Result<Option<Bytes>, CommandError> {
+    pub(crate) fn read_manifest(&self, path: &str) -> Result<Option<Bytes>, CommandError> {
         let location = self.path(path)?;
         let read = async {
             let object = self.place.store.get(&location).await?;

@@ -61,7 +61,7 @@ impl ExportLocation {
     ///
     /// # Errors
     /// As for [`ExportLocation::find`].
-    pub fn find_as(
+    pub(crate) fn find_as(
         text: &str,
         s3: &S3,
         provider: Option<&AwsCredentialProvider>,

@@ -7,13 +7,14 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 mod record;
 
-pub use record::{IMAGES_BYTES, PLAIN_BYTES, RecordDigests, RecordPosition};
+pub(crate) use record::IMAGES_BYTES;
+pub use record::{PLAIN_BYTES, RecordDigests, RecordPosition};
 
 use lookback_command::CommandError;
 use record::take;
 
 /// The number of partitions per level, small enough for any limit on open files.
-pub const PARTS: usize = 64;
+pub(crate) const PARTS: usize = 64;
 /// The number of digest bits that select a partition.
 const PARTITION_BITS: u32 = 6;
 /// The memory of one partition before it spills to a file: 64 MiB for all partitions together.

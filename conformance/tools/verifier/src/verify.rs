@@ -153,7 +153,7 @@ pub fn verify(
 ///
 /// # Errors
 /// As for [`verify`].
-pub fn verify_as(
+pub(crate) fn verify_as(
     options: &Options,
     provider: Option<&AwsCredentialProvider>,
     runtime: &Handle,

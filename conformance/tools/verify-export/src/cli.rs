@@ -137,7 +137,7 @@ pub struct VerifyExportArgs {
     /// Print the report as JSON, or with `--json FILE.json` after the export, write it there
     #[arg(long)]
     pub json: bool,
-    // The released `--json` takes no value, and may precede the export. So its file is a second operand.
+    // `--json` alone prints the report, and may precede the export. So its file is a second operand.
     #[arg(hide = true, requires = "json", value_name = "FILE", value_parser = report_file)]
     json_file: Option<PathBuf>,
     /// The S3 endpoint, where it is not that of AWS [default: AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL]

@@ -19,7 +19,7 @@ pub fn text(report: &Report) -> String {
 }
 
 /// Like [`text`], with a last line that can say more.
-pub fn text_under(report: &Report, circumstances: Circumstances) -> String {
+pub(crate) fn text_under(report: &Report, circumstances: Circumstances) -> String {
     let mut text = String::new();
     for export in &report.exports {
         write_export(&mut text, export);

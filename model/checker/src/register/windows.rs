@@ -80,7 +80,7 @@ impl Windows {
     }
 
     /// The instants at which the item can have had a value that satisfies the predicate.
-    pub fn of_value(&self, is_match: impl Fn(ValueId) -> bool) -> Instants {
+    pub(crate) fn of_value(&self, is_match: impl Fn(ValueId) -> bool) -> Instants {
         let mut instants = Vec::new();
         for (index, source) in self.sources.iter().enumerate() {
             if source.value.is_none_or(&is_match) {

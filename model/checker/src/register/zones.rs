@@ -32,7 +32,7 @@ enum ValueSource {
 
 /// The fast linearizability checker. It holds only buffers, which are reused across items.
 #[derive(Debug, Default)]
-pub struct Zones {
+pub(crate) struct Zones {
     clusters: Vec<Cluster>,
     /// The source of each value. Only the entries of the current item differ from `None`.
     sources: Vec<ValueSource>,

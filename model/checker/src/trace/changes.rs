@@ -57,7 +57,7 @@ impl<'t> ItemChanges<'t> {
     }
 
     /// Switches to another item of the same trace.
-    pub fn select_item(&mut self, item: &TracedItem) {
+    pub(crate) fn select_item(&mut self, item: &TracedItem) {
         let table = self.trace.table_of(item);
         self.table = item.table;
         self.ttl_attributes = table.map_or(&[], |table| &table.ttl_attributes);

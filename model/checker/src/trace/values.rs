@@ -30,14 +30,14 @@ impl Default for Values {
 
 impl Values {
     /// Returns the id of an item, adding it if it is new.
-    pub fn intern(&mut self, item: &Item) -> ValueId {
+    pub(crate) fn intern(&mut self, item: &Item) -> ValueId {
         write_text(item, &mut self.buffer);
         let text = std::str::from_utf8(&self.buffer).unwrap_or_default();
         self.texts.insert(text)
     }
 
     /// Like [`Self::intern`], for DynamoDB JSON that need not be canonical; `None` if it is malformed.
-    pub fn intern_text(&mut self, text: &str) -> Option<ValueId> {
+    pub(crate) fn intern_text(&mut self, text: &str) -> Option<ValueId> {
         // Many targets return canonical text, and most reads return known values, so parsing can often be skipped.
         match self.find(text) {
             Some(id) if id != ABSENT => Some(id),

@@ -75,7 +75,7 @@ impl<'a> KeyAttributes<'a> {
     }
 
     /// Whether there are several hash or several range attributes. Such keys have their own rules and error messages.
-    pub fn is_wide(self) -> bool {
+    pub(crate) fn is_wide(self) -> bool {
         self.hash.len() > 1 || self.range.len() > 1
     }
 

@@ -36,7 +36,7 @@ impl Settings {
         self.is_on(OPT_IN)
     }
 
-    pub fn is_advanced(&self) -> bool {
+    pub(crate) fn is_advanced(&self) -> bool {
         self.is_on(OPT_IN) && self.is_on(MANAGEMENT)
     }
 }

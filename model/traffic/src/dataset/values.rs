@@ -81,7 +81,7 @@ pub fn bytes() -> Vec<Vec<u8>> {
 }
 
 /// A few small attributes with edge-case names and values, in DynamoDB JSON. Each name starts with `hard`.
-pub fn edge_case_attributes_json(seed: u64) -> Map<String, Value> {
+pub(crate) fn edge_case_attributes_json(seed: u64) -> Map<String, Value> {
     let attributes = edge_case_attributes(&mut SeededRng::new(seed, 0)).into_iter();
     attributes.map(|(name, it)| (name, json!(it))).collect()
 }

@@ -62,7 +62,7 @@ impl Change {
     }
 
     /// The put of the item that the key's own write is going to change.
-    pub fn preparing(key: &Key, version: &Version) -> Self {
+    pub(crate) fn preparing(key: &Key, version: &Version) -> Self {
         let (doc, tags) = (
             document(&[&json!({ "N": "0" })], None),
             json!({ "SS": ["a", "b"] }),

@@ -67,11 +67,7 @@ fn drawing(comparison: &Comparison, axis: &Axis, ratio_max: f64) -> Markup {
 
 impl GateReport {
     /// The report as a self-contained HTML page.
-    pub fn html(&self) -> String {
-        self.html_with(&self.against_baseline())
-    }
-
-    pub(crate) fn html_with(&self, comparison: &lookback_gate::baseline::Comparison) -> String {
+    pub(crate) fn html(&self, comparison: &lookback_gate::baseline::Comparison) -> String {
         let (axis, ratio_max) = (Axis::of(&self.gate), self.gate.ratio_max());
         let section = self.section();
         let body = html! {

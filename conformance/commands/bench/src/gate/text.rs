@@ -137,12 +137,7 @@ impl Comparison {
 }
 
 impl GateReport {
-    /// The verdict, and an entry for each operation that has not simply passed.
-    pub fn against_baseline(&self) -> baseline::Comparison {
-        self.comparison(Incidents::default())
-    }
-
-    /// Like [`Self::against_baseline`], with the crashes of the candidate.
+    /// The verdict, and an entry for each operation that has not simply passed. `crashes` are those of the candidate.
     pub(crate) fn comparison(&self, crashes: Incidents) -> baseline::Comparison {
         let mut evidence = self.gate.evidence();
         evidence.add_incidents(crashes);

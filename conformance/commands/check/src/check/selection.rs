@@ -123,7 +123,7 @@ impl Selection {
     ///
     /// # Errors
     /// No case is left.
-    pub fn drop_slow_cases(
+    pub(crate) fn drop_slow_cases(
         &self,
         cases: &mut Vec<&Case>,
         has_time_for: impl Fn(&Case) -> bool,
@@ -137,14 +137,14 @@ impl Selection {
     }
 
     /// The filters that match none of these cases.
-    pub fn unused_filters(&self, cases: &[&Case]) -> impl Iterator<Item = &String> {
+    pub(crate) fn unused_filters(&self, cases: &[&Case]) -> impl Iterator<Item = &String> {
         self.filters
             .iter()
             .filter(|filter| !cases.iter().any(|case| filter_matches(filter, &case.id)))
     }
 
     /// Whether cases are chosen by their ids or by patterns.
-    pub fn is_by_name(&self) -> bool {
+    pub(crate) fn is_by_name(&self) -> bool {
         !self.ids.is_empty() || !self.filters.is_empty()
     }
 }

@@ -62,7 +62,7 @@ impl Sighting<'_> {
     }
 
     /// Whether it is wrong data or a crash, of which the other build has no result.
-    pub fn is_grave_and_uncompared(&self) -> bool {
+    pub(crate) fn is_grave_and_uncompared(&self) -> bool {
         self.difference.other.is_none() && (self.difference.tier == Tier::Data || self.is_crash())
     }
 
@@ -208,7 +208,7 @@ impl<'a> Suspects<'a> {
     }
 
     /// The cases in which the change has a defect, and chance may have kept the baseline from a result.
-    pub fn unanswered_ids(&self) -> Vec<&str> {
+    pub(crate) fn unanswered_ids(&self) -> Vec<&str> {
         let is_unanswered = |[baseline, change]: &Pair| {
             let differences = || change.results.differences(&baseline.results, self.tier);
             baseline.was_unavailable() && differences().iter().any(|it| it.other.is_none())
@@ -219,12 +219,12 @@ impl<'a> Suspects<'a> {
     }
 
     /// Notes further runs of [`Self::unanswered_ids`].
-    pub fn note_answers(&mut self, runs: [BuildRun; 2]) {
+    pub(crate) fn note_answers(&mut self, runs: [BuildRun; 2]) {
         self.add(by_case(runs));
     }
 
     /// The cases of a turn whose suspects run alone. A case may be listed several times.
-    pub fn ids_of(&self, turn: &Turn<Suspect>) -> Vec<String> {
+    pub(crate) fn ids_of(&self, turn: &Turn<Suspect>) -> Vec<String> {
         let mut counts = BTreeMap::new();
         for suspect in &turn.suspects {
             if let Suspect::Result(id, _) | Suspect::Unfinished(id) = suspect {
@@ -333,7 +333,7 @@ impl<'a> Suspects<'a> {
     }
 
     /// Excuses the incidents of the cases in which `--accept` covers a difference by its cause.
-    pub fn with_accepted_causes(&self, incidents: Incidents) -> Incidents {
+    pub(crate) fn with_accepted_causes(&self, incidents: Incidents) -> Incidents {
         let mut accepted = self.sightings();
         accepted.retain(|it| it.standing == Standing::Accepted);
         incidents.excused(Excuse::Accepted, |incident| {
@@ -343,7 +343,7 @@ impl<'a> Suspects<'a> {
     }
 
     /// The names of `--accept` that cover a difference.
-    pub fn accepting_names(&self, sighting: &Sighting<'_>) -> Vec<&String> {
+    pub(crate) fn accepting_names(&self, sighting: &Sighting<'_>) -> Vec<&String> {
         let names = (self.name_of)(sighting)
             .into_iter()
             .chain([sighting.case_id().to_owned()]);

@@ -4,7 +4,7 @@ mod defects;
 mod gaps;
 mod sides;
 
-pub use defects::name_of_cause;
+pub(crate) use defects::name_of_cause;
 
 use std::collections::BTreeMap;
 

@@ -43,7 +43,7 @@ pub struct Cause {
 
 impl Cause {
     /// Describes how many cases have this cause, as in `12 cases; this fix alone repairs at least 9`.
-    pub fn count_summary(&self) -> String {
+    pub(crate) fn count_summary(&self) -> String {
         let cases = counted(self.cases.len(), "case");
         match self.gained {
             _ if self.is_symptom && self.cases.len() > 1 => {
@@ -175,7 +175,7 @@ pub(super) fn failure_counts_by_tier(report: &Judged) -> String {
 
 /// Groups cases for review with `lookback triage`: failures by cause, then the other cases by verdict and reason. Each group
 /// comes with its title.
-pub fn for_triage<'a>(cases: &[&'a JudgedCase]) -> VecDeque<(String, Vec<&'a JudgedCase>)> {
+pub(crate) fn for_triage<'a>(cases: &[&'a JudgedCase]) -> VecDeque<(String, Vec<&'a JudgedCase>)> {
     let mut ungrouped: BTreeMap<&String, &JudgedCase> =
         cases.iter().map(|case| (&case.id, *case)).collect();
     let mut groups = VecDeque::new();

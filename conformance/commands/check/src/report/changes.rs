@@ -53,7 +53,7 @@ impl CaseChange {
     }
 
     /// Whether the case passes now and did not before.
-    pub fn is_gain(&self) -> bool {
+    pub(crate) fn is_gain(&self) -> bool {
         self.to == Some(Verdict::Pass) && self.from.is_some()
     }
 }

@@ -76,7 +76,7 @@ impl ReportFile {
 
     /// The report, without its failure details if they may be incomplete (see [`Self::is_complete`]). A difference that an old
     /// report merely omitted would otherwise look new.
-    pub fn judged_if_complete(mut self) -> Judged {
+    pub(crate) fn judged_if_complete(mut self) -> Judged {
         if !self.is_complete {
             let cases = self.report.cases.iter_mut();
             cases.for_each(|case| case.failure = None);
@@ -88,7 +88,7 @@ impl ReportFile {
     ///
     /// # Errors
     /// The file is not a report, or its run used a different `--tier`.
-    pub fn read_judged_baseline(path: &Path, tier: Tier) -> Result<Judged, ReportFileError> {
+    pub(crate) fn read_judged_baseline(path: &Path, tier: Tier) -> Result<Judged, ReportFileError> {
         let report = Self::read(path)?.judged_if_complete();
         if report.tier() != tier {
             return Err(ReportFileError::TierMismatch {

@@ -30,7 +30,7 @@ pub struct Level {
 }
 
 /// All levels.
-pub const LEVELS: [Level; 5] = [
+pub(crate) const LEVELS: [Level; 5] = [
     Level {
         name: "accepts",
         about: "calls succeed and settings read back: what infrastructure tools need",

@@ -100,7 +100,7 @@ impl Outcome {
     }
 
     /// The outcome of a run that only has to reach `level`. The status of a soak that the level requires is added by the caller.
-    pub fn of_level(report: &Report, level: Level, mut evidence: Evidence) -> Self {
+    pub(crate) fn of_level(report: &Report, level: Level, mut evidence: Evidence) -> Self {
         let name = level.name;
         let required = report
             .levels
@@ -180,7 +180,7 @@ impl Outcome {
 
     /// Adds the exit status of the soak test that a conformance level requires.
     #[must_use]
-    pub fn and_soak_status(self, status: u8) -> Self {
+    pub(crate) fn and_soak_status(self, status: u8) -> Self {
         match status {
             FAILED => self.and(status, "the soak found a violation"),
             _ => self.and(status, "the soak has no verdict"),

@@ -30,7 +30,8 @@ use super::causes::most_important;
 use super::{Judged, JudgedCase, Outcome};
 use crate::check::{Promise, Sampled};
 use breach::Reason;
-pub use formats::{MARKS, junit_tests, markdown, section, text};
+pub(crate) use formats::junit_tests;
+pub use formats::{MARKS, markdown, section, text};
 
 /// The name of the profile.
 pub const PROFILE: &str = "promises";

@@ -26,7 +26,7 @@ const SHOWN_CHARS_MAX: usize = 600;
 const REMARKS_MAX: usize = 3;
 
 /// Up to this many failures are all named, even if they have one cause.
-pub const FEW_CASES: usize = 5;
+pub(crate) const FEW_CASES: usize = 5;
 
 /// How a report is laid out.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -204,7 +204,7 @@ impl Run {
     }
 
     /// Why this run ended earlier than the other. `None` if it did not, or if a defect ended it.
-    pub fn why_ended_before(&self, other: &Self) -> Option<String> {
+    pub(crate) fn why_ended_before(&self, other: &Self) -> Option<String> {
         match (self, other) {
             (Self::Case(run), Self::Case(other)) => run.is_behind(other).then(|| run.why_ended()),
             (Self::Items(run), Self::Items(other)) => {
@@ -218,7 +218,7 @@ impl Run {
     }
 
     /// What this run gets wrong and the other does not, the most severe and then the earliest first.
-    pub fn discrepancies(&self, other: &Self, tier: Tier) -> Vec<Discrepancy> {
+    pub(crate) fn discrepancies(&self, other: &Self, tier: Tier) -> Vec<Discrepancy> {
         let mut discrepancies = match (self, other) {
             (Self::Case(run), Self::Case(other)) => {
                 discrepancies_between(&run.results, &other.results, tier, Discrepancy::of_case)
@@ -268,7 +268,7 @@ impl Run {
 
     /// How many checks that count as coverage were judged in both runs. For a recovery program those are the comparisons of recovered
     /// items, and for an item program its calls after the creation of the tables. A saved case has none.
-    pub fn count_of_common_checks(&self, other: &Self, sample: &Sample) -> u64 {
+    pub(crate) fn count_of_common_checks(&self, other: &Self, sample: &Sample) -> u64 {
         let count = match (self, other, sample) {
             (Self::Case(run), Self::Case(other), Sample::Recovery { drawn, .. }) => {
                 checks_of_recovered_items(drawn)

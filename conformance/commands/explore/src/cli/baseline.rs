@@ -276,9 +276,10 @@ impl Session<'_> {
         };
         for service in [&services.change, &services.baseline] {
             // A regression fails the run anyway, and shrinking it needs both builds.
-            match builds.has_regression() {
-                true => service.setup.look_for_crashes().await,
-                false => service.setup.stop().await,
+            if builds.has_regression() {
+                service.setup.look_for_crashes().await;
+            } else {
+                service.setup.stop().await;
             }
         }
         // The evidence says what was judged, and lists incidents such as crashes. `resting_on` adds entries for those incidents and for

@@ -10,7 +10,7 @@ pub mod execute;
 pub(crate) mod intervals;
 pub mod known;
 pub mod message;
-pub mod normalise;
+pub(crate) mod normalise;
 mod parts;
 pub(crate) mod places;
 pub mod results;

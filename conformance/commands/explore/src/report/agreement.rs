@@ -20,7 +20,7 @@ use crate::judge::items::known::{Class, KnownCauses, Matchers};
 use crate::judge::items::results::Example;
 
 /// How many targets must agree. If fewer targets than this are compared, all of them must agree.
-pub const SIDES: usize = 3;
+pub(crate) const SIDES: usize = 3;
 
 /// A response that several targets give to the same request of the same program, and that differs from the model's.
 #[derive(Clone, Debug, PartialEq)]
@@ -37,7 +37,7 @@ pub struct Agreement {
 impl Agreement {
     /// Whether the known differences of at least one target cite documentation or a recorded AWS response which shows that the model is
     /// right. The targets gave the same response, so that evidence holds against all of them.
-    pub fn is_decided(&self) -> bool {
+    pub(crate) fn is_decided(&self) -> bool {
         let mut classes = self.sides.values().flatten();
         classes.any(|class| {
             matches!(
@@ -67,7 +67,7 @@ type Requests = BTreeMap<RequestId, Respondents>;
 ///
 /// # Errors
 /// The reports have different seeds, or `known` contains an invalid regular expression.
-pub fn agreements(
+pub(crate) fn agreements(
     reports: Vec<Report>,
     known: &[KnownCauses],
     targets_min: usize,

@@ -80,7 +80,7 @@ pub fn update(
 ///
 /// # Errors
 /// The file cannot be read or written, or lacks the markers.
-pub fn write_section(path: &Path, section: &str) -> Result<(), CommandError> {
+pub(crate) fn write_section(path: &Path, section: &str) -> Result<(), CommandError> {
     let to_error = |reason: String| CommandError(format!("{}: {reason}", path.display()));
     lookback_command::update(path, || {
         let text = lookback_command::read(path).map_err(|error| to_error(error.to_string()))?;
@@ -95,7 +95,10 @@ pub fn write_section(path: &Path, section: &str) -> Result<(), CommandError> {
 ///
 /// # Errors
 /// The reports are of fewer than two targets or have different seeds, or the known differences cannot be loaded.
-pub fn describe_agreements(source: &Source, reports: Vec<Report>) -> Result<String, CommandError> {
+pub(crate) fn describe_agreements(
+    source: &Source,
+    reports: Vec<Report>,
+) -> Result<String, CommandError> {
     let targets: BTreeSet<&str> = reports.iter().map(|report| &*report.target).collect();
     let target_count = targets.len();
     if target_count < 2 {

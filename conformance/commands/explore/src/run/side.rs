@@ -285,7 +285,7 @@ impl Side {
 
     /// Deletes every table that the program may have created. Errors are ignored here: `lookback explore` reports leftover tables
     /// when it ends.
-    pub async fn tear_down(&self, _program: &Program) {
+    pub(crate) async fn tear_down(&self, _program: &Program) {
         let mut ledger = self.ledger().clone();
         // Do not wait if a table is known never to become ACTIVE. The clean-up would spend all of `wait_max` on it again.
         let mut wait = Wait::new(match self.unfinished() {

@@ -131,7 +131,7 @@ impl<'a> Saver<'a> {
     }
 
     /// The number of findings that fail the run but were not selected for shrinking, for example because of the limit `findings_max`.
-    pub fn unselected_count(&self) -> usize {
+    pub(crate) fn unselected_count(&self) -> usize {
         self.selection
             .others
             .iter()

@@ -25,7 +25,7 @@ pub async fn explore(pair: &Pair, plan: &Plan, control: &CampaignControl) -> Cam
 }
 
 /// Like [`explore`], for one shard of the programs and its share of the steps.
-pub async fn explore_shard(
+pub(crate) async fn explore_shard(
     pair: &Pair,
     plan: &Plan,
     shard: Shard,

@@ -52,7 +52,7 @@ impl Explorer {
 
     /// How many findings can be shrunk at once. If each program needs a process of the service to itself, that is the limit on those
     /// processes. If all programs share one, it is the number of jobs.
-    pub fn concurrent_shrinks(&self) -> usize {
+    pub(crate) fn concurrent_shrinks(&self) -> usize {
         self.instances.count_max.unwrap_or(self.settings.jobs)
     }
 }

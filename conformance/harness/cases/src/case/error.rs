@@ -32,14 +32,14 @@ pub struct CaseError {
 
 impl CaseError {
     /// The error for a problem at a JSON pointer.
-    pub fn at_pointer(file: &str, text: &str, problem: &Problem) -> Self {
+    pub(crate) fn at_pointer(file: &str, text: &str, problem: &Problem) -> Self {
         let (offset, length) = JsonSpans::of(text).find(&problem.pointer).unwrap_or((0, 1));
         // Only the start of a long value is underlined, to keep the diagnostic readable.
         Self::at_offset(file, text, offset, length.min(60), problem)
     }
 
     /// The error for a text that is not JSON.
-    pub fn not_json(file: &str, text: &str, error: &serde_json::Error) -> Self {
+    pub(crate) fn not_json(file: &str, text: &str, error: &serde_json::Error) -> Self {
         let line_start: usize = text
             .split_inclusive('\n')
             .take(error.line().saturating_sub(1))

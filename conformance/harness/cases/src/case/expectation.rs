@@ -41,7 +41,7 @@ pub struct Expectation {
 
 impl Expectation {
     /// Whether a response with this error could be what is expected.
-    pub fn allows_error(&self, name: &str) -> bool {
+    pub(crate) fn allows_error(&self, name: &str) -> bool {
         self.error
             .as_ref()
             .is_some_and(|error| error.texts().any(|text| text == name))

@@ -14,11 +14,11 @@ use super::walk::{Problem, deserialize_at};
 use crate::json::Json;
 
 /// The field of a step.
-pub const FAULT: &str = "fault";
+pub(crate) const FAULT: &str = "fault";
 /// The call that only stops and starts the service.
 pub const RESTART: &str = "$restart";
 /// An import of so many lines lasts long enough to be seen at work, so its restart waits for that. Any other comes at once.
-pub const LARGE_IMPORT_LINES: usize = 1_000;
+pub(crate) const LARGE_IMPORT_LINES: usize = 1_000;
 
 /// How many items of a source with so many lines are processed before the restart. At the first item, a service has next to no
 /// unfinished work to store. Near the last, the import may end while the service is still stopping.

@@ -11,7 +11,7 @@ use serde_json::value::RawValue;
 
 /// The span of each value in a JSON text.
 #[derive(Clone, Debug, Default)]
-pub struct JsonSpans {
+pub(crate) struct JsonSpans {
     /// The JSON pointer, byte offset and length of each value.
     entries: Vec<(String, (usize, usize))>,
     /// Pointers of fields that the same object holds more than once.

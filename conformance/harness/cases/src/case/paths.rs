@@ -45,7 +45,7 @@ impl RecoveryPath {
         Self::all_in(&case.program())
     }
 
-    pub fn all_in(program: &Program) -> BTreeSet<Self> {
+    pub(crate) fn all_in(program: &Program) -> BTreeSet<Self> {
         let steps = flattened(&program.steps).into_iter();
         steps
             .filter_map(|step| Self::started_by(program, step))

@@ -302,7 +302,7 @@ impl EachStep {
 }
 
 /// The JSON fields that determine the kind of a step, in the order in which an error message lists them.
-pub const VERBS: [&str; 11] = [
+pub(crate) const VERBS: [&str; 11] = [
     "call", "wait_s", "table", "items", "pages", "put", "objects", "object", "export", "let",
     "each",
 ];

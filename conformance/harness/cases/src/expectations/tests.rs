@@ -209,7 +209,7 @@ fn a_known_failure_survives_a_run_that_is_too_short_to_reproduce_it() {
     );
     timed_out.reason = Some(format!(
         "{}, the case allows 60 s",
-        crate::verdict::CUT_SHORT
+        crate::verdict::reason::CUT_SHORT
     ));
     assert_eq!(
         rules_expecting(Verdict::Fail).standing_up_to_tier(Tier::Wording, &timed_out, false),

@@ -187,7 +187,7 @@ impl Entry<'_> {
     }
 
     /// Whether this is the request that a finding quotes. `quote` is an operation, a space and a body, which may be truncated.
-    pub fn is_quoted_by(&self, quote: &str) -> bool {
+    pub(crate) fn is_quoted_by(&self, quote: &str) -> bool {
         let Some(request) = self.request else {
             return false;
         };
@@ -231,7 +231,7 @@ impl Entry<'_> {
     }
 
     /// The name of the table that the request created, and the ARN of the job that it started.
-    pub fn created_names(&self) -> Vec<String> {
+    pub(crate) fn created_names(&self) -> Vec<String> {
         let mut created_names = Vec::new();
         // Parsing can be expensive, so parse the body only if the operation creates a table.
         if let Some(request) = self.request

@@ -59,7 +59,7 @@ fn check_operator(name: &str, argument: &Value) -> Result<(), (String, String)> 
 ///
 /// # Errors
 /// The syntax error.
-pub fn check_regex(text: &str) -> Result<(), String> {
+pub(crate) fn check_regex(text: &str) -> Result<(), String> {
     let with_placeholders: String = crate::bind::text::pieces(text)
         .into_iter()
         .map(|piece| match piece {

@@ -105,7 +105,7 @@ impl<'de> Deserialize<'de> for Action {
 
 impl Program {
     /// Forms the groups that a file lists. Each ends before a step that is no call, or belongs to another one.
-    pub fn overlap_as_in(&mut self, file: &Value) {
+    pub(crate) fn overlap_as_in(&mut self, file: &Value) {
         for overlap in [Overlap::Together, Overlap::Meanwhile] {
             let counts = BTreeMap::<usize, usize>::deserialize(file.at(overlap.name()));
             for (first, count) in counts.unwrap_or_default() {

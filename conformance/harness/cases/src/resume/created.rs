@@ -81,13 +81,8 @@ impl CreatedResources {
         *self = Self::of(&ledger);
     }
 
-    /// Adds a bucket that may have been created.
-    pub fn note_bucket(&mut self, name: &str) {
-        self.buckets.insert(name.to_owned());
-    }
-
     /// Adds the table that a request creates if it takes effect. The caller must know that no other table has that name.
-    pub fn note_sent(&mut self, request: &Request) {
+    pub(crate) fn note_sent(&mut self, request: &Request) {
         if lookback_client::ledger::created_table_pointer(&request.operation).is_some() {
             let success = RawAnswer {
                 status: 200,
@@ -98,7 +93,7 @@ impl CreatedResources {
     }
 
     /// Tracks the resources that a request has created or deleted, according to its response.
-    pub fn note_answer(&mut self, request: &Request, answer: &Answer) {
+    pub(crate) fn note_answer(&mut self, request: &Request, answer: &Answer) {
         let mut ledger = self.added_to(Ledger::default());
         ledger.note(request, Some(answer));
         *self = Self::of(&ledger);

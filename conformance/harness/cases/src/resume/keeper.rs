@@ -160,12 +160,12 @@ impl ResumeStore {
     }
 
     /// Notes that a case has been resumed.
-    pub fn note_continued(&self, id: &str) {
+    pub(crate) fn note_continued(&self, id: &str) {
         lock(&self.inner).resumed_ids.insert(id.to_owned());
     }
 
     /// Whether this process has resumed the case. Such a case includes a long wait, so this process cannot rerun it.
-    pub fn was_continued(&self, id: &str) -> bool {
+    pub(crate) fn was_continued(&self, id: &str) -> bool {
         lock(&self.inner).resumed_ids.contains(id)
     }
 
@@ -174,7 +174,12 @@ impl ResumeStore {
     ///
     /// # Errors
     /// The file cannot be written; the request must not be sent.
-    pub fn record_request(&self, id: &str, prefix: &str, request: &Request) -> Result<(), String> {
+    pub(crate) fn record_request(
+        &self,
+        id: &str,
+        prefix: &str,
+        request: &Request,
+    ) -> Result<(), String> {
         if is_read(&request.operation) {
             return Ok(());
         }
@@ -207,7 +212,11 @@ impl ResumeStore {
     ///
     /// # Errors
     /// The file cannot be written.
-    pub fn record_verdict(&self, run: &CaseRun, created: &CreatedResources) -> Result<(), String> {
+    pub(crate) fn record_verdict(
+        &self,
+        run: &CaseRun,
+        created: &CreatedResources,
+    ) -> Result<(), String> {
         self.update_entry(&run.id, |entry| {
             entry.made = created.clone();
             entry.stage = Stage::Judged(run.clone());
@@ -229,7 +238,7 @@ impl ResumeStore {
     ///
     /// # Errors
     /// The file cannot be written.
-    pub fn give_up_waiting(&self, id: &str) -> Result<(), String> {
+    pub(crate) fn give_up_waiting(&self, id: &str) -> Result<(), String> {
         self.update_entry(id, |entry| entry.stage = Stage::Begun)
     }
 
@@ -254,7 +263,7 @@ impl ResumeStore {
     ///
     /// # Errors
     /// The file cannot be written.
-    pub fn record_cleanup(&self, id: &str) -> Result<(), String> {
+    pub(crate) fn record_cleanup(&self, id: &str) -> Result<(), String> {
         self.update_entry(id, |entry| {
             entry.made = CreatedResources::default();
             if matches!(entry.stage, Stage::Begun) {
@@ -295,7 +304,7 @@ impl ResumeStore {
     ///
     /// # Errors
     /// The file cannot be written.
-    pub fn finish_if_complete(&self) -> Result<bool, String> {
+    pub(crate) fn finish_if_complete(&self) -> Result<bool, String> {
         let is_complete = lock(&self.inner).state.cases.values().all(
             |entry| matches!(&entry.stage, Stage::Judged(run) if run.verdict != Verdict::Pending),
         );

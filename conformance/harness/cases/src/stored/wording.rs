@@ -10,8 +10,8 @@ use crate::pattern::Difference;
 pub use crate::finding::phrases::outcome;
 pub(super) use crate::finding::phrases::{NO_ITEMS, NO_SECOND_EFFECT, expected, got, origin};
 
-pub const NOT_RETURNED: &str = "(not returned)";
-pub const NOT_COMPARED: &str = "(not compared)";
+pub(crate) const NOT_RETURNED: &str = "(not returned)";
+pub(crate) const NOT_COMPARED: &str = "(not compared)";
 pub(super) const SEPARATOR: &str = " -> ";
 pub(super) const CHECKSUMS_START: &str = " [id ";
 
@@ -81,7 +81,7 @@ pub fn place(finding: &Finding) -> String {
 }
 
 /// [`place`] with `*` for array indices.
-pub fn wildcard_place(finding: &Finding) -> String {
+pub(crate) fn wildcard_place(finding: &Finding) -> String {
     finding.wildcard_pointer().unwrap_or_else(|| place(finding))
 }
 

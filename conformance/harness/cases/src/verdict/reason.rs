@@ -7,16 +7,16 @@ use lookback_client::Unreachable;
 use lookback_protocol::wire::is_known_operation_name;
 
 /// The start of a [reason](super::CaseResult::reason) when the run's time limit ended a poll before the case's own limit.
-pub const CUT_SHORT: &str = "not settled in time";
+pub(crate) const CUT_SHORT: &str = "not settled in time";
 
 /// The start of a [reason](super::CaseResult::reason) when the target never reached the state that the case tests.
 pub const NOT_SHOWN: &str = "not shown: ";
 
 /// The start of a [reason](super::CaseResult::reason) when a suspended case was resumed too late for its failure to count.
-pub const CONTINUED_LATE: &str = "continued too late";
+pub(crate) const CONTINUED_LATE: &str = "continued too late";
 
 /// The start of a reason when no process of the service could be had for a case.
-pub const NOT_RUN: &str = "it was not run";
+pub(crate) const NOT_RUN: &str = "it was not run";
 
 /// The start of a reason when a transient status ended before the request that tests it got its response.
 pub(crate) const STATUS_MISSED: &str = "not shown: the status ended too soon: ";

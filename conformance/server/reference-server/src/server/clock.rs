@@ -149,7 +149,7 @@ impl Clock {
 }
 
 /// Epoch seconds with up to six decimals, exactly.
-pub fn seconds_text(us: i64) -> String {
+pub(crate) fn seconds_text(us: i64) -> String {
     let text = format!(
         "{}.{:06}",
         us.div_euclid(1_000_000),
@@ -159,7 +159,7 @@ pub fn seconds_text(us: i64) -> String {
 }
 
 /// The system time, in microseconds since the Unix epoch.
-pub fn machine_us() -> i64 {
+pub(crate) fn machine_us() -> i64 {
     // A system time before 1970 is treated as 0.
     SystemTime::now()
         .duration_since(UNIX_EPOCH)

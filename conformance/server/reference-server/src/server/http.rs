@@ -40,7 +40,7 @@ use reply::{Reply, control_reply, json_reply};
 pub const BODY_BYTES_MAX: usize = lookback_reference::BODY_BYTES_MAX;
 
 /// The largest header block and the longest request line, in bytes: 16 KB each (WIRE-015).
-pub const HEAD_BYTES_MAX: usize = 16 * 1024;
+pub(crate) const HEAD_BYTES_MAX: usize = 16 * 1024;
 
 /// A move of the clock by this much stands for a sleep. The fixtures round a second to milliseconds.
 const SLEEP_US_MIN: i64 = 990_000;

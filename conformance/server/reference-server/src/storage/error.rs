@@ -42,7 +42,7 @@ impl StoreError {
     }
 
     /// Classifies the error of a listing or a write, where "not found" can only refer to the bucket.
-    pub fn of_bucket(bucket: &str, key: &str, error: &object_store::Error) -> Self {
+    pub(crate) fn of_bucket(bucket: &str, key: &str, error: &object_store::Error) -> Self {
         match Self::of(bucket, key, error) {
             Self::NoSuchKey(_) => Self::NoSuchBucket(bucket.to_owned()),
             error => error,

@@ -24,7 +24,7 @@ pub enum S3Error {
 
 impl S3Error {
     /// Whether a bucket could not be deleted because it has objects. Emulators word this differently.
-    pub fn is_bucket_not_empty(&self) -> bool {
+    pub(crate) fn is_bucket_not_empty(&self) -> bool {
         matches!(self, Self::Refused(body) if body.contains("NotEmpty") || body.contains("not empty"))
     }
 }

@@ -242,7 +242,7 @@ impl Report {
     }
 
     /// The end of [`Self::text`]: the clean-up and the verdict.
-    pub fn conclusion_text(&self) -> String {
+    pub(crate) fn conclusion_text(&self) -> String {
         let checks = CONCLUDING_CHECKS
             .into_iter()
             .filter_map(|it| self.check(it));
@@ -255,7 +255,7 @@ impl Report {
     }
 
     /// The beginning of [`Self::text`], which is known before the clean-up.
-    pub fn findings_text(&self) -> String {
+    pub(crate) fn findings_text(&self) -> String {
         let checks = self
             .checks
             .iter()

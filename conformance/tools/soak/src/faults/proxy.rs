@@ -86,7 +86,7 @@ impl Proxy {
     }
 
     /// Starts injecting faults, and records each one with `recorder`.
-    pub fn record_to(&self, recorder: Arc<Recorder>) {
+    pub(crate) fn record_to(&self, recorder: Arc<Recorder>) {
         *lock(&self.state.recorder) = Some(recorder);
     }
 

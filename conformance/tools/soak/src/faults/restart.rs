@@ -120,16 +120,7 @@ fn describe_exit(status: ExitStatus) -> String {
     }
 }
 
-/// Restarts the target and waits until it responds again, or until a timeout. The history gets the fault `restart-begun`,
-/// then `restarted` or `restart-failed` when the command ends, and `unreachable` if the target stays away.
-///
-/// # Errors
-/// The command did not succeed, so the target may not have been restarted. The text says how it ended.
-pub async fn restart_and_wait(caller: &Caller, restart: &Restart) -> Result<(), String> {
-    restart_and_watch(caller, restart).await.map(drop)
-}
-
-/// Like [`restart_and_wait`]. Returns whether the target is back.
+/// Runs the command of a restart, and waits for the target. Returns whether the target is back.
 pub(crate) async fn restart_and_watch(caller: &Caller, restart: &Restart) -> Result<bool, String> {
     caller.away.store(true, Ordering::Relaxed);
     let command = &restart.command;

@@ -20,7 +20,7 @@ impl Conditions {
     ///
     /// # Errors
     /// A ConditionalOperator with fewer than two conditions; incompatible members; an invalid operator or value.
-    pub fn of_expected(
+    pub(crate) fn of_expected(
         expected: Option<BTreeMap<String, ExpectedAttributeValue>>,
         operator: Option<&str>,
     ) -> Result<Self, ServiceError> {

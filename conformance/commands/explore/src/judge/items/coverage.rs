@@ -61,9 +61,9 @@ const EXCLUDED_PARAMETERS: [&str; 15] = [
 ];
 
 /// The minimum share of accepted calls. Below it, a run mostly tests validation.
-pub const ACCEPTED_PERCENT_MIN: u64 = 25;
+pub(crate) const ACCEPTED_PERCENT_MIN: u64 = 25;
 /// Runs with at least this many calls must have no gaps. A shorter run may miss a parameter by chance.
-pub const STEPS_JUDGED_MIN: u64 = 10_000;
+pub(crate) const STEPS_JUDGED_MIN: u64 = 10_000;
 
 /// The numbers of sent and accepted calls.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

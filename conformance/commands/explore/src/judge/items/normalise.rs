@@ -43,23 +43,7 @@ pub(super) enum Numbers {
     AsWritten,
 }
 
-/// Normalises a response body for comparison; masked values become "~". With `canonical_numbers`, numbers are also rewritten
-/// in canonical form.
-pub fn answer(
-    program: &Program,
-    step: &ProgramStep,
-    json: Value,
-    canonical_numbers: bool,
-) -> Value {
-    let numbers = if canonical_numbers {
-        Numbers::Canonical
-    } else {
-        Numbers::AsWritten
-    };
-    normalised(program, step, json, numbers)
-}
-
-/// The same as [`answer`], which is public API and so keeps its `bool`.
+/// Normalises a response body for comparison; masked values become "~".
 pub(super) fn normalised(
     program: &Program,
     step: &ProgramStep,

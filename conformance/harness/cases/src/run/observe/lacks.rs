@@ -113,7 +113,7 @@ impl UnsupportedCapabilities {
     }
 
     /// The reason not to send a request, if it uses a capability that is declared missing.
-    pub fn reason_not_to_send(&self, request: &Request) -> Option<String> {
+    pub(crate) fn reason_not_to_send(&self, request: &Request) -> Option<String> {
         let declared = self.declared.iter().map(String::as_str);
         let fields = declared.filter(|name| capability::is_member_of(name, request));
         self.reason(capabilities_used(request).chain(fields))

@@ -21,7 +21,7 @@ pub struct Signer(pub String);
 
 /// The region that a request was signed for. Signature Version 2 has none.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct SignedRegion(pub String);
+pub(crate) struct SignedRegion(pub String);
 
 /// Whether this is an S3 request.
 pub fn is_s3(parts: &Parts) -> bool {
@@ -101,7 +101,7 @@ pub(crate) fn signing_caller(parts: &Parts) -> Option<Caller> {
 ///
 /// # Errors
 /// The resulting URL is invalid.
-pub fn strip_signature(request: Request) -> Result<axum::http::Request<Body>, String> {
+pub(crate) fn strip_signature(request: Request) -> Result<axum::http::Request<Body>, String> {
     let (mut parts, body) = request.into_parts();
     let credential = credential(&parts);
     // Split <access key>/<date>/<region>/<service>/aws4_request from the right: the key may contain slashes.
