@@ -31,12 +31,10 @@ pub fn assert_outcome(ran: &CommandOutput, status: i32, text: &str) {
     );
 }
 
-/// Checks the case of the token as in Docker. `None` unless this is root, who alone can give up the capability and change the user.
-pub fn check_without_ptrace_capability(command: &str) -> Option<CommandOutput> {
-    if run_to_end(Command::new("id").arg("-u")).out != "0\n" {
-        eprintln!("not tested: it needs root");
-        return None;
-    }
+/// Checks the case of the token as in Docker. Only root can give up the capability and change the user.
+pub fn check_without_ptrace_capability(command: &str) -> CommandOutput {
+    let user = run_to_end(Command::new("id").arg("-u")).out;
+    assert_eq!(user.trim(), "0", "this test needs root");
     let (lookback, mut setpriv) = (program(), Command::new("setpriv"));
     setpriv
         .arg("--bounding-set=-sys_ptrace")
@@ -47,14 +45,14 @@ pub fn check_without_ptrace_capability(command: &str) -> Option<CommandOutput> {
             None => setpriv.env_remove(name),
         };
     }
-    Some(run_to_end(setpriv.args([
+    run_to_end(setpriv.args([
         "check",
         "--verbose",
         "--case",
         TOKEN,
         "--start-cmd",
         command,
-    ])))
+    ]))
 }
 
 #[test]
@@ -75,20 +73,20 @@ fn what_needs_a_monotonic_clock_that_cannot_be_moved_is_not_judged() {
 }
 
 #[test]
-fn a_service_that_changes_its_user_stays_on_the_traced_clock() {
+#[ignore = "needs root"]
+fn as_root_a_service_that_changes_its_user_stays_on_the_traced_clock() {
     let command = format!("{TRACED} {}", command("system-call changes-user"));
-    if let Some(ran) = check_without_ptrace_capability(&command) {
-        assert_outcome(&ran, 0, "result      nothing unexpected");
-    }
+    let ran = check_without_ptrace_capability(&command);
+    assert_outcome(&ran, 0, "result      nothing unexpected");
 }
 
 #[test]
-fn an_error_of_the_tracer_is_shown() {
+#[ignore = "needs root"]
+fn as_root_an_error_of_the_tracer_is_shown() {
     // The memory of a process that is forked after a change of user is closed to the tracer.
     let command = format!("{TRACED} {}", command("system-call changes-user forks"));
-    if let Some(ran) = check_without_ptrace_capability(&command) {
-        assert_outcome(&ran, 3, "cannot be put on the moved clock");
-    }
+    let ran = check_without_ptrace_capability(&command);
+    assert_outcome(&ran, 3, "cannot be put on the moved clock");
 }
 
 #[test]

@@ -71,16 +71,15 @@ fn a_go_program_without_section_headers_is_recognised() {
 }
 
 #[test]
-#[ignore = "needs Go"]
-fn a_go_program_of_another_user_is_traced_without_the_capability() {
+#[ignore = "needs Go and root"]
+fn as_root_a_go_program_of_another_user_is_traced_without_the_capability() {
     let (folder, _, command) = build();
     let readable = std::os::unix::fs::PermissionsExt::from_mode(0o755);
     std::fs::set_permissions(folder.path(), readable).unwrap();
     let command = format!("setpriv --reuid=65534 --regid=65534 --clear-groups {command}");
-    if let Some(ran) = check_without_ptrace_capability(&command) {
-        assert_outcome(&ran, 0, "moved by a tracer\n");
-        assert_outcome(&ran, 0, "1 attempted of 1 specified");
-    }
+    let ran = check_without_ptrace_capability(&command);
+    assert_outcome(&ran, 0, "moved by a tracer\n");
+    assert_outcome(&ran, 0, "1 attempted of 1 specified");
 }
 
 #[test]
