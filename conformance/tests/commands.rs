@@ -55,6 +55,21 @@ fn run(folder: &Path, line: &str, status: i32, text: &str) -> String {
 }
 
 #[test]
+fn without_a_command_the_help_is_printed_and_no_earlier_report_stays() {
+    let folder = tempdir().unwrap();
+    run(folder.path(), "", 2, "Main commands:");
+    let report = folder.path().join("report.json");
+    std::fs::write(&report, "{}").unwrap();
+    run(
+        folder.path(),
+        "--json report.json",
+        2,
+        "`lookback check --json`",
+    );
+    assert!(!report.exists());
+}
+
+#[test]
 fn check_and_the_commands_that_read_its_report() {
     let folder = tempdir().unwrap();
     let run = |line, text| run(folder.path(), line, 0, text);

@@ -42,7 +42,7 @@ pub fn report_error(error: &CommandError) -> ExitCode {
     ExitCode::from(EXIT_ERROR)
 }
 
-/// Prints a usage error on one line. Requests for help or the version are printed in full and succeed.
+/// Prints a usage error on one line. Requests for help or the version are printed in full and succeed, and a missing command gets the help.
 pub fn report_usage_error(error: &clap::Error) -> ExitCode {
     if matches!(
         error.kind(),
@@ -52,13 +52,20 @@ pub fn report_usage_error(error: &clap::Error) -> ExitCode {
         return ExitCode::SUCCESS;
     }
     let text = error.to_string();
+    if error.kind() == ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand {
+        crate::print_diagnostic(text.trim_end());
+        return ExitCode::from(EXIT_ERROR);
+    }
     let lines: Vec<&str> = text
         .lines()
         .map(str::trim)
         .take_while(|line| !line.starts_with("Usage:") && !line.starts_with("For more information"))
         .filter(|line| !line.is_empty())
         .collect();
-    crate::print_diagnostic(&format!("{} (see `lookback help`)", lines.join(" ")));
+    crate::print_diagnostic(&format!(
+        "{} (see `lookback help`)",
+        lines.join(" ").replace(" tip: ", "; tip: ")
+    ));
     ExitCode::from(EXIT_ERROR)
 }
 

@@ -63,6 +63,15 @@ impl Secret {
     fn in_context(&self, value: &str) -> String {
         format!("{}{value}{}", self.before, self.after)
     }
+
+    /// The quotes that the variable needs inside a command. It holds the value without the backslashes that protect it there.
+    fn quotation_mark(&self) -> &'static str {
+        let is_unquoted = self.before.ends_with(['=', ' ']);
+        if !is_unquoted || !self.value.contains('\\') {
+            return "";
+        }
+        if self.value.contains('\'') { "\"" } else { "'" }
+    }
 }
 
 #[derive(Default)]
@@ -246,11 +255,12 @@ impl Secrets {
             true => text,
             false => self.quote(&text, quote_plain),
         };
+        let mark = secret.quotation_mark();
         format!(
             "{}\"${}\"{}",
-            side(format!("{head}{}", secret.before)),
+            side(format!("{head}{}{mark}", secret.before)),
             secret.variable,
-            side(format!("{}{tail}", secret.after))
+            side(format!("{mark}{}{tail}", secret.after))
         )
     }
 }
@@ -305,6 +315,11 @@ mod tests {
                 "PGPASSWORD='a b' run",
                 "PGPASSWORD='***' run",
                 r#""PGPASSWORD='""$PGPASSWORD""' run""#,
+            ),
+            (
+                r"TOKEN=a\;b run",
+                "TOKEN=*** run",
+                r#""TOKEN='""$TOKEN""' run""#,
             ),
             (
                 "run -e 'TOKEN=x' -e 'B=1'",

@@ -2,6 +2,7 @@
 
 use lookback_checker::Outcome::{Pass, Unknown, Violation};
 use lookback_checker::contract::Grade;
+use lookback_checker::judged::ExpectedVerdict;
 use lookback_checker::{Contract, Options, Verdict, history, judge};
 
 const NAMESAKE: &str = include_str!("histories/restore-from-a-namesake-in-another-region.jsonl");
@@ -158,4 +159,21 @@ fn a_misspelt_kind_of_artefact_is_rejected_and_an_own_one_is_not() {
         );
     }
     assert!(contract("tape").is_ok());
+}
+
+#[test]
+fn a_saved_verdict_may_have_the_control_plane_under_the_rule_of_items() {
+    let history = history::read(FAILS_LATER.as_bytes()).unwrap();
+    for (rule, is_same) in [
+        ("control-plane", true),
+        ("item-order", true),
+        ("common-cut", false),
+    ] {
+        let saved = format!(
+            r#"{{"about": "", "contract": "dynamodb-exclusive", "outcome": "violation", "rules": ["{rule}"]}}"#
+        );
+        let saved: ExpectedVerdict = serde_json::from_str(&saved).unwrap();
+        let difference = saved.difference(&history, &Contract::dynamodb_exclusive());
+        assert_eq!(difference.is_none(), is_same, "{rule}: {difference:?}");
+    }
 }

@@ -26,7 +26,7 @@ pub enum ExpectationFileError {
     #[error("{}", files::missing(.0))]
     Missing(String),
     /// The corpus lacks this expectation file. The list names the targets for which it has one.
-    #[error("there is no {0} (known emulators: {names}); --update-expectations makes one", names = .1.join(", "))]
+    #[error("there is no {0} (known emulators: {names}); for your own service, give a file by --expectations FILE", names = .1.join(", "))]
     UnknownTarget(String, Vec<String>),
     /// The file is compiled into the program.
     #[error("{0} is built in and cannot be rewritten; give a file by --expectations FILE")]

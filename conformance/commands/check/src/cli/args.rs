@@ -105,7 +105,7 @@ pub struct CheckArgs {
     /// Without a baseline: fail only where a verdict differs from those in this file (docs/ci.md)
     #[arg(long, value_name = "FILE")]
     pub expectations: Option<PathBuf>,
-    /// Write the verdicts of this run into the file of --expectations, else into corpus/targets/NAME.json
+    /// Write the verdicts of this run into the file of --expectations, else into targets/NAME.json of --corpus
     #[arg(long)]
     pub update_expectations: bool,
     /// Write the report as one page of HTML (docs/reports.md)

@@ -27,6 +27,12 @@ pub fn paths(program: &Command, words: impl Iterator<Item = OsString>) -> Vec<Na
         command = inner;
         words.next();
     }
+    // Options without a command are meant for the first one. A misspelt command gives no such hint: its `--json` may be a flag
+    // before an input.
+    let is_option = |word: &OsString| word.to_string_lossy().starts_with("--");
+    if std::ptr::eq(command, program) && words.peek().is_some_and(is_option) {
+        command = program.get_subcommands().next().unwrap_or(program);
+    }
     let mut operands = command.get_positionals().peekable();
     let mut values: Vec<(Option<&Arg>, OsString)> = Vec::new();
     let mut flags = Vec::new();
@@ -114,6 +120,7 @@ mod tests {
             ("check --json - -- --json a", "json=- =--json =a"),
             ("show --json a b", "old=a now=b"),
             ("shwo --json a", "=shwo =a"),
+            ("--json a", "json=a"),
         ] {
             let words = ["lookback"].into_iter().chain(line.split(' '));
             let found = paths(&program, words.map(OsString::from)).into_iter();
