@@ -12,7 +12,7 @@ use lookback_client::Target;
 use lookback_in_process::model::Model as ModelTarget;
 use lookback_machine::Plan;
 use lookback_reference::{Choices, Settings};
-use lookback_reproduce::{Failure, Limits, reproduce, with_check};
+use lookback_reproduce::{Failure, Limits, NotReproduced, reproduce, with_check};
 
 use crate::hooks::modified_target::{ModifiedTarget, edit_data_lines, edit_texts};
 use crate::model::unmodified;
@@ -186,6 +186,10 @@ fn shifts_writes(by_s: i64) -> Mutant {
         vec![record.to_string()]
     }))
 }
+
+/// Only the expiry that the service has reported shows this defect. A literal test would fail a service that lawfully reports and
+/// keeps the recovery period, so none is written.
+const ENDS_BEFORE_ITS_EXPIRY: &str = "DescribeBackup rejects an ARN that it has described before";
 
 /// Each defect with the title of its finding.
 fn defects() -> Vec<(Mutant, &'static str)> {
@@ -374,7 +378,7 @@ fn defects() -> Vec<(Mutant, &'static str)> {
             on("DescribeBackup")
                 .when(|_, call| is_of_system_backup(call))
                 .rejects("BackupNotFoundException"),
-            "DescribeBackup rejects an ARN that it has described before",
+            ENDS_BEFORE_ITS_EXPIRY,
         ),
     ]
 }
@@ -449,9 +453,11 @@ async fn is_found_and_checked(defect: Mutant, title: &str) {
         progress: &|_, _| {},
     };
     let service = |case| async { Some(judge(target_of(&defect), case).await) };
-    let test = Box::pin(reproduce(&case, &failure, limits, service))
-        .await
-        .unwrap();
+    let test = Box::pin(reproduce(&case, &failure, limits, service)).await;
+    if title == ENDS_BEFORE_ITS_EXPIRY {
+        return assert_eq!(test.err(), Some(NotReproduced::ByModel));
+    }
+    let test = test.unwrap();
     if limits.tries_max > 0 {
         println!("{}\n{}", test.title(), test.outline());
     }

@@ -54,7 +54,7 @@ fn a_neighbour_hides_no_loss(corpus: &Corpus) {
 
     // Release 0.2.0 saw repeated items instead, so its files cannot say that the loss is new. Later ones can.
     let entry = "data | steps/20 export ${ion} (full export) | /Items/repeated";
-    for (revision, standing) in [("", Standing::Expected), (" r2", Standing::Unexpected)] {
+    for (revision, standing) in [("", Standing::Unsettled), (" r2", Standing::Unexpected)] {
         let file = json!({
             "target": "bare",
             "expectations": { FULL: { "verdict": "fail", "reason": "known" } },

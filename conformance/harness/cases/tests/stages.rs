@@ -111,13 +111,17 @@ fn no_type_of_the_runner_is_implemented_in_more_than_five_files() {
 /// Whatever searches the JSON of a case also finds the texts of its items and notes. Everything else asks its program.
 #[test]
 fn only_loading_saving_and_checksums_read_the_json_of_a_case() {
-    const ALLOWED: [&str; 11] = [
+    const ALLOWED: [&str; 15] = [
         "cases/src/case.rs",
+        "cases/src/case/check.rs",
         "cases/src/case/load.rs",
         "cases/src/case/names.rs",
         "cases/src/program/file.rs",
         "cases/src/expectations/ran.rs",
+        "cases/src/recording/replay.rs",
+        "cases/src/resume/carried.rs",
         "cases/src/resume/state.rs",
+        "cases/src/stored/resume.rs",
         "explore/src/save/drafts.rs",
         "explore/src/save/entry.rs",
         "explore/src/save/case_file.rs",
@@ -136,8 +140,10 @@ fn only_loading_saving_and_checksums_read_the_json_of_a_case() {
             || is_read_of("plain")
             || (code.contains("impl Case {") && is_read_of("self"))
     };
-    let crates = ["commands", "harness", "services", "server", "support"]
-        .map(|it| root.join(it).read_dir().unwrap());
+    let crates = [
+        "commands", "tools", "harness", "services", "server", "support",
+    ]
+    .map(|it| root.join(it).read_dir().unwrap());
     let mut readers = Vec::from_iter(
         crates
             .into_iter()

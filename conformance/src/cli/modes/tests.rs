@@ -9,7 +9,7 @@ use crate::cli::args::Cli;
 const LINES: &str = "\
 check --explain x --endpoint URL --verbose =>
 check --explain x --json r --junit j => warning: --json and --junit have no effect with --explain, which runs no case
---explain x --record r => warning: --record has no effect with --explain, which runs no case
+check --explain x --record r => warning: --record has no effect with --explain, which runs no case
 check --explain x --strict --tier data --jobs 2 => warning: --jobs, --strict and --tier have no effect with --explain
 check --replay r --jobs 2 --region eu-west-1 => warning: --jobs and --region have no effect with --replay
 check --replay r --profile quick => warning: --profile has no effect with --replay

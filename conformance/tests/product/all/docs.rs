@@ -265,7 +265,7 @@ fn badly_wrapped_lines(text: &str) -> Vec<&str> {
         .zip(next_lines)
         .filter(|&(line, next)| {
             if is_prose(line) {
-                is_prose(next)
+                is_prose(next) && !next.starts_with("- ")
             } else {
                 line.chars().count() > SCREEN_COLUMNS
             }

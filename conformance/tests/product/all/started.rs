@@ -228,7 +228,7 @@ fn an_instance_that_dies_is_replaced_and_its_case_fails() {
         "{}",
         ran.out
     );
-    assert!(ran.out.contains("--start-cmd 'TRAITS="), "{}", ran.out);
+    assert!(ran.out.contains("--start-cmd \"TRAITS="), "{}", ran.out);
 }
 
 #[test]

@@ -82,7 +82,7 @@ fn a_binding_keeps_its_type_in_json() {
     let value = json!(["${at}", "${key}", "${name}", "${policy}"]);
     assert_eq!(
         variables.json_word(&value),
-        r#"'['"${at}","${key}"',"'"${name}"'","'"$(escaped "${policy}")"'"]'"#
+        r#"'['"${at}"','"${key}"',"'"${name}"'","'"$(escaped "${policy}")"'"]'"#
     );
 }
 

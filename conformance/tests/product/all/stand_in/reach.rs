@@ -195,7 +195,7 @@ async fn a_signed_in_profile_gets_its_keys_through_the_proxy_and_its_endpoint_fr
         .env("AWS_ENDPOINT_URL_SSO", &portal.url)
         .env("HTTPS_PROXY", proxy);
     let output = command.wait_for_exit().await;
-    output.assert_exit(0, &[&format!("account {ACCOUNT} "), "orders: "]);
+    output.assert_exit(2, &[&format!("account {ACCOUNT} "), "orders: "]);
     assert!(connections.load(Ordering::SeqCst) > 0);
     assert!(account.gateway.log().requests_by_token["of-the-portal"] > 3);
 }

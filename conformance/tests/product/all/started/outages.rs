@@ -48,7 +48,7 @@ async fn soak_fails_a_crash_and_a_restart_that_does_not_end() {
     );
 }
 
-const EXPLORE: &str = "--seed 1 --jobs 1 --small-data --lacks backups,pitr,imports,ttl";
+const EXPLORE: &str = "--jobs 1 --small-data --lacks backups,pitr,imports,ttl";
 
 /// Runs `explore`, which has to fail, and then the first command of `check` that it prints, which has to fail too.
 #[track_caller]
@@ -80,9 +80,10 @@ async fn a_service_that_does_not_start_again_fails_explore_and_its_saved_case() 
     let file = folder.path().join("{port}").display().to_string();
     let (command, _disk) = durable(&format!("batch-creates={file}")).await;
     let command = format!("[ ! -e {file} ] || {{ echo store is corrupt; exit 1; }}; {command}");
+    // The program that meets the damage has to be the one that has caused it, or its saved case passes. That depends on the seed.
     assert_found_and_repeated(
         &command,
-        "--persistent --steps 60",
+        "--seed 2 --persistent --steps 60",
         ["the service does not start again", "store is corrupt"],
     );
 }
@@ -92,7 +93,7 @@ async fn a_crash_soon_after_a_fault_fails_explore_and_its_saved_case() {
     let (command, _disk) = durable("dies-of-half").await;
     assert_found_and_repeated(
         &command,
-        "--faults --steps 240",
+        "--seed 1 --faults --steps 240",
         ["the service crashes", "cannot bear half a request"],
     );
 }
@@ -104,7 +105,7 @@ fn no_case_runs_on_a_store_that_a_restart_has_damaged() {
     let forgetful = service::command("protocol");
     let command = format!("echo {{port}} >> {}; {forgetful}", starts.display());
     let options = format!(
-        "{EXPLORE} --persistent --clean-stops --steps 60 --shrink 1 --regressions {}",
+        "{EXPLORE} --seed 1 --persistent --clean-stops --steps 60 --shrink 1 --regressions {}",
         found.display()
     );
     let ran = run("explore", &command, &options);
