@@ -127,7 +127,7 @@ module.exports = ({ afterAll, beforeAll, describe, expect, test, timers, useLook
     await waitFor("one", 60);
   });
 
-  scenario("an export", { syncClock: true }, async (lookback) => {
+  scenario("an export", { syncClock: true }, async () => {
     const request = { TableArn: await deploy(), S3Bucket: "nightly" };
     await s3.createBucket({ Bucket: "nightly" });
     await write("good");

@@ -30,8 +30,8 @@ const VALID_LINE: &str = "{\"Item\":{\"pk\":{\"S\":\"a\"}}}\n";
 #[test]
 fn a_bad_json_line_is_reported_with_its_number() {
     for (bad, expected_text) in [
-        ("", "EOF"),
-        ("{", "EOF"),
+        ("", "no JSON object"),
+        ("{", "does not end on its line"),
         ("{}", "expected either only Item"),
         ("{\"Item\":{\"pk\":{\"N\":\"x\"}}}", "numeric"),
         ("{\"Item\":{\"pk\":{}}}", "Supplied AttributeValue is empty"),

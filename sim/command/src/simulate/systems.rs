@@ -229,3 +229,14 @@ impl AnyPlan {
         })
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_plan_of_commit_be526b03_round_trips() {
+        let stored = include_str!("../../../../conformance/tests/compatibility/be526b03/plan.json");
+        assert_eq!(AnyPlan::from_json(stored).unwrap().to_json(), stored);
+    }
+}

@@ -57,16 +57,12 @@ fn the_results_of_a_shard_of_commit_08a0cc1c_round_trip() {
 }
 
 #[test]
-fn plans_and_results_of_commit_be526b03_round_trip() {
+fn the_results_of_commit_be526b03_round_trip() {
     let folder = concat!(
         env!("CARGO_MANIFEST_DIR"),
         "/../../conformance/tests/compatibility/be526b03"
     );
     let text = |name| std::fs::read_to_string(format!("{folder}/{name}.json")).unwrap();
-    assert_eq!(
-        Plan::from_json(&text("plan")).unwrap().to_json(),
-        text("plan")
-    );
     for name in ["campaign", "campaign-reference", "campaign-shard"] {
         assert_eq!(
             ResultFile::from_json(&text(name)).unwrap().to_json(),
