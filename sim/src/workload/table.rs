@@ -97,9 +97,7 @@ impl Caller {
         let id = recorder.call(self.number, &request);
         loop {
             let result = self.call_unrecorded(request.clone()).await;
-            if result.is_some_and(|result| result.is_ok())
-                || self.table_exists(&name).await == Some(true)
-            {
+            if result.is_some_and(|result| result.is_ok()) || self.has_lasting_table(&name).await {
                 break;
             }
             runtime::sleep_us(POLL_INTERVAL_US).await;
@@ -107,6 +105,16 @@ impl Caller {
         let created: Response = CreateTableOutput::default().into();
         recorder.returned(id, Some(&Ok(created)));
         self.wait_until_active(&name).await;
+    }
+
+    /// Whether the table exists, and is not the earlier one of that name, which is still being deleted.
+    async fn has_lasting_table(&self, name: &str) -> bool {
+        let described = self.call_unrecorded(describe_table_request(name)).await;
+        let Some(Ok(Response::DescribeTable(output))) = described else {
+            return false;
+        };
+        let status = output.table.and_then(|table| table.table_status);
+        status.as_deref() != Some("DELETING")
     }
 
     /// Whether the table exists; `None` if the call fails.

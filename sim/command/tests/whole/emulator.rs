@@ -10,7 +10,6 @@ use lookback_protocol::wire::{Request, Response};
 use lookback_reference::{Caller, Service, Settings};
 use lookback_sim::system::{CallResult, Pace};
 use lookback_sim::{Plan, Profile, RunContext, RunOptions, Store, System, plain, run_on, time};
-use lookback_traffic::AdminOperationKind;
 
 struct Emulator(RefCell<Service>);
 
@@ -73,10 +72,8 @@ fn the_adapter_of_the_manual_takes_an_emulator_through_a_run() {
     let (example, _) = example.split_once("```").unwrap();
     assert!(include_str!("emulator.rs").contains(example));
 
-    // That workload also deletes tables, which it expects to be gone at once.
-    let mut profile = plain::profile(1);
-    profile.load.deeds = vec![(AdminOperationKind::Backup, 1)];
-    let plan = Plan::new(1, profile);
+    // The workload deletes and creates its table, which the model keeps as DELETING for a while.
+    let plan = Plan::new(1, plain::profile(1));
     let report = run_on(&Emulated, &plan, RunOptions::default()).unwrap();
     assert_eq!(report.verdict.violations, []);
     assert!(report.verdict.rules.iter().any(|rule| rule.times > 0));
