@@ -76,7 +76,7 @@ def failure(shell: Shell, search: Part, sample: Part, replay: Part, serve: Part,
 def runbook_for_production(
     shell: Shell, strict: Part, stop: Part, fill: Part, start: Part, run: Part, end: Part, check: Part, rehearse: Part
 ) -> None:
-    """Some seed fails if the faults are never stopped. The runbook alone is not judged, and is told why."""
+    """Some seed fails if the script never switches the faults. The runbook alone is not judged, and is told why."""
     runbook(shell)
     step = STEP.format(schema=tables.SCHEMA, recovery=tables.RECOVERY, items=tables.ORDERS)
     for name in ("bin/create_and_fill", "bin/check_items", "runbook.sh"):
@@ -84,7 +84,7 @@ def runbook_for_production(
     commands = map(shell.command, (stop, fill, start, run, end, check))
     shell.script("rehearsal.sh", "\n".join([shell.text(strict), *commands]))
     shell.run(rehearse, 0, "PASS  8 seeds")
-    shell.script("rehearsal.sh", re.sub(".*/faults/stop.*", "", shell.read("rehearsal.sh")))
+    shell.script("rehearsal.sh", re.sub(".*/faults/.*", "", shell.read("rehearsal.sh")))
     shell.run(rehearse, 1, "create_and_fill", options="--shrink-runs 0 --seeds 100")
     shell.run("lookback rehearse -- ./runbook.sh orders", 3, "or follow a script that does")
 

@@ -135,7 +135,8 @@ impl ResumeStore {
             for (case, packed) in cases.iter().zip(packed) {
                 let entry = state.cases.entry(case.id.clone()).or_default();
                 if matches!(entry.stage, Stage::Open | Stage::Begun) {
-                    (entry.hash, entry.case) = (hash(case), packed);
+                    entry.hash = hash(case);
+                    entry.case = packed;
                 }
             }
             state.finished = false;
