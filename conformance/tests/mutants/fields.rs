@@ -7,7 +7,7 @@ use libtest_mimic::Trial;
 use lookback_cases::case::{Case, load};
 use lookback_cases::finding::{Finding, Findings};
 use lookback_cases::program::Program;
-use lookback_cases::run::{CaseResult, Options, Verdict, judge_program};
+use lookback_cases::run::{CaseResult, Options, Policy, Verdict, judge_program};
 use lookback_client::Target;
 use lookback_in_process::model::Model as ModelTarget;
 use lookback_machine::Plan;
@@ -399,7 +399,10 @@ async fn judge(target: Arc<dyn Target>, mut case: Program) -> CaseResult {
     // As in `explore`, the cases that the shrinker tries are not compared.
     case.compares_fields = case.id == ID;
     let options = Options {
-        compares_fields: true,
+        policy: Policy {
+            compares_fields: true,
+            ..Policy::default()
+        },
         ..Options::new()
     };
     Box::pin(judge_program(&*target, &case, 0, &options))

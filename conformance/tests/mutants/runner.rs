@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use lookback_cases::case::Case;
-use lookback_cases::run::{CaseResult, Options, Shared, Verdict, judge_many};
+use lookback_cases::run::{CaseResult, Options, Policy, Verdict, judge_many};
 use lookback_cases::stored::{CaseRun, converted};
 use lookback_check::cli::{CheckArgs, Profile};
 use lookback_client::{Identities, Need, Target};
@@ -102,7 +102,10 @@ pub fn judge_at_first_look(mutant: &Mutant, case: &Case) -> CaseResult {
         panic!("not a mutant of the model");
     };
     let options = Options {
-        shared: Arc::new(Shared::default().for_first_look(true)),
+        policy: Policy {
+            repeats_unexplained_loss: true,
+            ..Policy::default()
+        },
         ..options()
     };
     let cases = [case];
@@ -113,7 +116,10 @@ pub fn judge_at_first_look(mutant: &Mutant, case: &Case) -> CaseResult {
 /// Runs one case as the gate does, under new names, on a model with all these behaviours.
 pub fn judge_beside_baseline(behaviours: &[Behaviour], case: &Case) -> CaseResult {
     let options = Options {
-        shared: Arc::new(Shared::default().beside_baseline(true)),
+        policy: Policy {
+            makes_every_check: true,
+            ..Policy::default()
+        },
         ..Options::new()
     };
     let target = || {

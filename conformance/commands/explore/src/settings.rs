@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use lookback_cases::finding::Tier;
-use lookback_cases::run::Shared;
+use lookback_cases::run::{Policy, Shared};
 use lookback_client::time_limit::TimeLimit;
 use lookback_command::Shard;
 use lookback_gate::causes::not_offered;
@@ -44,6 +44,7 @@ pub struct Settings {
     pub gate: Gate,
     /// State that all cases share: the capabilities declared missing, and the interrupt flag.
     pub shared: Arc<Shared>,
+    pub policy: Policy,
     /// Whether the service is AWS, where programs provision no capacity: that would be most of their cost.
     pub is_billed: bool,
     /// Set if this is the dry run that estimates the cost of a run on AWS. The search tells the estimate whenever a batch of programs has
@@ -73,6 +74,10 @@ impl Default for Settings {
             avoided: BTreeMap::new(),
             gate: Gate::default(),
             shared: Arc::default(),
+            policy: Policy {
+                compares_fields: true,
+                ..Policy::default()
+            },
             is_billed: false,
             estimate: None,
             confirms: true,

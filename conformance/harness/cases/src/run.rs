@@ -10,6 +10,7 @@
 
 pub mod answer;
 pub(crate) mod observe;
+mod policy;
 mod schedule;
 mod steps;
 
@@ -25,6 +26,7 @@ pub use answer::Answer;
 pub use observe::lacks::UnsupportedCapabilities;
 pub use observe::refusals::PartialRefusal;
 pub use observe::transient::relies_on_transient_status;
+pub use policy::Policy;
 pub(crate) use schedule::attempt::run_alone;
 pub use schedule::case::{judge_case, judge_program};
 pub use schedule::instances::{PathQuestion, run_on_instances};
@@ -66,14 +68,9 @@ pub struct Options {
     pub keeper: Option<Arc<ResumeStore>>,
     /// The rerun policy. If set, cases with unexpected verdicts run a second time.
     pub expecting: Option<RerunPolicy>,
-    /// Whether a case does without a further attempt that could only say whose fault its wrong items are.
-    pub spares_blame: bool,
+    pub policy: Policy,
     /// From this time on, cases stop at their next step with what they have found, as after an interruption.
     pub stops_at: Option<tokio::time::Instant>,
-    /// Whether every field of a recovery is [compared](crate::fields) with the reference model's, in the programs that allow it.
-    pub compares_fields: bool,
-    /// Whether the trail of a program that comes to its end has its variables.
-    pub keeps_variables: bool,
     /// Whether a case is spared the second run that a jump of the clock asks for, because its failure is confirmed later.
     pub trusts_clock: bool,
     /// Whether a crash fails the cases that it ends, without a second run.
@@ -109,12 +106,6 @@ pub struct Shared {
     /// The capabilities that the target is declared not to offer.
     lacks: UnsupportedCapabilities,
     recorder: Option<Arc<Recorder>>,
-    /// See [`Self::beside_baseline`].
-    is_beside_baseline: bool,
-    /// Whether the run is of the smoke profile, which waits for no real timer to delete expired items.
-    pub is_smoke: bool,
-    /// See [`Self::for_first_look`].
-    is_first_look: bool,
     /// The log of the service, for work that never ends.
     pub incidents: lookback_reporting::incidents::IncidentLog,
     /// The cases that a run on instances with movable clocks may leave out, each with those that replace it together.
@@ -143,25 +134,6 @@ impl Shared {
     #[must_use]
     pub fn with_recorder(self, recorder: Option<Arc<Recorder>>) -> Self {
         Self { recorder, ..self }
-    }
-
-    /// Says whether the run is compared with that of another build. No request then depends on an earlier verdict, so that both
-    /// get the same work. Any other run leaves out what could only repeat a finding, and files of expectations rely on that.
-    #[must_use]
-    pub fn beside_baseline(self, is_beside_baseline: bool) -> Self {
-        Self {
-            is_beside_baseline,
-            ..self
-        }
-    }
-
-    /// Says whether no file and no other build is compared with the results. Wrong items without a reason then get a second attempt.
-    #[must_use]
-    pub fn for_first_look(self, is_first_look: bool) -> Self {
-        Self {
-            is_first_look,
-            ..self
-        }
     }
 
     /// Names the resources of all cases with this prefix and a shared counter, instead of [`Options::prefix`], so that one
@@ -204,10 +176,9 @@ impl Options {
             shared: Arc::default(),
             keeper: None,
             expecting: None,
-            spares_blame: false,
+            policy: Policy::default(),
             stops_at: None,
-            compares_fields: false,
-            keeps_variables: false,
+
             trusts_clock: false,
             blames_crash: false,
             omitted: Vec::new(),

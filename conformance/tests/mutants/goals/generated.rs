@@ -7,7 +7,7 @@ use libtest_mimic::Trial;
 use lookback_cases::case::fault::Fault;
 use lookback_cases::finding::Findings;
 use lookback_cases::program::Program;
-use lookback_cases::run::{CaseResult, Options, Verdict, judge_program};
+use lookback_cases::run::{CaseResult, Options, Policy, Verdict, judge_program};
 use lookback_client::Target;
 use lookback_machine::{Feature, Goal, Group, PageChange, Plan};
 use lookback_reference::Choices;
@@ -224,7 +224,10 @@ fn correct_service(goal: &Goal) -> Arc<dyn Target> {
 
 async fn judge(service: &dyn Target, program: &Program) -> CaseResult {
     let options = Options {
-        compares_fields: true,
+        policy: Policy {
+            compares_fields: true,
+            ..Policy::default()
+        },
         ..Options::new()
     };
     judge_program(service, program, 0, &options).await.unwrap()

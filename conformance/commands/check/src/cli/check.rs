@@ -322,12 +322,12 @@ impl<'a> Check<'a> {
         shared.service_ends_with_run = setup.started.is_some();
         shared.incidents = self.incidents.clone();
         shared.replacements = self.replacements();
-        shared.is_smoke = self.selection.smoke.is_some();
+        options.policy.skips_real_timers = self.selection.smoke.is_some();
 
         // Expectations and recordings are about every case, and not only about the table of paths.
         let is_first_look =
             self.selection.smoke.is_some() && !self.output.has_expectations && recorder.is_none();
-        let shared = shared.for_first_look(is_first_look);
+        options.policy.repeats_unexplained_loss = is_first_look;
         options.shared = Arc::new(shared.with_recorder(recorder.clone().or(spare_recorder)));
         // Each of its cases has run alone anyway, so only a server error or a lost connection is worth a second run.
         if is_first_look && movable_clock && setup.started.is_some() {

@@ -185,7 +185,7 @@ impl Explorer {
             omitted: options.omitted,
             // A crash of the service fails the cases that it ends, without a second run.
             blames_crash: true,
-            compares_fields: true,
+            policy: self.settings.policy,
             shared: Arc::clone(&self.settings.shared),
             // Shrinking repeats a failed case anyway.
             expecting: Some(never_rerun()),

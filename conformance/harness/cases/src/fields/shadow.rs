@@ -156,7 +156,7 @@ fn new_model(table_arn: &str, now_s: f64) -> Option<Box<dyn Target>> {
 
 impl Shadow {
     pub fn of(env: Env<'_>, prefix: &str) -> Option<Box<Self>> {
-        let is_wanted = env.options.compares_fields && env.program.compares_fields;
+        let is_wanted = env.policy().compares_fields && env.program.compares_fields;
         is_wanted.then(|| {
             Box::new(Self {
                 prefix: prefix.to_owned(),

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use lookback_cases::case::Expectation;
 use lookback_cases::program::{Action, Program};
-use lookback_cases::run::{CaseResult, Options, judge_program};
+use lookback_cases::run::{CaseResult, Options, Policy, judge_program};
 use lookback_client::wrapper::{Pending, Wrapper};
 use lookback_client::{Identities, RawAnswer, Request, Target};
 use lookback_in_process::model::Model;
@@ -119,7 +119,10 @@ async fn run_in_this_task(
     let options = Options {
         prefix: PREFIX.get_or_init(|| Options::new().prefix).clone(),
         // The caller reads the model's responses from the variables in which the program has stored them.
-        keeps_variables: true,
+        policy: Policy {
+            keeps_variables: true,
+            ..Policy::default()
+        },
         ..Options::new()
     };
     // The runner puts the number of a case into the names of its resources.

@@ -242,15 +242,19 @@ impl CheckArgs {
         setup: &TargetSetup,
     ) -> Result<Options, CommandError> {
         let lacks = UnsupportedCapabilities::declare_among(&self.lacks, &corpus.ids());
-        let mut shared = Shared::with_unsupported(lacks.map_err(CommandError)?)
-            .beside_baseline(self.against.name().is_some());
+        let mut shared = Shared::with_unsupported(lacks.map_err(CommandError)?);
         shared.service_ends_with_run = setup.started.is_some();
-        shared.is_smoke = self.is_smoke();
+
         shared.incidents = setup.incidents.clone();
         Ok(Options {
             wait_s_max: self.wait_s_max(),
             poll_s_max: self.poll_s_max(),
             shared: Arc::new(shared),
+            policy: lookback_cases::run::Policy {
+                makes_every_check: self.against.name().is_some(),
+                skips_real_timers: self.is_smoke(),
+                ..Default::default()
+            },
             expecting: Some(RerunPolicy {
                 expects: Arc::new(|_| true),
                 proofs: usize::MAX,

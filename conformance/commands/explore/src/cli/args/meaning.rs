@@ -281,8 +281,9 @@ impl ExploreArgs {
             confirms: self.is_compared_with_model_only() && !self.aws.aws,
             ..defaults
         };
+        settings.policy.makes_every_check = self.has_baseline();
         // The state that all programs of the run share.
-        let mut shared = Shared::with_unsupported(unsupported).beside_baseline(self.has_baseline());
+        let mut shared = Shared::with_unsupported(unsupported);
         shared.incidents = incidents.clone();
         settings.shared = Arc::new(match prefix {
             Some(prefix) => shared.with_prefix(prefix),

@@ -110,7 +110,7 @@ async fn past_rejected_write(
     stop: Stop,
 ) -> Result<(), Stop> {
     let findings = match &stop {
-        Stop::Fail(it) if session.env.shared().is_beside_baseline => it,
+        Stop::Fail(it) if session.env.policy().makes_every_check => it,
         _ => return Err(stop),
     };
     let is_rejected = |it: &Finding| it.is_wrong_rejection() && is_defect_of_the_write(it, true);

@@ -14,7 +14,7 @@ use crate::journal::{Fact, Stop};
 use crate::program::Program;
 use crate::recording::JournalWriter;
 use crate::run::schedule::slots::Slot;
-use crate::run::{Answer, Options, Shared, UnsupportedCapabilities};
+use crate::run::{Answer, Options, Policy, Shared, UnsupportedCapabilities};
 use crate::verdict::reason::Prerequisite;
 
 /// A case releases its concurrency slot to another case during waits of at least this many seconds.
@@ -42,6 +42,10 @@ pub struct Env<'a> {
 impl<'a> Env<'a> {
     pub fn shared(&self) -> &'a Shared {
         &self.options.shared
+    }
+
+    pub fn policy(&self) -> Policy {
+        self.options.policy
     }
 
     /// Whether the target's clock is movable, so that waits take no real time.

@@ -7,7 +7,7 @@
 //!   request out and measures whether the status lasts long enough.
 //! - Exports under one prefix have overlapped, and no manifest says which files are whose. The next attempt runs them in turn.
 //! - Bulk data was wrong, and no control says whose fault that is. The next attempt reads the controls in time.
-//! - In a first look, the wrong items of a fixed scenario have nothing in common. The next attempt shows whether they are the same again.
+//! - The wrong items of a fixed scenario have nothing in common. The next attempt shows whether they are the same again.
 //!
 //! Wrong items that were returned before such an event are reliable: a later pass must not hide them.
 
@@ -227,9 +227,9 @@ impl Attempt {
                 });
             } else if !self.plan.reads_bulk_controls
                 && can_read_controls
-                && !env.options.spares_blame
+                && !env.policy().spares_blame
                 && ((env.program.has_bulk_data() && run.lacks_controls())
-                    || (env.options.shared.is_first_look && may_be_chance(&run)))
+                    || (env.policy().repeats_unexplained_loss && may_be_chance(&run)))
             {
                 let findings = run.failure.iter().flat_map(Findings::counted);
                 self.next_plan = Some(AttemptPlan {

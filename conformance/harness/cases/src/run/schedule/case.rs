@@ -112,7 +112,7 @@ pub async fn run_attempt(
         Some(_) => run,
         None => attempt.conclude(env, session.controls.can_read, run),
     };
-    let keeps_variables = options.keeps_variables && run.trail.calls.is_complete;
+    let keeps_variables = options.policy.keeps_variables && run.trail.calls.is_complete;
     run.trail.variables = keeps_variables.then(|| session.bindings.values().clone());
     run.trail.was_restarted = env
         .instance

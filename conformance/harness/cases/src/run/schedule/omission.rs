@@ -22,7 +22,7 @@ pub(super) async fn run(env: Env<'_>, number: usize) -> Result<CaseResult, Targe
         position,
         can_be_watched,
     }) = &first.trail.ending
-        && env.shared().is_beside_baseline
+        && env.policy().makes_every_check
         && plan.omitted.len() < OMITTED_MAX
     {
         match *can_be_watched && !plan.is_watching {

@@ -105,7 +105,7 @@ async fn look(
         return false;
     };
     if let Some((_, operation, pointer, noun)) = DELETIONS.iter().find(|it| it.0 == call.call)
-        && session.env.shared().is_beside_baseline
+        && session.env.policy().makes_every_check
         && let Ok(input) = session.bindings.value(&call.input)
         && let Ok(answer) = session.call(operation, &input).await
     {

@@ -195,8 +195,8 @@ pub async fn pass_expiry(session: &mut Session<'_>, seconds: f64) -> Result<f64,
         return Ok(seconds);
     }
     session.env.sleep(seconds - AFTER_EXPIRY_S).await?;
-    let is_smoke = journal.flag("awaits_no_timer", session.env.shared().is_smoke);
-    let limit_s = if is_smoke {
+    let skips_timer = journal.flag("awaits_no_timer", session.env.policy().skips_real_timers);
+    let limit_s = if skips_timer {
         SMOKE_EXPIRY_WAIT_S
     } else {
         f64::INFINITY
@@ -209,7 +209,7 @@ pub async fn pass_expiry(session: &mut Session<'_>, seconds: f64) -> Result<f64,
             && session.timed.may_see_expiry(session.env)
             && wait.pause(session.env.target).await.is_ok();
         if !journal.flag("awaits_expiry", goes_on) {
-            if is_smoke {
+            if skips_timer {
                 return Err(Stop::StatusMissed(format!(
                     "{TIMER_NOT_AWAITED}expired items are still there; --profile quick waits a minute for their deletion"
                 )));

@@ -31,7 +31,7 @@ pub async fn run_each(session: &mut Session<'_>, step: &Each) -> Result<(), Stop
         }
         let mut label = format!("do[{}]", assignments.join(", "));
         // Long values may look alike, and two builds are compared by position.
-        if session.env.shared().is_beside_baseline && !labels.insert(label.clone()) {
+        if session.env.policy().makes_every_check && !labels.insert(label.clone()) {
             label += &format!("#{iteration}");
         }
         session.at.enter(label, iteration);

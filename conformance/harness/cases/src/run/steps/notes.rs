@@ -19,7 +19,7 @@ const JOB_ARNS: [&str; 2] = [
 /// Notes that the current step has passed, or has ended the case without failing it although the service is the cause.
 pub fn note_outcome(session: &mut Session<'_>, outcome: &Result<(), Stop>) {
     if let Some((request, answer)) = &session.last_exchange
-        && session.env.shared().is_beside_baseline
+        && session.env.policy().makes_every_check
     {
         session.note(Fact::Exchange(Exchange::of(request, answer.as_ref())));
     }

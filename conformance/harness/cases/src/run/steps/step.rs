@@ -75,7 +75,7 @@ pub fn run_steps<'s>(
             session.controls.after_step(step);
             lock(&shared.current_steps).remove(id);
             note_outcome(session, &outcome);
-            if session.env.shared().is_beside_baseline {
+            if session.env.policy().makes_every_check {
                 note_job(session, step);
             }
             let outcome = match outcome {

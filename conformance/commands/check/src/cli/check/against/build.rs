@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use lookback_cases::case::Case;
 use lookback_cases::corpus::Corpus;
-use lookback_cases::run::{Options, Shared};
+use lookback_cases::run::{Options, Policy, Shared};
 use lookback_command::{CommandError, listen};
 use lookback_launch::started::{Instance, Launcher};
 use lookback_reporting::incidents::IncidentLog;
@@ -32,7 +32,7 @@ pub struct Build<'a> {
     /// Whether a process for a repetition has not started.
     pub has_failed_start: Cell<bool>,
     pub is_interrupted: Cell<bool>,
-    /// See [`Options::spares_blame`].
+    /// See [`Policy::spares_blame`].
     pub spares_blame: Cell<bool>,
 }
 
@@ -152,7 +152,10 @@ impl<'a> Build<'a> {
         let options = args.options_without_reruns(self.corpus, setup)?;
         let options = Options {
             shared: shared.cloned().unwrap_or(options.shared),
-            spares_blame: self.spares_blame.get(),
+            policy: Policy {
+                spares_blame: self.spares_blame.get(),
+                ..options.policy
+            },
             ..options
         };
         let first_incident = setup.incidents.next_position();

@@ -72,7 +72,7 @@ pub async fn check_table(
     let went_on =
         !session.controls.can_read && session.env.journal.reads_on_in(&session.at.to_string());
     let are_inherited = blamed.iter().all(|(compared, blames)| {
-        let reads_on = session.env.shared().is_beside_baseline && !compared.shows_nothing();
+        let reads_on = session.env.policy().makes_every_check && !compared.shows_nothing();
         (went_on || reads_on || blames.iter().all(|it| it.is_live_table()))
             && adopt(&compared.wrongs, schema, &mut contents)
     });

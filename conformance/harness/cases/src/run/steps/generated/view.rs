@@ -144,7 +144,7 @@ impl<'a> View<'a> {
         let middle_sort_key = items
             .get(items.len().min(SAMPLE_MAX) / 2)
             .and_then(|(_, item)| sort_key(item));
-        let reads_on = session.env.shared().is_beside_baseline || are_right(&comparisons);
+        let reads_on = session.env.policy().makes_every_check || are_right(&comparisons);
         let Some(middle_sort_key) = middle_sort_key.filter(|_| reads_on) else {
             return Ok(comparisons);
         };
@@ -224,7 +224,7 @@ impl<'a> View<'a> {
             is_ready |= are_right(&comparisons);
             // An index that cannot be scanned may still be queried.
             let is_rejected = |it: &Compared| it.wrongs.iter().any(|it| it.got.is_error());
-            let reads_on = session.env.shared().is_beside_baseline;
+            let reads_on = session.env.policy().makes_every_check;
             if reads_on
                 || are_right(&comparisons)
                 || (takes_detours && comparisons.iter().all(is_rejected))

@@ -1,0 +1,3 @@
+//! The engine of `check` and `explore`.
+
+pub mod baseline;
