@@ -7,11 +7,11 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use libtest_mimic::Trial;
-use lookback_cases::case::Step;
 use lookback_cases::corpus::Corpus;
 use lookback_cases::finding::RecoveryPath::{
     self, Backup, Export, Import, Incremental, PointInTime, SystemBackup,
 };
+use lookback_cases::program::Action;
 use lookback_cases::run::{CaseResult, Verdict};
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
 
@@ -219,8 +219,8 @@ fn assert_first_loss(corpus: &Corpus, result: &CaseResult, event: &str, path: Re
     let mut notes = steps
         .iter()
         .filter_map(|it| match &case(corpus, &result.id).steps[*it] {
-            Step::Items(step) => step.note.as_deref(),
-            Step::Export(step) => step.note.as_deref(),
+            Action::Items(step) => step.note.as_deref(),
+            Action::Export(step) => step.note.as_deref(),
             _ => None,
         });
     let note = notes.next().unwrap();

@@ -220,7 +220,7 @@ impl Row {
 
     async fn reproduced(&self, tries_max: u32) -> Reproduction {
         let (case, service) = (self.case(), |case| judge(self.1, Choices::typical(), case));
-        let findings = service(case.program())
+        let findings = service(case.program().clone())
             .await
             .failure
             .expect("the case passes");
@@ -242,7 +242,7 @@ impl Row {
             (Defect::None, Choices::adversarial(3)),
             (Defect::DropsRunningJobs, Choices::typical()),
         ] {
-            let result = judge(defect, choices, self.case().program()).await;
+            let result = judge(defect, choices, self.case().program().clone()).await;
             assert_eq!(result.verdict, Verdict::Pass, "{defect:?}: {result:?}");
         }
         let shrunk = self.shrunk().await;
@@ -280,10 +280,14 @@ async fn a_write_that_a_restart_spoils_is_not_blamed_on_the_path_of_its_table() 
         "",
     )
     .case();
-    let findings = judge(Defect::ForgetsTokens, Choices::exact(), case.program())
-        .await
-        .failure
-        .unwrap();
+    let findings = judge(
+        Defect::ForgetsTokens,
+        Choices::exact(),
+        case.program().clone(),
+    )
+    .await
+    .failure
+    .unwrap();
     let wrong = findings.0.iter().find(|it| it.shows_wrong_items()).unwrap();
     assert_eq!(wrong.recovery_path(), None);
 }
@@ -313,7 +317,7 @@ async fn a_story_has_the_restart_during_the_job_of_another_table() {
     ];
     let steps = json!([&puts[..], &others].concat());
     let row = Row("other", Defect::Forgets("PutItem"), steps, "");
-    let result = judge(row.1, Choices::typical(), row.case().program()).await;
+    let result = judge(row.1, Choices::typical(), row.case().program().clone()).await;
     let story = lookback_cases::story::of(&result.failure.unwrap().0[0]).text(None);
     assert!(story.contains("(kill, then a retry)"), "{story}");
 }

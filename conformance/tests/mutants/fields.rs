@@ -431,7 +431,7 @@ fn wrong_fields(result: &CaseResult) -> Vec<(&str, &Finding)> {
 
 async fn is_found_and_checked(defect: Mutant, title: &str) {
     let case = program();
-    let result = judge(target_of(&defect), case.program()).await;
+    let result = judge(target_of(&defect), case.program().clone()).await;
     let mut found = wrong_fields(&result);
     // An edit of a file leaves its checksum behind.
     let is_of_files = matches!(defect.layer, Layer::ExportFiles(_));
@@ -440,12 +440,14 @@ async fn is_found_and_checked(defect: Mutant, title: &str) {
     });
     assert_eq!(Vec::from_iter(found.iter().map(|it| it.0)), [title]);
     let failure = Failure::all_of(&Findings(vec![found[0].1.clone()])).remove(0);
-    let (program, failure) = with_check(&case.program(), &failure).unwrap();
+    let (program, failure) = with_check(case.program(), &failure).unwrap();
     let mut file = program.file();
     file["title"] = title.into();
     let case = load::parse("saved/case", "saved/case", &file.to_string()).unwrap();
     assert_eq!(
-        judge(target_of(&defect), case.program()).await.verdict,
+        judge(target_of(&defect), case.program().clone())
+            .await
+            .verdict,
         Verdict::Fail
     );
     let limits = Limits {
@@ -491,7 +493,7 @@ async fn any_legal_service_passes() {
             choices,
             ..Settings::default()
         };
-        let result = judge(Arc::new(ModelTarget::new(settings)), case.program()).await;
+        let result = judge(Arc::new(ModelTarget::new(settings)), case.program().clone()).await;
         assert_eq!(wrong_fields(&result), []);
     }
 }
@@ -517,7 +519,7 @@ async fn an_unusual_service_passes() {
         }
     });
     assert_eq!(
-        wrong_fields(&judge(target_of(&unusual), program().program()).await),
+        wrong_fields(&judge(target_of(&unusual), program().program().clone()).await),
         []
     );
 }
@@ -560,7 +562,7 @@ async fn what_has_no_evidence_passes() {
             body.put("/ExportDescription/EndTime", end_s + 2.0);
         }
     });
-    let result = judge(target_of(&lagging), case.program()).await;
+    let result = judge(target_of(&lagging), case.program().clone()).await;
     assert_eq!(wrong_fields(&result), []);
 }
 

@@ -172,8 +172,11 @@ async fn check(defect: &Mutant, goal: &str, clause: &str, title: &str) {
         let mut file = script.case_file("A goal", "", "");
         file[FOUND] = json!(Found::new("a goal".to_owned(), Tier::Data));
         let case = load::of_file("recovery/0", file).unwrap();
-        assert_eq!(judge(&model, case.program()).await.verdict, Verdict::Pass);
-        let Some(findings) = judge(behaviour, case.program()).await.failure else {
+        assert_eq!(
+            judge(&model, case.program().clone()).await.verdict,
+            Verdict::Pass
+        );
+        let Some(findings) = judge(behaviour, case.program().clone()).await.failure else {
             continue;
         };
         let failure = Failure::without_consequences(Failure::all_of(&findings)).remove(0);
@@ -202,7 +205,7 @@ async fn check(defect: &Mutant, goal: &str, clause: &str, title: &str) {
             choices,
             ..Settings::default()
         });
-        let program = shrunk.case().unwrap().program();
+        let program = shrunk.case().unwrap().program().clone();
         let result = judge_program(&correct, &program, 0, &Options::new())
             .await
             .unwrap();

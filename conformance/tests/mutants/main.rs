@@ -152,7 +152,7 @@ fn main() {
     let whole_corpus = lookback_cases::corpus::shared().unwrap();
     let smoke: &'static SmokeProfile = Box::leak(Box::new(SmokeProfile::read(&source).unwrap()));
     // Cases with generated data are slow, and have mutants of their own.
-    let generated_data_cases = whole_corpus.part(Case::has_generated_data).cases;
+    let generated_data_cases = whole_corpus.part(|it| it.has_generated_data()).cases;
     // So have those with the ordinary history.
     let corpus = whole_corpus
         .part(|case| !case.has_generated_data() && !case.id.contains("/ordinary-history"));

@@ -19,12 +19,16 @@ const LOSES_ONLY_ITEM: Defect = |_, _, _, body| {
 };
 
 async fn failure(case: &Case, defect: Defect) -> Failure {
-    let findings = run(case.program(), defect).await.unwrap().failure.unwrap();
+    let findings = run(case.program().clone(), defect)
+        .await
+        .unwrap()
+        .failure
+        .unwrap();
     Failure::all_of(&findings).remove(0)
 }
 
 async fn fails(shrunk: &Reproduction, defect: Defect) -> bool {
-    run(shrunk.case().unwrap().program(), defect)
+    run(shrunk.case().unwrap().program().clone(), defect)
         .await
         .unwrap()
         .verdict

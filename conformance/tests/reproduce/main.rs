@@ -68,8 +68,14 @@ async fn run(program: Program, defect: Defect) -> Option<CaseResult> {
 }
 
 async fn shrunk(case: &Case, defect: Defect) -> Result<Reproduction, NotReproduced> {
-    let failure =
-        Failure::all_of(&run(case.program(), defect).await.unwrap().failure.unwrap()).remove(0);
+    let failure = Failure::all_of(
+        &run(case.program().clone(), defect)
+            .await
+            .unwrap()
+            .failure
+            .unwrap(),
+    )
+    .remove(0);
     let shrunk = Box::pin(reproduce(case, &failure, LIMITS, |it| run(it, defect))).await?;
     println!("{}\n{}", shrunk.title(), shrunk.outline());
     // A replay looks for the failure at this step.
@@ -238,7 +244,7 @@ const ADDS_ITEM: Defect = |_, _, _, body| {
 /// Shrinks a case on a service that has [`ADDS_ITEM`] only in the cases that meet a condition.
 async fn shrunk_while(case: &Case, condition: fn(&Value) -> bool) -> Value {
     let failure = Failure::all_of(
-        &run(case.program(), ADDS_ITEM)
+        &run(case.program().clone(), ADDS_ITEM)
             .await
             .unwrap()
             .failure

@@ -133,11 +133,16 @@ async fn shrunk_period(period_s_min: f64) -> String {
         run(
             load::parse("file/own", "own.json", &file.to_string())
                 .unwrap()
-                .program(),
+                .program()
+                .clone(),
             |_, _, _, _| {},
         )
     };
-    let findings = service(period().program()).await.unwrap().failure.unwrap();
+    let findings = service(period().program().clone())
+        .await
+        .unwrap()
+        .failure
+        .unwrap();
     let failure = Failure::all_of(&findings).remove(0);
     let shrunk = Box::pin(reproduce(&period(), &failure, LIMITS, service)).await;
     text(&shrunk.unwrap(), "CONSISTENCY-007")
@@ -166,7 +171,11 @@ async fn a_test_that_would_always_be_skipped_is_not_written() {
             .into_iter()
             .for_each(|it| *it = json!(1));
     };
-    let findings = run(case.program(), stays).await.unwrap().failure.unwrap();
+    let findings = run(case.program().clone(), stays)
+        .await
+        .unwrap()
+        .failure
+        .unwrap();
     let mut failures = Failure::all_of(&findings).into_iter();
     let failure = failures
         .find(|it| it.finding.step.index == Some(6))

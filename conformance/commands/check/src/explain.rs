@@ -18,9 +18,10 @@ mod steps;
 use std::path::{Path, PathBuf};
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use lookback_cases::case::step::{OtherCaller, flattened};
-use lookback_cases::case::{Case, Step, TableSpec};
+use lookback_cases::case::step::OtherCaller;
+use lookback_cases::case::{Case, TableSpec};
 use lookback_cases::corpus::Corpus;
+use lookback_cases::program::{Action, flattened};
 use lookback_cases::run::{generated_objects, relies_on_transient_status};
 use serde_json::{Map, Value};
 
@@ -104,7 +105,7 @@ fn script_of_case_in(
         }
     }
     let default = quote(endpoint.unwrap_or("http://127.0.0.1:8000"));
-    let faults = Vec::from_iter(case.program().faults());
+    let faults = Vec::from_iter(case.faults());
     if case.has_generated_data() || !faults.is_empty() {
         let why = match faults.is_empty() {
             true => "The generated data of this case is too large for the AWS CLI",
@@ -152,11 +153,10 @@ fn without_generated_data(case: &Case, is_own: bool) -> Option<Case> {
     // The bulk data of the catalogue is always too large.
     (case.has_generated_data() && (is_own || !case.has_bulk_data())).then_some(())?;
     let plain = lookback_reproduce::spelled_out(case)?;
-    (!case.has_bulk_data() || plain.program().file().to_string().len() <= BULK_BYTES_MAX)
-        .then_some(())?;
-    let fits = |step: &Step| match step {
-        Step::Call(call) => call.input.to_string().len() <= REQUEST_BYTES_MAX,
-        Step::Put(put) => {
+    (!case.has_bulk_data() || plain.file().to_string().len() <= BULK_BYTES_MAX).then_some(())?;
+    let fits = |step: &Action| match step {
+        Action::Call(call) => call.input.to_string().len() <= REQUEST_BYTES_MAX,
+        Action::Put(put) => {
             let lines = put.lines.iter().flatten().map(Value::as_str);
             lines
                 .chain(put.text.as_deref().map(Some))
@@ -170,7 +170,7 @@ fn without_generated_data(case: &Case, is_own: bool) -> Option<Case> {
 /// The commands that save the source objects of the case's imports as files. They may have megabytes.
 fn write_generated_objects(script: &mut Script, case: &Case, is_verbose: bool) {
     let objects = case.steps.iter().filter_map(|step| match step {
-        Step::Put(put) => generated_objects(put.lines.as_ref()?.first()?, put.compress).ok(),
+        Action::Put(put) => generated_objects(put.lines.as_ref()?.first()?, put.compress).ok(),
         _ => None,
     });
     let mut objects = objects.flatten().peekable();
@@ -191,8 +191,7 @@ fn write_generated_objects(script: &mut Script, case: &Case, is_verbose: bool) {
 fn body(case: &Case) -> String {
     let mut script = Script::default();
     write_cleanup(&mut script, case);
-    let program = case.program();
-    let needs_transient_status = relies_on_transient_status(&program.steps);
+    let needs_transient_status = relies_on_transient_status(&case.steps);
     if needs_transient_status {
         script.print_note(TRANSIENT_STATUS_NOTE);
         script.line("");
@@ -204,7 +203,7 @@ fn body(case: &Case) -> String {
         ));
         write_table(&mut script, case, name, spec);
     }
-    if program.mentions("account") || program.mentions("partition") {
+    if case.mentions("account") || case.mentions("partition") {
         write_account(&mut script, case);
     }
     for name in &case.buckets {
@@ -236,7 +235,7 @@ fn write_cleanup(script: &mut Script, case: &Case) {
         let caller = Some(caller);
         if steps
             .iter()
-            .any(|step| matches!(step, Step::Call(call) if call.caller == caller))
+            .any(|step| matches!(step, Action::Call(call) if call.caller == caller))
         {
             let prefix = request::caller_prefix(caller);
             script.line(&format!("  {prefix}delete_tables"));
@@ -262,7 +261,7 @@ fn write_table(script: &mut Script, case: &Case, name: &str, spec: &TableSpec) {
         ("created", "/Table/CreationDateTime"),
     ] {
         let binding = format!("{name}.{field}");
-        if case.program().mentions(&binding) {
+        if case.mentions(&binding) {
             script.bind(&binding, pointer);
         }
     }

@@ -154,7 +154,11 @@ impl<'a> Builds<'a> {
         let Some(probe) = table_probe() else {
             return Ok(None);
         };
-        match self.baseline.run(&Sample::saved(probe.program())).await? {
+        match self
+            .baseline
+            .run(&Sample::saved(probe.program().clone()))
+            .await?
+        {
             Run::Case(examined) if !examined.run.trail.has_created_table() => {
                 Ok(Some(examined.run))
             }

@@ -1,7 +1,7 @@
 //! What a case does, as types. The runner takes a [`Program`], the state machine builds one, the shrinker edits it, and the writer of
 //! tests reads it.
 //!
-//! A [`Case`](crate::case::Case) is the file of a program, and its method `program` converts it. Here
+//! A [`Case`](crate::case::Case) holds the program that its file was loaded into. Here
 //! a new feature is a new [`Action`], or a field of one.
 //!
 //! Bodies of requests, items and patterns stay JSON, because a case may send a wrong one on purpose.
@@ -25,7 +25,7 @@ pub use action::{Action, Call, Each, Group, Overlap, Restart, Round};
 pub use kind::Kind;
 pub(crate) use templates::Templates;
 
-/// The fields that a [`Case`](crate::case::Case) has too mean the same.
+/// The fields that a case file has too mean the same.
 #[derive(Clone, Debug, Default)]
 pub struct Program {
     pub id: String,

@@ -22,6 +22,7 @@ use serde::{Deserialize, Serialize};
 use crate::case::{Case, load};
 use crate::finding::{Findings, Verdict};
 use crate::pattern::Difference;
+use crate::program::Kind;
 use crate::verdict::{CaseResult, Observed};
 pub(crate) use reading::finding_of;
 
@@ -104,11 +105,11 @@ pub(crate) fn carried_case(id: &str, text: &str) -> Result<Case, String> {
 impl Case {
     /// Stands in reports for a case of which a stored file has only the id.
     pub fn placeholder(id: &str) -> Self {
-        Self {
-            id: id.to_owned(),
-            title: "A case that is no longer in the catalogue".to_owned(),
-            ..Self::default()
-        }
+        let mut case = Self::default();
+        case.id = id.to_owned();
+        case.kind = Kind::of_id(id);
+        case.title = "A case that is no longer in the catalogue".to_owned();
+        case
     }
 
     pub fn is_placeholder(&self) -> bool {

@@ -111,12 +111,10 @@ fn no_type_of_the_runner_is_implemented_in_more_than_five_files() {
 /// Whatever searches the JSON of a case also finds the texts of its items and notes. Everything else asks its program.
 #[test]
 fn only_loading_saving_and_checksums_read_the_json_of_a_case() {
-    const ALLOWED: [&str; 15] = [
+    const ALLOWED: [&str; 13] = [
         "cases/src/case.rs",
         "cases/src/case/check.rs",
-        "cases/src/case/load.rs",
         "cases/src/case/names.rs",
-        "cases/src/program/file.rs",
         "cases/src/expectations/ran.rs",
         "cases/src/recording/replay.rs",
         "cases/src/resume/carried.rs",

@@ -81,23 +81,20 @@ struct Speller<'c> {
 /// Query and through indexes, are steps of it. `None` if the case cannot be spelled out.
 pub fn spelled_out(case: &Case) -> Option<Case> {
     let plain = sequence(case, None)?.case()?;
-    Some(Case {
-        source: plain.source,
-        tables: plain.tables,
-        steps: plain.steps,
-        ..case.clone()
-    })
+    let mut spelled = case.clone();
+    spelled.tables.clone_from(&plain.tables);
+    spelled.steps.clone_from(&plain.steps);
+    spelled.source = plain.source;
+    Some(spelled)
 }
 
 /// Expands a case. If `last` is the index of one of its steps, the sequence ends with that step, and only that step compares generated
 /// items.
 pub fn sequence(case: &Case, last: Option<usize>) -> Option<Sequence> {
-    let program = case.program();
     let is_saved_finding = case.found().is_some();
-    let is_generated =
-        case.kind().is_data_case() || program.has_generated_data() || is_saved_finding;
+    let is_generated = case.kind().is_data_case() || case.has_generated_data() || is_saved_finding;
     let is_scenario = !is_generated && !case.clauses.is_empty();
-    of_program(&program, last, is_scenario)
+    of_program(case, last, is_scenario)
 }
 
 /// Like [`sequence`], for a program. `None` if it has no step, or one that cannot be spelled out.

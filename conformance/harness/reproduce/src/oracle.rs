@@ -78,7 +78,7 @@ impl Rejections {
 
 /// The result of a case on the exact variant of the reference model. `None` if the model could not run it.
 pub async fn on_model(case: &Case) -> Option<CaseResult> {
-    let run = model::run(case.program(), Choices::exact(), model::FIRST_ERA).await;
+    let run = model::run(case.program().clone(), Choices::exact(), model::FIRST_ERA).await;
     Some(run.ok()?.result)
 }
 

@@ -97,7 +97,7 @@ pub async fn a_restart_meets_the_middle_of_an_import() {
             processed: AtomicUsize::new(0),
             is_broken,
         };
-        let result = judge_program(&target, &case.program(), 0, &Options::new())
+        let result = judge_program(&target, case.program(), 0, &Options::new())
             .await
             .unwrap();
         assert_eq!(result.verdict, verdict, "{pace}, {is_broken}: {result:?}");

@@ -6,10 +6,10 @@ use lookback_cases::bind::mentions;
 use lookback_cases::case::files::Compress;
 use lookback_cases::case::step::OtherCaller;
 use lookback_cases::case::{
-    CallStep, EachStep, Expectation, ExportStep, ItemsStep, LetStep, PagesStep, PutStep, Quantity,
-    Step,
+    CallStep, Expectation, ExportStep, ItemsStep, LetStep, PagesStep, PutStep, Quantity,
 };
 use lookback_cases::json::only_field;
+use lookback_cases::program::{Action, Each};
 use lookback_cases::run;
 use serde_json::Value;
 
@@ -56,9 +56,9 @@ impl Script {
         self.lines.join("\n")
     }
 
-    pub fn steps(&mut self, steps: &[Step]) {
+    pub fn steps(&mut self, steps: &[Action]) {
         for step in steps {
-            self.comment(note(step).unwrap_or_default());
+            self.comment(step.note().unwrap_or_default());
             self.step(step);
             if self.lines.last().is_some_and(|line| !line.is_empty()) {
                 self.line("");
@@ -66,34 +66,36 @@ impl Script {
         }
     }
 
-    fn step(&mut self, step: &Step) {
+    fn step(&mut self, step: &Action) {
         match step {
-            Step::Call(step) => self.call(step),
-            Step::Wait(step) => {
+            Action::Call(step) => self.call(step),
+            Action::Wait(step) => {
                 self.comment(step.why.as_deref().unwrap_or_default());
                 self.line(&format!("let_pass {}", quantity_word(&step.wait_s)));
             }
-            Step::Table(step) => self.line(&format!(
+            Action::Table(step) => self.line(&format!(
                 "wait_for_table {} {} {}",
                 text_word(&step.table),
                 text_word(&step.becomes),
                 seconds_word(step.within_s.as_ref(), run::TABLE_WITHIN_S)
             )),
-            Step::Items(step) => self.items(step),
-            Step::Pages(step) => self.pages(step),
-            Step::Put(step) => self.put(step),
-            Step::Objects(step) => {
+            Action::Items(step) => self.items(step),
+            Action::Pages(step) => self.pages(step),
+            Action::Put(step) => self.put(step),
+            Action::Objects(step) => {
                 let url = s3_word(&step.objects, step.prefix.as_deref().unwrap_or_default());
                 self.line(&format!("s3 ls --recursive {url}"));
                 self.after_s3_read(&step.bind, step.expect.as_ref());
             }
-            Step::Object(step) => {
+            Action::Object(step) => {
                 self.line(&format!("s3 cp {} -", s3_word(&step.bucket, &step.object)));
                 self.after_s3_read(&step.bind, step.expect.as_ref());
             }
-            Step::Export(step) => self.export(step),
-            Step::Let(step) => self.let_assignments(step),
-            Step::Each(step) => self.each(step),
+            Action::Export(step) => self.export(step),
+            Action::Let(step) => self.let_assignments(step),
+            Action::Each(step) => self.each(step),
+            // The script of a case with such a step only runs Lookback.
+            Action::Round(_) | Action::Restart(_) => {}
         }
     }
 
@@ -337,7 +339,7 @@ impl Script {
         (format!("\"$({function} {})\"", words.join(" ")), kind)
     }
 
-    fn each(&mut self, step: &EachStep) {
+    fn each(&mut self, step: &Each) {
         for round in 0..step.rounds() {
             self.comment(&format!("Round {} of {}", round + 1, step.rounds()));
             for (name, values) in &step.each {
@@ -350,22 +352,6 @@ impl Script {
             }
             self.steps(&step.steps);
         }
-    }
-}
-
-fn note(step: &Step) -> Option<&str> {
-    match step {
-        Step::Call(step) => step.note.as_deref(),
-        Step::Wait(step) => step.note.as_deref(),
-        Step::Table(step) => step.note.as_deref(),
-        Step::Items(step) => step.note.as_deref(),
-        Step::Pages(step) => step.note.as_deref(),
-        Step::Put(step) => step.note.as_deref(),
-        Step::Objects(step) => step.note.as_deref(),
-        Step::Object(step) => step.note.as_deref(),
-        Step::Export(step) => step.note.as_deref(),
-        Step::Let(step) => step.note.as_deref(),
-        Step::Each(step) => step.note.as_deref(),
     }
 }
 

@@ -63,7 +63,7 @@ impl Builds<'_> {
         self.state().accepted.extend(names.iter().cloned());
         let samples: Vec<Sample> = cases
             .iter()
-            .map(|case| Sample::saved(case.program()))
+            .map(|case| Sample::saved(case.program().clone()))
             .collect();
         let (on_change, on_baseline) = futures::try_join!(
             self.change.run_each(&samples),

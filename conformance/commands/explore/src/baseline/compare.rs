@@ -96,7 +96,7 @@ impl Builds<'_> {
     pub async fn replay(&self, cases: &[Case], summary: &mut Summary) -> Result<(), CommandError> {
         let samples: Vec<Sample> = cases
             .iter()
-            .map(|case| Sample::saved(case.program()))
+            .map(|case| Sample::saved(case.program().clone()))
             .collect();
         let runs = self.change.run_each(&samples).await?;
         // A case that restarts the service cannot run unless Lookback has started that itself. It does not count as replayed.

@@ -79,7 +79,7 @@ impl Entry {
         Self {
             name,
             title: case.title.clone(),
-            program: case.program(),
+            program: case.program().clone(),
             content: Content::Written(case.source.clone()),
             failure,
             found,

@@ -205,7 +205,7 @@ impl Explorer {
         summary: &mut Summary,
         drafts: Option<&Drafts>,
     ) -> Result<(), TargetLost> {
-        let programs: Vec<_> = cases.iter().map(Case::program).collect();
+        let programs = Vec::from_iter(cases.iter().map(|it| it.program().clone()));
         for run in self.run_cases(&programs, self.settings.wait_s_max).await? {
             let Some(case) = cases.iter().find(|it| it.id == run.id) else {
                 continue;
@@ -253,7 +253,7 @@ impl Explorer {
         let runs_max = case.found().and_then(|it| it.runs).unwrap_or(1);
         let mut runs_left = usize::from(runs_max).saturating_sub(1);
         while runs_left > 0 && run.verdict == Verdict::Pass {
-            let copies = vec![case.program(); runs_left.min(CONCURRENT_REPEATS_MAX)];
+            let copies = vec![case.program().clone(); runs_left.min(CONCURRENT_REPEATS_MAX)];
             runs_left -= copies.len();
             for next in self.run_cases(&copies, self.settings.wait_s_max).await? {
                 summary.leftovers.extend_from_slice(&next.leftovers);

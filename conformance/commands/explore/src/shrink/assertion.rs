@@ -101,7 +101,7 @@ pub(crate) async fn failing_case(
     if on_model(&case).await?.verdict != Verdict::Pass {
         return None;
     }
-    let run = pair.run_case(&case.program()).await?;
+    let run = pair.run_case(case.program()).await?;
     let failure = failure_of_checks(&run.failure?, first_check)?;
     Some((case, failure))
 }

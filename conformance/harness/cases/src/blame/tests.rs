@@ -33,7 +33,7 @@ pub(crate) fn compared(expected: &str, found: &str) -> Compared {
     let text = r#"{"title": "t", "clauses": ["X-1"], "tables": {"t": {}}, "steps": [{"call": "ListTables"}]}"#;
     let case = crate::case::load::parse("own/a", "a.json", text).unwrap();
     let (are, contain, lack) = (items(expected).into(), Value::Null, Value::Null);
-    ListedItems { are, contain, lack }.compare(&case.program(), &items(found))
+    ListedItems { are, contain, lack }.compare(case.program(), &items(found))
 }
 
 /// `SCANNED | FOUND BY KEY`, where `?` says that keys could not be looked up.

@@ -27,7 +27,7 @@ pub fn problems(case: &Case) -> Vec<Problem> {
     for (name, spec) in &case.tables {
         root.at("tables").at(name).table(spec);
     }
-    root.at("steps").steps(&case.program().steps);
+    root.at("steps").steps(&case.steps);
     problems.extend(names::unbound(case));
     problems.extend(super::size::check(&case.source).err());
     problems

@@ -79,13 +79,12 @@ impl Dimension {
     /// What a case varies on one of its paths: what it says, or else what its generated data is about.
     pub fn of(case: &Case, path: RecoveryPath) -> Option<Self> {
         let is_told = case.dimension.is_some();
-        let program = (!is_told && case.kind().is_data_case()).then(|| case.program());
-        let Some(program) = program.filter(Program::has_generated_data) else {
+        if is_told || !case.kind().is_data_case() || !case.has_generated_data() {
             return case.dimension();
-        };
+        }
         let uses_log = !matches!(path, RecoveryPath::Backup | RecoveryPath::Import);
-        match program.datasets().iter().any(has_many_items) {
-            true => (!uses_log || logs_its_writes(&program)).then_some(Self::Volume),
+        match case.datasets().iter().any(has_many_items) {
+            true => (!uses_log || logs_its_writes(case)).then_some(Self::Volume),
             false => Some(Self::Values),
         }
     }

@@ -179,8 +179,8 @@ fn is_conditional(input: &Value) -> bool {
         .any(|it| input.get(it).is_some())
 }
 
-/// Deserialises a `call` step. Its fault stays in the JSON of the case, until that becomes a program.
-pub(super) fn call_at(pointer: &str, value: &Value) -> Result<CallStep, Problem> {
+/// Deserialises a `call` step and its fault.
+pub(super) fn call_at(pointer: &str, value: &Value) -> Result<(CallStep, Option<Fault>), Problem> {
     let Some(fault) = value.get(FAULT) else {
         return match value.is("call", RESTART) {
             true => Err(Problem::new(
@@ -188,7 +188,7 @@ pub(super) fn call_at(pointer: &str, value: &Value) -> Result<CallStep, Problem>
                 "`$restart` does not say how to stop the service",
                 "add \"fault\": \"clean-stop\" or \"fault\": \"kill\"",
             )),
-            false => deserialize_at(pointer, value),
+            false => Ok((deserialize_at(pointer, value)?, None)),
         };
     };
     let at = format!("{pointer}/{FAULT}");
@@ -209,7 +209,7 @@ pub(super) fn call_at(pointer: &str, value: &Value) -> Result<CallStep, Problem>
     if step.call == RESTART {
         check_restart(&format!("{pointer}/in"), &step)?;
     }
-    Ok(step)
+    Ok((step, Some(fault)))
 }
 
 fn check_restart(pointer: &str, step: &CallStep) -> Result<(), Problem> {

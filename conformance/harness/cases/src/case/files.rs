@@ -179,7 +179,8 @@ mod tests {
             { "object": "${key}", "bucket": "${files}", "expect": { "body": { "size": 0 } }, "bind": { "arn": "/text" } },
             { "export": "${arn}", "are": [], "changes": "${key}", "expect": { "body": { "wrong": { "md5s": [] } } } } ] }"#;
         let case = load::parse("group/name", "name.json", text).unwrap();
-        let verbs: Vec<&str> = case.steps.iter().map(crate::case::Step::verb).collect();
+        let labels = Vec::from_iter(case.steps.iter().map(|step| step.label()));
+        let verbs = Vec::from_iter(labels.iter().filter_map(|it| it.split(' ').next()));
         assert_eq!(verbs, ["put", "put", "objects", "object", "export"]);
     }
 

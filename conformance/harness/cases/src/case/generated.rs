@@ -11,8 +11,8 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use super::CallStep;
 use super::walk::{Problem, deserialize_at};
-use super::{CallStep, Case};
 use crate::program::Action;
 
 /// The pseudo-operation that, as the `call` of a step, sends a dataset's next batch of writes.
@@ -140,23 +140,6 @@ pub fn dataset(value: &Value) -> Result<Dataset, String> {
     }
     let dataset = Dataset::deserialize(value).map_err(|error| error.to_string())?;
     dataset.problem().map_or(Ok(dataset), Err)
-}
-
-impl Case {
-    /// Whether the case's dataset is marked as too slow for runs with `--profile quick`.
-    pub fn is_slow(&self) -> bool {
-        self.quick == Some(false)
-    }
-
-    /// Whether the case uses a dataset of many or large items, which needs far more memory than any other.
-    pub fn has_bulk_data(&self) -> bool {
-        self.program().has_bulk_data()
-    }
-
-    /// Whether the case writes or compares generated data.
-    pub fn has_generated_data(&self) -> bool {
-        self.program().has_generated_data()
-    }
 }
 
 /// Checks the use of generated data in one step.

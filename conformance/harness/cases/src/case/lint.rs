@@ -6,9 +6,10 @@ use lookback_client::ledger::created_table_pointer;
 use serde_json::Value;
 
 use super::typed::untyped;
-use super::{CallStep, Case, Step};
+use super::{CallStep, Case};
 use crate::corpus::Corpus;
 use crate::json::Json;
+use crate::program::Action;
 
 /// A lint warning.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -51,7 +52,7 @@ pub fn cases(corpus: &Corpus) -> Vec<Finding> {
                 ));
             }
         }
-        for name in untyped(&case.program()) {
+        for name in untyped(case) {
             report(format!(
                 "writes {name} without its type; write {{\"S\": \"text\"}} or {{\"N\": \"1\"}}"
             ));
@@ -90,7 +91,7 @@ pub fn uncited_records(corpus: &Corpus) -> Vec<Finding> {
 /// collects the variables whose values have that prefix.
 fn check_table_names(
     case: &Case,
-    steps: &[Step],
+    steps: &[Action],
     prefixed_bindings: &mut BTreeSet<String>,
     findings: &mut Vec<Finding>,
 ) {
@@ -101,7 +102,7 @@ fn check_table_names(
     };
     for step in steps {
         match step {
-            Step::Call(call) => {
+            Action::Call(call) => {
                 if let Some(name) = created_table(call)
                     .filter(|name| !has_case_prefix(case, name, prefixed_bindings))
                 {
@@ -112,14 +113,14 @@ fn check_table_names(
                     findings.push(Finding::new(&case.id, text));
                 }
             }
-            Step::Let(values) => {
+            Action::Let(values) => {
                 for (name, value) in &values.values {
                     if is_prefixed(value, prefixed_bindings) {
                         prefixed_bindings.insert(name.clone());
                     }
                 }
             }
-            Step::Each(each) => {
+            Action::Each(each) => {
                 for (name, values) in &each.each {
                     if values.iter().all(|it| is_prefixed(it, prefixed_bindings)) {
                         prefixed_bindings.insert(name.clone());

@@ -4,12 +4,10 @@ use lookback_files::limits::{CASE_FILE, Exceeded, NESTING, too_deep_at};
 use serde_json::Value;
 use serde_json::error::Category;
 
-use super::dimension::{DIMENSION, Dimension};
 use super::error::CaseError;
-use super::found::{FOUND, Found};
 use super::locate::{JsonSpans, has_duplicates};
-use super::walk::{Problem, deserialize_at, steps_at};
-use super::{Case, check, datasets};
+use super::walk::Problem;
+use super::{Case, check, datasets, fields};
 
 /// The version of the format of case files.
 pub const VERSION: u32 = 1;
@@ -102,9 +100,7 @@ pub fn of_file(id: &str, file: Value) -> Result<Case, Problem> {
 }
 
 fn validated_case(id: String, value: Value, validation: Validation) -> Result<Case, Problem> {
-    let mut case = deserialize_case(&value)?;
-    case.id = id;
-    case.source = value;
+    let case = fields::case_of(id, value)?;
     if validation == Validation::Types {
         return Ok(case);
     }
@@ -112,42 +108,6 @@ fn validated_case(id: String, value: Value, validation: Validation) -> Result<Ca
         Some(problem) => Err(problem),
         None => Ok(case),
     }
-}
-
-fn deserialize_case(value: &Value) -> Result<Case, Problem> {
-    let Value::Object(fields) = value else {
-        return Err(Problem::new(
-            "",
-            "a case is an object",
-            "start from the example in docs/cases.md",
-        ));
-    };
-    if let Some(dimension) = fields.get(DIMENSION) {
-        deserialize_at::<Option<Dimension>>(&format!("/{DIMENSION}"), dimension)?;
-    }
-    if let Some(found) = fields.get(FOUND) {
-        deserialize_at::<Found>(&format!("/{FOUND}"), found)?;
-    }
-    super::fixed::check_fields(fields)?;
-    let Some(steps) = fields.get("steps") else {
-        let help = "say what is done and expected";
-        return Err(Problem::new("", "this case has no `steps`", help));
-    };
-    let Value::Array(steps) = steps else {
-        let help = "write the steps in order";
-        return Err(Problem::new("/steps", "`steps` is a list", help));
-    };
-    // Steps are read one by one, so that an error can point into them. The fields that name steps by their position go into the program.
-    let others = [&["steps"][..], &super::fixed::FIELDS].concat();
-    let fields = fields
-        .iter()
-        .filter(|(name, _)| !others.contains(&name.as_str()));
-    let fields = fields.map(|(name, value)| (name.clone(), value.clone()));
-    let without_steps =
-        Value::from_iter(fields.chain([("steps".to_owned(), Value::Array(Vec::new()))]));
-    let mut case: Case = deserialize_at("", without_steps)?;
-    case.steps = steps_at("/steps", steps)?;
-    Ok(case)
 }
 
 #[cfg(test)]

@@ -42,7 +42,7 @@ impl RecoveryPath {
 
     /// Every kind of restore, export or import that a case starts.
     pub fn all_of(case: &Case) -> BTreeSet<Self> {
-        Self::all_in(&case.program())
+        Self::all_in(case.program())
     }
 
     pub(crate) fn all_in(program: &Program) -> BTreeSet<Self> {
@@ -60,7 +60,7 @@ impl RecoveryPath {
 
     /// The path by which the items came that the step of a finding has compared, if it is such a step.
     pub fn of_comparison(case: &Case, id: &StepId) -> Option<Self> {
-        let (index, program) = (id.index?, &case.program());
+        let (index, program) = (id.index?, case.program());
         let mut steps = flattened(program.steps.get(index..=index)?).into_iter();
         let step = steps.find(|it| compares_data(it) && it.label() == id.label)?;
         Self::of_compared_items(program, index, step)
@@ -108,7 +108,7 @@ impl RecoveryPath {
 impl Tier {
     /// The most severe kind of difference that a case can find.
     pub fn of_case(case: &Case) -> Self {
-        match case.program().steps.iter().any(compares_data) {
+        match case.steps.iter().any(compares_data) {
             true => Self::Data,
             false => Self::Behaviour,
         }

@@ -2,12 +2,13 @@
 
 use serde_json::{Value, json};
 
-use super::{Case, load};
+use super::fields::CaseFields;
+use super::load;
 use crate::json::Json;
 
 /// The schema as text, as it is checked in at `corpus/case.schema.json`.
 pub fn text() -> String {
-    let mut schema = schemars::schema_for!(Case);
+    let mut schema = schemars::schema_for!(CaseFields);
     super::datasets::add_to_schema(&mut schema);
     super::dimension::add_to_schema(&mut schema);
     super::fault::add_to_schema(&mut schema);

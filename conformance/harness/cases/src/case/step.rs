@@ -7,35 +7,6 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value};
 
 use super::expectation::{Expectation, Quantity};
-use super::files::{ExportStep, ObjectStep, ObjectsStep, PutStep};
-
-/// One step.
-#[derive(Clone, Debug, JsonSchema)]
-#[schemars(untagged)]
-pub enum Step {
-    /// One request, sent exactly as written.
-    Call(Box<CallStep>),
-    /// Time passes.
-    Wait(WaitStep),
-    /// A table reaches a status.
-    Table(TableStep),
-    /// The items of a table or an index.
-    Items(ItemsStep),
-    /// A listing followed to its end.
-    Pages(Box<PagesStep>),
-    /// An object is put.
-    Put(PutStep),
-    /// The objects of a bucket.
-    Objects(ObjectsStep),
-    /// An object.
-    Object(ObjectStep),
-    /// Everything that an export wrote.
-    Export(Box<ExportStep>),
-    /// Computed values.
-    Let(LetStep),
-    /// The same steps for several values.
-    Each(EachStep),
-}
 
 /// `call`: one request, sent exactly as written, also when it is wrong.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -281,72 +252,8 @@ pub struct LetStep {
     pub note: Option<String>,
 }
 
-/// `each`: the same steps once for each value.
-#[derive(Clone, Debug, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct EachStep {
-    /// Name -> values; several lists advance together.
-    pub each: BTreeMap<String, Vec<Value>>,
-    /// The steps.
-    #[serde(rename = "do")]
-    pub steps: Vec<Step>,
-    /// A comment; it has no effect.
-    pub note: Option<String>,
-}
-
-impl EachStep {
-    /// The number of iterations: the length of the shortest list of values.
-    pub fn rounds(&self) -> usize {
-        self.each.values().map(Vec::len).min().unwrap_or(0)
-    }
-}
-
 /// The JSON fields that determine the kind of a step, in the order in which an error message lists them.
 pub(crate) const VERBS: [&str; 11] = [
     "call", "wait_s", "table", "items", "pages", "put", "objects", "object", "export", "let",
     "each",
 ];
-
-impl Step {
-    /// The JSON field that determines the kind of this step, such as `call`.
-    pub fn verb(&self) -> &'static str {
-        match self {
-            Self::Call(_) => "call",
-            Self::Wait(_) => "wait_s",
-            Self::Table(_) => "table",
-            Self::Items(_) => "items",
-            Self::Pages(_) => "pages",
-            Self::Put(_) => "put",
-            Self::Objects(_) => "objects",
-            Self::Object(_) => "object",
-            Self::Export(_) => "export",
-            Self::Let(_) => "let",
-            Self::Each(_) => "each",
-        }
-    }
-
-    /// A short description for reports, such as `CreateBackup` or `wait 5 s`.
-    pub fn label(&self) -> String {
-        crate::program::Action::of(self, &Value::Null).label()
-    }
-}
-
-impl<'de> Deserialize<'de> for Step {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let value = Value::deserialize(deserializer)?;
-        super::walk::step_at("", &value)
-            .map_err(|problem| serde::de::Error::custom(problem.message))
-    }
-}
-
-/// The steps in order, with every loop (an `each` step) replaced by the steps in its body.
-pub fn flattened(steps: &[Step]) -> Vec<&Step> {
-    let mut flat = Vec::with_capacity(steps.len());
-    for step in steps {
-        match step {
-            Step::Each(each) => flat.extend(flattened(&each.steps)),
-            step => flat.push(step),
-        }
-    }
-    flat
-}

@@ -3,9 +3,13 @@
 use std::borrow::Borrow;
 
 use serde::de::DeserializeOwned;
+use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 
-use super::step::{EachStep, Step, VERBS};
+use super::fault::{self, RESTART, RestartInput};
+use super::generated::{WRITE, check_write};
+use super::step::VERBS;
+use crate::program::{Action, Call, Each, Restart, Round};
 
 /// A validation error in a case file.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -34,7 +38,7 @@ impl Problem {
 }
 
 /// Deserialises the step at `pointer`.
-pub fn step_at(pointer: &str, value: &Value) -> Result<Step, Problem> {
+pub fn step_at(pointer: &str, value: &Value) -> Result<Action, Problem> {
     let Value::Object(fields) = value else {
         return Err(Problem::new(pointer, "a step is an object", verb_help()));
     };
@@ -43,17 +47,17 @@ pub fn step_at(pointer: &str, value: &Value) -> Result<Step, Problem> {
         .filter(|verb| fields.contains_key(*verb))
         .collect();
     match verbs.as_slice() {
-        ["call"] => Ok(Step::Call(Box::new(super::fault::call_at(pointer, value)?))),
-        ["wait_s"] => Ok(Step::Wait(deserialize_at(pointer, value)?)),
-        ["table"] => Ok(Step::Table(deserialize_at(pointer, value)?)),
-        ["items"] => Ok(Step::Items(deserialize_at(pointer, value)?)),
-        ["pages"] => Ok(Step::Pages(Box::new(deserialize_at(pointer, value)?))),
-        ["put"] => Ok(Step::Put(deserialize_at(pointer, value)?)),
-        ["objects"] => Ok(Step::Objects(deserialize_at(pointer, value)?)),
-        ["object"] => Ok(Step::Object(deserialize_at(pointer, value)?)),
-        ["export"] => Ok(Step::Export(Box::new(deserialize_at(pointer, value)?))),
-        ["let"] => Ok(Step::Let(deserialize_at(pointer, value)?)),
-        ["each"] => each_at(pointer, value.clone()).map(Step::Each),
+        ["call"] => call_at(pointer, value),
+        ["wait_s"] => deserialize_at(pointer, value).map(Action::Wait),
+        ["table"] => deserialize_at(pointer, value).map(Action::Table),
+        ["items"] => deserialize_at(pointer, value).map(Action::Items),
+        ["pages"] => deserialize_at(pointer, value).map(Action::Pages),
+        ["put"] => deserialize_at(pointer, value).map(Action::Put),
+        ["objects"] => deserialize_at(pointer, value).map(Action::Objects),
+        ["object"] => deserialize_at(pointer, value).map(Action::Object),
+        ["export"] => deserialize_at(pointer, value).map(Action::Export),
+        ["let"] => deserialize_at(pointer, value).map(Action::Let),
+        ["each"] => each_at(pointer, value.clone()).map(Action::Each),
         [] => Err(Problem::new(pointer, "this step has no verb", verb_help())),
         several => {
             let verb = several.last().copied().unwrap_or_default();
@@ -70,25 +74,53 @@ pub fn step_at(pointer: &str, value: &Value) -> Result<Step, Problem> {
     }
 }
 
+/// Deserialises a `call` step. A malformed `$write` stays a call, which the validation rejects.
+fn call_at(pointer: &str, value: &Value) -> Result<Action, Problem> {
+    let (plain, fault) = fault::call_at(pointer, value)?;
+    Ok(match (plain.call.as_str(), fault) {
+        (WRITE, None) if let Ok(input) = check_write(pointer, &plain) => {
+            let bind = plain.bind.clone();
+            Action::Round(Round { input, bind })
+        }
+        (RESTART, Some(fault)) => {
+            let input: RestartInput = deserialize_at(pointer, &plain.input)?;
+            Action::Restart(Restart { fault, input })
+        }
+        _ => Action::Call(Call {
+            plain,
+            fault,
+            group: None,
+        }),
+    })
+}
+
 /// Deserialises an `each` step (a loop). Its body is parsed separately, so that errors point into the nested steps.
-fn each_at(pointer: &str, mut value: Value) -> Result<EachStep, Problem> {
+fn each_at(pointer: &str, mut value: Value) -> Result<Each, Problem> {
     let list = value.get_mut("do").and_then(Value::as_array_mut);
     let Some(body) = list.map(std::mem::take) else {
         let help = "add \"do\": [steps]";
         return Err(Problem::new(pointer, "`each` has no list of steps", help));
     };
-    let mut each: EachStep = deserialize_at(pointer, value)?;
+    let mut each: Each = deserialize_at(pointer, value)?;
     each.steps = steps_at(&format!("{pointer}/do"), &body)?;
     Ok(each)
 }
 
 /// Deserialises the list of steps at `pointer`.
-pub fn steps_at(pointer: &str, values: &[Value]) -> Result<Vec<Step>, Problem> {
-    values
-        .iter()
-        .enumerate()
-        .map(|(index, value)| step_at(&format!("{pointer}/{index}"), value))
-        .collect()
+pub fn steps_at(pointer: &str, values: &[Value]) -> Result<Vec<Action>, Problem> {
+    // An action is large, and a list that grows by doubling would hold up to twice the memory.
+    let mut steps = Vec::with_capacity(values.len());
+    for (index, value) in values.iter().enumerate() {
+        steps.push(step_at(&format!("{pointer}/{index}"), value)?);
+    }
+    Ok(steps)
+}
+
+impl<'de> Deserialize<'de> for Action {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let value = Value::deserialize(deserializer)?;
+        step_at("", &value).map_err(|problem| serde::de::Error::custom(problem.message))
+    }
 }
 
 /// Deserialises a value. An error is located at `pointer`, or at the unknown field that serde names.

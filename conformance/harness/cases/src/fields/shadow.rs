@@ -446,7 +446,7 @@ impl Shadow {
             }
             "RestoreTableToPointInTime" => {
                 let instant_s = input.get("RestoreDateTime").and_then(Value::as_f64);
-                let from_s = instant_s.unwrap_or(sent_s - crate::case::LAG_WAIT_S)
+                let from_s = instant_s.unwrap_or(sent_s - crate::margins::LAG_WAIT_S)
                     - self.memory.latency_s
                     - 60.0;
                 if self.updated_s.get(&table).is_some_and(|it| *it >= from_s) {

@@ -228,7 +228,7 @@ impl Writes {
         // With a filter or a projection, a record may differ from what the last write has left.
         let shows_whole_items = !export.has("FilterSpecification");
         // An export without an end may stop at the latest restorable time.
-        let certain_s = end_s - slack_s - crate::case::LAG_WAIT_S;
+        let certain_s = end_s - slack_s - crate::margins::LAG_WAIT_S;
         let row = sections_of("record").find_map(|it| it.0.row("Metadata/WriteTimestampMicros"));
         let (row, mut so_far) = (row.ok_or(UnknownToModel)?, Ok(Vec::new()));
         for (index, record) in records.iter().enumerate() {

@@ -43,8 +43,7 @@ fn result_of(facts: impl IntoIterator<Item = Fact>) -> CaseResult {
         journal.note(StepId::default(), fact);
     }
     // `result` needs a program. Any will do that checks something and compares no items, and this one only creates a table.
-    let program = crate::baseline::table_probe().unwrap().program();
-    journal.result(&program)
+    journal.result(&crate::baseline::table_probe().unwrap())
 }
 
 fn finding_count(result: &CaseResult) -> usize {

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
 
-use serde::Serialize;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::case::fault::{Fault, RESTART, RestartInput};
@@ -15,23 +16,39 @@ use crate::case::{
 };
 use crate::finding::StepKind;
 
-/// A verb that needs nothing more keeps the type of its file.
-#[derive(Clone, Debug, PartialEq, Serialize)]
+/// One step. A verb that needs nothing more keeps the type of its file.
+#[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
 #[serde(untagged)]
+#[schemars(rename = "Step", description = "One step.")]
 #[allow(clippy::large_enum_variant, reason = "most steps are calls")]
 pub enum Action {
-    Call(Call),
+    /// One request, sent exactly as written.
+    Call(#[schemars(with = "CallStep")] Call),
+    /// A file has it as the call `$write`.
+    #[schemars(skip)]
     Round(Round),
+    /// A file has it as the call `$restart`.
+    #[schemars(skip)]
     Restart(Restart),
+    /// Time passes.
     Wait(WaitStep),
+    /// A table reaches a status.
     Table(TableStep),
+    /// The items of a table or an index.
     Items(ItemsStep),
+    /// A listing followed to its end.
     Pages(PagesStep),
+    /// An object is put.
     Put(PutStep),
+    /// The objects of a bucket.
     Objects(ObjectsStep),
+    /// An object.
     Object(ObjectStep),
+    /// Everything that an export wrote.
     Export(ExportStep),
+    /// Computed values.
     Let(LetStep),
+    /// The same steps for several values.
     Each(Each),
 }
 
@@ -80,12 +97,18 @@ pub struct Restart {
     pub input: RestartInput,
 }
 
-/// The same steps once for each value.
-#[derive(Clone, Debug, PartialEq, Serialize)]
+/// `each`: the same steps once for each value.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "EachStep")]
 pub struct Each {
+    /// Name -> values; several lists advance together.
     pub each: BTreeMap<String, Vec<Value>>,
+    /// The steps.
     #[serde(rename = "do")]
     pub steps: Vec<Action>,
+    /// A comment; it has no effect.
+    pub note: Option<String>,
 }
 
 impl Deref for Call {
@@ -113,6 +136,7 @@ impl Overlap {
 }
 
 impl Each {
+    /// The number of iterations: the length of the shortest list of values.
     pub fn rounds(&self) -> usize {
         self.each.values().map(Vec::len).min().unwrap_or(0)
     }
@@ -156,6 +180,24 @@ impl Action {
 
     pub fn group(&self) -> Option<Group> {
         self.call()?.group
+    }
+
+    /// The comment that its file has on it.
+    pub fn note(&self) -> Option<&str> {
+        match self {
+            Self::Call(it) => it.note.as_deref(),
+            Self::Round(_) | Self::Restart(_) => None,
+            Self::Wait(WaitStep { note, .. })
+            | Self::Table(TableStep { note, .. })
+            | Self::Items(ItemsStep { note, .. })
+            | Self::Pages(PagesStep { note, .. })
+            | Self::Put(PutStep { note, .. })
+            | Self::Objects(ObjectsStep { note, .. })
+            | Self::Object(ObjectStep { note, .. })
+            | Self::Export(ExportStep { note, .. })
+            | Self::Let(LetStep { note, .. })
+            | Self::Each(Each { note, .. }) => note.as_deref(),
+        }
     }
 
     pub fn polls(&self) -> bool {

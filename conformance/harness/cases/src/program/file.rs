@@ -1,89 +1,21 @@
-//! Converts between a program and its file.
+//! A program as a case file has it.
 
 use std::collections::BTreeMap;
 
-use serde::{Deserialize, Deserializer};
+use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::{Action, Call, Each, Group, Kind, Overlap, Program, Restart, Round};
-use crate::case::fault::{FAULT, Fault, RESTART, RestartInput};
-use crate::case::generated::{WRITE, check_write};
-use crate::case::{Case, DETOURS, Step};
+use super::{Action, Group, Overlap, Program};
+use crate::case::DETOURS;
 use crate::json::Json;
 
-impl Case {
-    pub fn kind(&self) -> Kind {
-        Kind::of_id(&self.id)
-    }
-
-    pub fn program(&self) -> Program {
-        let kind = self.kind();
-        let mut program = Program {
-            id: self.id.clone(),
-            kind,
-            clauses: self.clauses.clone(),
-            needs: self.needs.clone(),
-            tables: self.tables.clone(),
-            buckets: self.buckets.clone(),
-            steps: actions(&self.steps, self.source.list("steps")),
-            unspecified: self.unspecified.clone(),
-            takes_detours: kind.is_fixed() || self.source.at(DETOURS) == true,
-            compares_fields: false,
-        };
-        program.overlap_as_in(&self.source);
-        program
-    }
-}
-
-/// A case that was not loaded from a file has no `files`.
-fn actions(steps: &[Step], files: &[Value]) -> Vec<Action> {
-    let files = files.iter().chain(std::iter::repeat(&Value::Null));
-    Vec::from_iter(steps.iter().zip(files).map(|it| Action::of(it.0, it.1)))
-}
-
 impl Action {
-    /// `file` is the JSON of the step. A malformed `$write` or `$restart` stays a call, which the validation rejects.
-    pub fn of(step: &Step, file: &Value) -> Self {
-        match step {
-            Step::Call(it) => match (&*it.call, Fault::deserialize(file.at(FAULT)).ok()) {
-                (WRITE, None) if let Ok(input) = check_write("", it) => {
-                    let bind = it.bind.clone();
-                    Self::Round(Round { input, bind })
-                }
-                (RESTART, Some(fault))
-                    if fault.fits(it)
-                        && let Ok(input) = RestartInput::deserialize(&it.input) =>
-                {
-                    Self::Restart(Restart { fault, input })
-                }
-                (_, fault) => Self::Call(Call {
-                    plain: (**it).clone(),
-                    fault,
-                    group: None,
-                }),
-            },
-            Step::Wait(it) => Self::Wait(it.clone()),
-            Step::Table(it) => Self::Table(it.clone()),
-            Step::Items(it) => Self::Items(it.clone()),
-            Step::Pages(it) => Self::Pages((**it).clone()),
-            Step::Put(it) => Self::Put(it.clone()),
-            Step::Objects(it) => Self::Objects(it.clone()),
-            Step::Object(it) => Self::Object(it.clone()),
-            Step::Export(it) => Self::Export((**it).clone()),
-            Step::Let(it) => Self::Let(it.clone()),
-            Step::Each(it) => Self::Each(Each {
-                each: it.each.clone(),
-                steps: actions(&it.steps, file.list("do")),
-            }),
-        }
-    }
-
     /// The step as a case file has it, without the fields that have their default.
     pub fn file(&self) -> Value {
-        if let Self::Each(Each { each, steps }) = self {
-            return json!({ "each": each, "do": Vec::from_iter(steps.iter().map(Self::file)) });
-        }
         let mut file = json!(self);
+        if let Self::Each(each) = self {
+            file.set("do", Value::from_iter(each.steps.iter().map(Self::file)));
+        }
         if let Value::Object(fields) = &mut file {
             fields.retain(|name, it| match name.as_str() {
                 "in" => true,
@@ -92,14 +24,6 @@ impl Action {
             });
         }
         file
-    }
-}
-
-impl<'de> Deserialize<'de> for Action {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let file = Value::deserialize(deserializer)?;
-        let step = Step::deserialize(&file).map_err(serde::de::Error::custom)?;
-        Ok(Self::of(&step, &file))
     }
 }
 

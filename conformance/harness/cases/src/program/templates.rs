@@ -94,7 +94,7 @@ macro_rules! borrowing {
                         self.add_numbers(within_s);
                     }
                     Action::Let(LetStep { values, .. }) => self.values.extend(values.into_iter().map(|it| it.1)),
-                    Action::Each(Each { each, steps }) => {
+                    Action::Each(Each { each, steps, .. }) => {
                         self.values.extend(each.into_iter().flat_map(|it| it.1));
                         steps.into_iter().for_each(|it| self.add(it));
                     }

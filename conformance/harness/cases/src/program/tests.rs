@@ -8,7 +8,7 @@ use crate::json::Json;
 fn program(mut file: Value) -> Program {
     file.set("title", "t");
     let case = load::parse("g/n", "n.json", &file.to_string()).unwrap();
-    case.program()
+    case.program().clone()
 }
 
 fn put(text: &str) -> Value {

@@ -106,7 +106,7 @@ impl CaseAnalysis {
             prefix: format!("lb-{}", "z".repeat(id_chars)),
             ..Options::new()
         };
-        drop(run_alone(&model, &case.program(), 0, &options, &journal).await);
+        drop(run_alone(&model, case.program(), 0, &options, &journal).await);
         let model_events = journal.into_events();
         let model_answers = last_answers(&model_events);
         for (key, (request, answer)) in last_answers(recorded) {

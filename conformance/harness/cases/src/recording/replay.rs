@@ -211,7 +211,7 @@ impl Header {
             shared_bucket: self.shared_bucket,
             inner: &Offline(&description),
         };
-        let run = run_alone(&target, &case.program(), 0, &options, &journal).await;
+        let run = run_alone(&target, case.program(), 0, &options, &journal).await;
         match journal.playback().and_then(|it| it.divergence.clone()) {
             Some(missing_event) => Err(format!(
                 "the recording lacks {missing_event}: the case was interrupted or resumed, or the file was edited; record it again"

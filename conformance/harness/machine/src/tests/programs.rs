@@ -27,7 +27,10 @@ fn a_program_is_the_case_that_its_file_gives() {
             .on_real_clock(7_200)
             .script();
         let text = script.case_file("t", "", "").to_string();
-        let read = load::parse("a/b", "b.json", &text).unwrap().program();
+        let read = load::parse("a/b", "b.json", &text)
+            .unwrap()
+            .program()
+            .clone();
         let drawn = script.named("a/b".to_owned());
         // `assert_eq!` would print both programs.
         assert!(

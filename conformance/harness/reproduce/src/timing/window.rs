@@ -72,7 +72,7 @@ impl Window {
         for probe in probes {
             if let Some(case) = case_of_probe(probe.wait_s)
                 && !(limits.stops)()
-                && let Some(result) = service.run(case.program()).await
+                && let Some(result) = service.run(case.program().clone()).await
                 && result.verdict == Verdict::Pass
             {
                 return probe.shows;

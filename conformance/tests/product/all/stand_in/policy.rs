@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::case::Step;
+use lookback_cases::program::Action;
 use serde_json::Value;
 
 use crate::all::stand_in::gateway::ACCOUNT;
@@ -178,13 +178,13 @@ pub fn s3_access(method: &str, path: &str, partition: &str) -> Access {
 
 #[test]
 fn the_policy_allows_exactly_the_dynamodb_actions_that_the_test_cases_use() {
-    fn step_actions(step: &Step) -> Vec<String> {
+    fn step_actions(step: &Action) -> Vec<String> {
         match step {
             // An operation name that starts with `$` is a variable, and is skipped.
-            Step::Call(step) if !step.call.starts_with('$') => actions(&step.call),
+            Action::Call(step) if !step.call.starts_with('$') => actions(&step.call),
             // A paginated call, whose `pages` names the operation.
-            Step::Pages(step) => actions(&step.pages),
-            Step::Each(each) => each.steps.iter().flat_map(step_actions).collect(),
+            Action::Pages(step) => actions(&step.pages),
+            Action::Each(each) => each.steps.iter().flat_map(step_actions).collect(),
             _ => Vec::new(),
         }
     }

@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use lookback_cases::baseline::cause::Cause;
 use lookback_cases::case::Case;
-use lookback_cases::case::step::flattened;
 use lookback_cases::corpus::Corpus;
 use lookback_cases::finding::{Aspect, Finding, Insight, Tier, mask_volatile};
 use lookback_cases::knowledge::rule_of_finding;
 use lookback_cases::pattern::difference::shortened;
+use lookback_cases::program::flattened;
 use lookback_cases::{story, words};
 use lookback_command::counted;
 use lookback_gate::baseline::{Entry, Sides, Standing};

@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lookback_cases::case::{Case, Step};
+use lookback_cases::case::Case;
 use lookback_cases::finding::{RecoveryPath, mask_volatile};
+use lookback_cases::program::Action;
 use lookback_cases::run::Verdict;
 use lookback_command::counted;
 use lookback_gate::baseline::{Entry, Standing};
@@ -16,9 +17,9 @@ use crate::report::paths::coverage::has_only_right_data;
 const REASONS_MAX: usize = 10;
 
 /// The number of steps, with each round of a loop.
-fn step_count(steps: &[Step]) -> usize {
-    let count = |step: &Step| match step {
-        Step::Each(each) => 1 + each.rounds() * step_count(&each.steps),
+fn step_count(steps: &[Action]) -> usize {
+    let count = |step: &Action| match step {
+        Action::Each(each) => 1 + each.rounds() * step_count(&each.steps),
         _ => 1,
     };
     steps.iter().map(count).sum()

@@ -2,9 +2,9 @@
 //!
 //! Without that, a service that copies the live table whenever it is asked for the past would pass.
 
-use lookback_cases::case::step::flattened;
-use lookback_cases::case::{CallStep, Case, Step};
+use lookback_cases::case::{CallStep, Case};
 use lookback_cases::finding::RecoveryPath;
+use lookback_cases::program::{Action, flattened};
 
 /// What none of the cases that found right data has done, if anything.
 pub fn missing<'c>(
@@ -33,36 +33,35 @@ pub fn missing<'c>(
 }
 
 /// Whether steps of these kinds occur in this order.
-fn has_in_order(case: &Case, kinds: [&dyn Fn(&Step) -> bool; 3]) -> bool {
+fn has_in_order(case: &Case, kinds: [&dyn Fn(&Action) -> bool; 3]) -> bool {
     let mut steps = flattened(&case.steps).into_iter();
     kinds.into_iter().all(|is_of_kind| steps.any(is_of_kind))
 }
 
-fn is_call(step: &Step, is_wanted: impl Fn(&CallStep) -> bool) -> bool {
-    matches!(step, Step::Call(it) if is_wanted(it) && !it.expect.iter().any(|it| it.wants_error()))
+fn is_call(step: &Action, is_wanted: impl Fn(&CallStep) -> bool) -> bool {
+    matches!(step, Action::Call(it) if is_wanted(it) && !it.expect.iter().any(|it| it.wants_error()))
 }
 
-fn changes_items(step: &Step) -> bool {
+fn changes_items(step: &Action) -> bool {
     let writes = [
-        "$write",
         "PutItem",
         "UpdateItem",
         "DeleteItem",
         "BatchWriteItem",
         "TransactWriteItems",
     ];
-    is_call(step, |it| writes.contains(&it.call.as_str()))
+    matches!(step, Action::Round(_)) || is_call(step, |it| writes.contains(&it.call.as_str()))
 }
 
 fn restores_after_a_change(case: &Case) -> bool {
-    let backs_up = |step: &Step| is_call(step, |it| it.call == "CreateBackup");
-    let restores = |step: &Step| is_call(step, |it| it.call == "RestoreTableFromBackup");
+    let backs_up = |step: &Action| is_call(step, |it| it.call == "CreateBackup");
+    let restores = |step: &Action| is_call(step, |it| it.call == "RestoreTableFromBackup");
     has_in_order(case, [&backs_up, &changes_items, &restores])
 }
 
 /// Whether a case notes the time, writes, and then asks for a time by this field.
 fn asks_for_the_past(case: &Case, field: &str) -> bool {
-    let notes_time = |step: &Step| matches!(step, Step::Let(it) if it.values.values().any(|it| it.to_string().contains("${now}")));
-    let asks = |step: &Step| is_call(step, |it| it.input.get(field).is_some());
+    let notes_time = |step: &Action| matches!(step, Action::Let(it) if it.values.values().any(|it| it.to_string().contains("${now}")));
+    let asks = |step: &Action| is_call(step, |it| it.input.get(field).is_some());
     has_in_order(case, [&notes_time, &changes_items, &asks])
 }

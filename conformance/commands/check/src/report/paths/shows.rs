@@ -100,7 +100,7 @@ pub(super) fn live_defect(
     // The same holds for a copy that lacks an index. Its source has had each kind of generated write before.
     let writes_to_a_copy = entry.step.kind == StepKind::GeneratedWrites
         && (entry.step.index)
-            .is_some_and(|it| RecoveryPath::last_started(&case.program(), it).is_some());
+            .is_some_and(|it| RecoveryPath::last_started(case.program(), it).is_some());
     let is_own =
         entry.blamed == Blamed::Step && !follows_a_loss && !corpus.strength(case).is_weak();
     if writes_to_a_copy || !(is_own || entry.blamed.is_live_table()) {

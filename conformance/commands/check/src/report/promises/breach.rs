@@ -7,7 +7,7 @@
 //! - a case of the promise that it [rests on](Promise::rests_on) has the same failure. A backup that is wrong while its table exists
 //!   says nothing about the deletion of that table.
 
-use lookback_cases::case::{Case, Step};
+use lookback_cases::case::Case;
 use lookback_cases::finding::{
     Blamed, Finding, Insight, Kind, Place, RecoveryPath, StepId, StepKind, Tier,
 };
@@ -131,14 +131,8 @@ fn rank(finding: &Finding) -> u8 {
 
 /// What the note of a finding's step says about it.
 fn meaning<'c>(case: &'c Case, finding: &Finding) -> Option<&'c str> {
-    let note = match case.steps.get(finding.step.index?)? {
-        Step::Call(step) => &step.note,
-        Step::Items(step) => &step.note,
-        Step::Pages(step) => &step.note,
-        Step::Export(step) => &step.note,
-        _ => return None,
-    };
-    note.as_deref()?.strip_prefix(OTHERWISE)
+    let step = case.steps.get(finding.step.index?)?;
+    step.note()?.strip_prefix(OTHERWISE)
 }
 
 /// How a finding breaks a promise.

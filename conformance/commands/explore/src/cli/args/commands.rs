@@ -137,7 +137,7 @@ fn restart_flags_for_case(path: &Path) -> RestartFlags {
     };
     // The id and the file name would only show in an error message.
     match load::parse("saved/case", "", &text) {
-        Ok(case) if !restarts(&case.program()) => RestartFlags::Omit,
+        Ok(case) if !restarts(case.program()) => RestartFlags::Omit,
         _ => RestartFlags::Repeat,
     }
 }

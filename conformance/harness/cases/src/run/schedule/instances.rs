@@ -113,7 +113,7 @@ pub async fn run_on_instances(
         pool.idle.borrow_mut().clear();
         let target = || -> Arc<dyn Target> { instance.clone() };
         let mut reruns = runs.clone();
-        let programs = Vec::from_iter(cases.iter().map(|it| it.program()));
+        let programs = Vec::from_iter(cases.iter().map(|it| it.program().clone()));
         rerun::rerun_suspects(&target, &programs, &mut reruns, options, &health).await?;
         match instance.prove_clock_again().await {
             Ok(()) => runs = reruns,
@@ -266,7 +266,7 @@ impl<F: FnMut(&CaseResult)> Pool<'_, F> {
                     self.record(run);
                 }
             };
-            let programs = Vec::from_iter(cases.iter().map(|it| (it.0, it.1.program())));
+            let programs = Vec::from_iter(cases.iter().map(|it| (it.0, it.1.program().clone())));
             let numbered = Vec::from_iter(programs.iter().map(|it| (it.0, &it.1)));
             run_concurrently(&target, numbered, jobs, self.options, &health, record).await?;
             cases.retain(|(_, case)| health.has_skipped(&case.id));

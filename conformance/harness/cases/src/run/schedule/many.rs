@@ -39,7 +39,7 @@ pub async fn judge_many(
     options: &Options,
     on_result: impl FnMut(&CaseResult),
 ) -> Result<Vec<CaseResult>, TargetLost> {
-    let programs = Vec::from_iter(cases.iter().map(|it| it.program()));
+    let programs = Vec::from_iter(cases.iter().map(|it| it.program().clone()));
     judge_programs(target, &programs, jobs, options, on_result).await
 }
 

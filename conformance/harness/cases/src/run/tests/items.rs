@@ -26,7 +26,7 @@ fn item(key: &str, number: &str) -> Value {
 fn compare(lists: Value, items: &[Value]) -> Vec<Difference> {
     let [are, contain, lack] = ["are", "contain", "lack"].map(|name| lists[name].clone());
     let case = case(r#", "tables": {"t": {"hash": "id:S"}}"#, LIST_TABLES_STEPS);
-    differences(ListedItems { are, contain, lack }.compare(&case.program(), items))
+    differences(ListedItems { are, contain, lack }.compare(case.program(), items))
 }
 
 /// The text of each difference, without the trailing `[id ...]` checksum that identifies it in the list of known failures.

@@ -70,12 +70,13 @@ async fn long_waits_overlap_even_with_a_concurrency_of_one() {
     scripted.description.movable_clock = false;
     let barrier = tokio::sync::Barrier::new(2);
     let target: Arc<dyn Target> = Arc::new(Rendezvous { scripted, barrier });
-    let waiting_case = |id: &str| Case {
-        id: id.to_owned(),
-        ..case(
+    let waiting_case = |id: &str| {
+        let mut case = case(
             "",
             r#"[{"wait_s": 61, "why": "w"}, {"call": "ListTables"}]"#,
-        )
+        );
+        case.id = id.to_owned();
+        case
     };
     let (first_case, second_case) = (waiting_case("g/one"), waiting_case("g/other"));
     // Without a wait limit, each case calls `Target::wait` exactly once, so the two meet at the barrier.
@@ -232,10 +233,8 @@ async fn no_case_moves_a_shared_clock_while_another_waits_in_real_time() {
         "",
         r#"[{"call": "ListBackups", "until": {"status": 400}, "within_s": 2}]"#,
     );
-    let follows = Case {
-        id: "g/other".to_owned(),
-        ..case("", r#"[{"call": "ListExports"}]"#)
-    };
+    let mut follows = case("", r#"[{"call": "ListExports"}]"#);
+    follows.id = "g/other".to_owned();
     let target = || -> Arc<dyn Target> { scripted.clone() };
     judge_many(target, &[&polls, &follows], 1, &Options::new(), |_| {})
         .await

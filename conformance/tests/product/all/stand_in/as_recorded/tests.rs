@@ -163,7 +163,7 @@ async fn the_cases_without_generated_data_pass() {
 #[tokio::test]
 #[ignore = "takes minutes; .ci/run full runs it"]
 async fn the_cases_with_generated_data_pass() {
-    assert_none_fails(Case::has_generated_data).await;
+    assert_none_fails(|it| it.has_generated_data()).await;
 }
 
 async fn assert_recovery_programs_pass(seed: u64, steps: u64) {

@@ -29,7 +29,7 @@ async fn an_always_rejected_capability_fails_with_a_hint_until_it_is_declared_mi
     picky
         .shared
         .lacks()
-        .note_rejected(&case.program(), &request, &answer);
+        .note_rejected(case.program(), &request, &answer);
     assert_eq!(picky.shared.lacks().suggestions(1), Default::default());
     // `--lacks` accepts a feature, an operation, a request field, a group of cases or one case.
     let names = [
