@@ -122,7 +122,7 @@ pub fn report(runs: &[CaseResult]) -> Judged {
 }
 
 pub fn rows(runs: &[CaseResult]) -> Vec<Row> {
-    report(runs).with_promises(&CORPUS).promises
+    lookback_check::report::promises::rows(&CORPUS, &report(runs))
 }
 
 /// The ids of the cases of these rows.

@@ -4,7 +4,7 @@
 //! *coverage* the share that pass or fail. They are kept separate, because a single pass rate would rise when a target removes a
 //! faulty feature.
 //!
-//! - [`Report`]: the data, and `Judged` the same with its findings; [`figures`]: counts; [`outcome`]: the overall result;
+//! - [`Report`] and [`CaseReport`]: the data; `stored`: a case as a file has it; [`figures`]: counts; [`outcome`]: the overall result;
 //! - [`terminal`], [`json`], [`junit`], [`page`] (HTML) and [`actions`] (GitHub Actions): output formats;
 //! - [`levels`]: conformance levels; [`causes`]: failures by cause; [`paths`]: results by kind of backup, export or import;
 //! - `promises`: which of DynamoDB's promises are kept;
@@ -12,6 +12,7 @@
 
 pub mod actions;
 pub mod against;
+mod case;
 pub mod causes;
 pub mod changes;
 mod evidence;
@@ -20,7 +21,6 @@ pub mod file;
 #[cfg(test)]
 mod index_tests;
 pub mod json;
-mod judged;
 pub mod junit;
 pub mod levels;
 pub mod outcome;
@@ -31,19 +31,20 @@ mod stored;
 pub mod table;
 pub mod terminal;
 
+pub use case::CaseReport;
 pub(crate) use evidence::citation_lines;
 pub use figures::Figures;
-pub use judged::{Found, Judged, JudgedCase};
 pub use levels::LevelReport;
+use lookback_cases::corpus::Corpus;
 use lookback_cases::corpus::links;
-use lookback_cases::corpus::{Corpus, Strength};
-use lookback_cases::expectations::{Policy, Standing};
+use lookback_cases::expectations::Policy;
 use lookback_cases::finding::Tier;
+use lookback_cases::run::CaseResult;
 pub use lookback_cases::run::TargetReport;
-use lookback_cases::run::{CaseResult, Verdict};
 pub use outcome::Outcome;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+pub use {CaseReport as JudgedCase, Report as Judged};
 
 /// Separates the profile from the tier in [`Report::profile`].
 const TIER_SEPARATOR: &str = ", tier ";
@@ -75,7 +76,11 @@ pub struct Report {
     #[serde(default)]
     pub levels: Vec<LevelReport>,
     /// Every case, sorted by id.
+    #[schemars(with = "Vec<stored::StoredCase>")]
     pub cases: Vec<CaseReport>,
+    /// Only a run of `--profile promises` has them.
+    #[serde(skip)]
+    pub promises: Vec<promises::Row>,
 }
 
 /// One capability.
@@ -85,49 +90,6 @@ pub struct Capability {
     pub name: String,
     /// Its figures.
     pub figures: Figures,
-}
-
-/// One case.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct CaseReport {
-    /// `<group>/<name>`.
-    pub id: String,
-    /// The title of the case.
-    pub title: String,
-    /// The id of the clause that the case is reported under.
-    pub clause: String,
-    /// What that clause states.
-    pub statement: String,
-    /// The strength of its evidence.
-    pub strength: Strength,
-    /// The sources of the clause, then the cited observations of DynamoDB, each with its class of evidence.
-    pub evidence: Vec<String>,
-    /// The verdict.
-    pub verdict: Verdict,
-    /// How the verdict compares with the expected one.
-    pub standing: Standing,
-    /// The reason given in the expectation file.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub expected: Option<String>,
-    /// Whether the expectation file is too old to tell if this verdict is a change of the service.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub needs_update: bool,
-    /// Why there is neither pass nor fail; for a known failure, how it has changed.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub reason: Option<String>,
-    /// Where and why it failed.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub failure: Option<lookback_cases::stored::Failure>,
-    /// Responses that were recorded without being checked.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub observed: Vec<lookback_cases::run::Observed>,
-    /// Resources that clean-up could not delete.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub leftovers: Vec<String>,
-    /// The command that repeats this case.
-    pub repeat: String,
-    /// Real time, in seconds.
-    pub took_s: f64,
 }
 
 /// The header data of a report.
@@ -164,9 +126,13 @@ impl Report {
             .and_then(|(_, tier)| tier.parse().ok())
             .unwrap_or_default()
     }
-}
 
-impl Judged {
+    #[must_use]
+    pub fn edited(mut self, edit: impl FnOnce(&mut Self)) -> Self {
+        edit(&mut self);
+        self
+    }
+
     /// Ignores differences that are less severe than the policy requires, except for conformance levels.
     pub fn of_results(
         corpus: &Corpus,
@@ -178,7 +144,7 @@ impl Judged {
             Some(file) => file.without_doubtful_passes(runs, &corpus.cases),
             None => runs.into(),
         };
-        let reports = |policy: &Policy| -> Vec<JudgedCase> {
+        let reports = |policy: &Policy| -> Vec<CaseReport> {
             runs.iter()
                 .filter_map(|run| case_report(corpus, run, policy, &info.repeat))
                 .collect()
@@ -196,8 +162,6 @@ impl Judged {
                 )
             }
         };
-        let found = judged::found_in(&cases);
-        let cases = Vec::from_iter(cases.into_iter().map(|it| it.view));
         let mut names: Vec<&str> = cases.iter().map(|it| it.capability()).collect();
         names.dedup();
         let capabilities = names
@@ -207,7 +171,7 @@ impl Judged {
                 figures: Figures::of(cases.iter().filter(|case| case.capability() == *name)),
             })
             .collect();
-        let view = Report {
+        Self {
             format: "lookback-report".to_owned(),
             version: 1,
             tool: concat!("lookback ", env!("CARGO_PKG_VERSION")).to_owned(),
@@ -218,30 +182,8 @@ impl Judged {
             capabilities,
             levels,
             cases,
-        };
-        Self::new(view, found)
-    }
-}
-
-impl CaseReport {
-    /// A report has no more of a case than its id.
-    pub(crate) fn kind(&self) -> lookback_cases::program::Kind {
-        lookback_cases::program::Kind::of_id(&self.id)
-    }
-
-    /// Whether a failure rests on weak evidence. A user's own case needs none.
-    fn is_weak(&self) -> bool {
-        self.strength.is_weak() && !self.id.starts_with(lookback_cases::expectations::OWN)
-    }
-
-    /// Whether the verdict differs from the expectations, but the case is newer than they are.
-    fn is_new(&self) -> bool {
-        self.expected.as_deref() == Some(NEW_CASE)
-    }
-
-    /// The feature area of the case, such as `restore`: the first part of its id.
-    pub fn capability(&self) -> &str {
-        self.id.split('/').next().unwrap_or_default()
+            promises: Vec::new(),
+        }
     }
 }
 
@@ -250,7 +192,7 @@ fn case_report(
     run: &CaseResult,
     policy: &Policy,
     repeat_command: &str,
-) -> Option<JudgedCase> {
+) -> Option<CaseReport> {
     let case = corpus.cases.iter().find(|case| case.id == run.id)?;
     let (rules, case_evidence) = (&policy.rules, policy.case_evidence.get(&run.id)?);
     let (standing, needs_update) = (policy.standing_of(run), policy.needs_update(run));
@@ -268,7 +210,11 @@ fn case_report(
         .failure
         .as_ref()
         .and_then(|it| stored::reason_of(it, &changes));
-    let run = policy.restricted_to_tiers(&run);
+    let mut run = policy.restricted_to_tiers(&run);
+    run.reason = run.reason.or(reason);
+    if run.failure.is_none() {
+        changes.clear();
+    }
     let (strength, clause_id) = case_evidence
         .stronger_clause_for_failure(run.failure.as_ref())
         .or_else(|| {
@@ -279,7 +225,7 @@ fn case_report(
         .unwrap_or((case_evidence.case_strength, case.clause()));
     let clause_id = &clause_id.to_owned();
     let clause = corpus.clauses.get(clause_id);
-    let view = CaseReport {
+    Some(CaseReport {
         title: case.title.clone(),
         clause: clause_id.clone(),
         statement: clause
@@ -291,20 +237,9 @@ fn case_report(
         needs_update,
         expected: expected.map(str::to_owned),
         repeat: format!("{repeat_command} --case {}", run.id),
-        id: run.id,
-        verdict: run.verdict,
-        reason: run.reason.or(reason),
-        failure: run.failure.as_ref().map(Into::into),
-        observed: run.observed,
-        leftovers: run.leftovers,
-        took_s: run.took_s,
-    };
-    Some(JudgedCase {
-        view,
-        failure: run.failure,
         changes,
-
         dimension: case.dimension(),
+        result: run,
     })
 }
 

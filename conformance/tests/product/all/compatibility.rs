@@ -111,7 +111,7 @@ fn open(folder: &Path, name: &str) -> Option<String> {
             return Some(Expectations::read(&path).unwrap().unwrap().text());
         }
         "report.json" => {
-            let report = ReportFile::read(&path).unwrap().judged();
+            let report = ReportFile::read(&path).unwrap().report;
             let written = report_json::render(&report, &Outcome::of(&report), None, None, None);
             let mut written: Value = written.parse().unwrap();
             // These members are conclusions, which each release draws anew.

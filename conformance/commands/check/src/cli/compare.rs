@@ -42,7 +42,7 @@ pub struct CompareArgs {
 /// # Errors
 /// A report cannot be read or, with `--html`, the corpus cannot be loaded or the page cannot be written.
 pub fn run(args: &CompareArgs) -> Result<u8, CommandError> {
-    let newer = ReportFile::read(&args.now)?.judged();
+    let newer = ReportFile::read(&args.now)?.report;
     let older = ReportFile::read_judged_baseline(&args.before, newer.tier())?;
     let outcome = changes::outcome_between(&older, &newer);
     print(&format!(

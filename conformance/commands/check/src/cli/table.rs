@@ -20,11 +20,12 @@ pub fn run(args: &TableArgs) -> Result<(), CommandError> {
     let (mut result_columns, mut recovery_rows) = (Vec::new(), Vec::new());
     let mut of_promises = Vec::new();
     for path in &args.reports {
-        let report = ReportFile::read(path)?.judged_if_complete();
-        result_columns.push(Column::from(&*report));
+        let mut report = ReportFile::read(path)?.judged_if_complete();
+        result_columns.push(Column::from(&report));
         recovery_rows.push(Row::of_judged(&corpus, &report));
         if report.profile == promises::PROFILE {
-            of_promises.push(report.with_promises(&corpus));
+            report.promises = promises::rows(&corpus, &report);
+            of_promises.push(report);
         }
     }
     let promises_table = (!of_promises.is_empty()).then(|| promises::markdown(&of_promises));

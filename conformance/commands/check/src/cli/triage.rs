@@ -41,7 +41,7 @@ pub struct TriageArgs {
 /// A file cannot be read or written.
 pub fn run(args: &TriageArgs) -> Result<u8, CommandError> {
     let file = ReportFile::read(&args.report)?;
-    let (is_complete, report) = (file.is_complete, file.judged());
+    let (is_complete, report) = (file.is_complete, file.report);
     // Without `--target`, a report is named after its kind of connection, which is no name for the file.
     let is_named = |case: &JudgedCase| case.repeat.contains(" --target ");
     let name = Some(report.target.name.as_str()).filter(|_| report.cases.iter().any(is_named));

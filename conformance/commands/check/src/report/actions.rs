@@ -177,11 +177,11 @@ mod tests {
 
     use super::*;
     use crate::report::changes::between;
-    use crate::report::tests::{judged, report};
+    use crate::report::tests::report;
 
     #[test]
     fn an_annotation_is_one_escaped_line() {
-        let text = render_annotations(&judged(&report(&Rules::default())));
+        let text = render_annotations(&report(&Rules::default()));
         let lines: Vec<&str> = text.lines().collect();
         assert_eq!(lines.len(), 2, "{text}");
         assert!(
@@ -195,7 +195,6 @@ mod tests {
         let now = report(&Rules::default());
         let mut before = now.clone();
         before.cases[0].verdict = Verdict::Pass;
-        let (before, now) = (judged(&before), judged(&now));
         let changes = between(&before, &now);
         insta::assert_snapshot!(render_summary(&now, Some(&changes), &Outcome::of(&now)));
     }
@@ -205,7 +204,7 @@ mod tests {
         let mut report = report(&Rules::default());
         let case = report.cases[0].clone();
         report.cases = vec![case; 10_000];
-        let text = render_summary(&judged(&report), None, &Outcome::of(&report));
+        let text = render_summary(&report, None, &Outcome::of(&report));
         assert!(text.len() < 1 << 20, "{}", text.len());
         assert!(text.contains("more, in the report"));
     }

@@ -118,7 +118,7 @@ fn common_cases<'a>(before: &'a Judged, now: &'a Judged) -> Vec<(&'a JudgedCase,
 /// The verdict counts of both runs over the cases that they have in common.
 pub(super) fn common_figures(before: &Judged, now: &Judged) -> (Figures, Figures) {
     let (before, now): (Vec<_>, Vec<_>) = common_cases(before, now).into_iter().unzip();
-    let figures = |cases: Vec<&JudgedCase>| Figures::of(cases.iter().map(|it| &it.view));
+    let figures = |cases: Vec<&JudgedCase>| Figures::of(cases);
     (figures(before), figures(now))
 }
 

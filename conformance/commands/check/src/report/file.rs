@@ -1,11 +1,10 @@
 //! Reads JSON reports, including those of earlier releases.
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use lookback_cases::finding::Tier;
 
-use super::{Found, Judged, Report};
+use super::{Report, stored};
 
 /// Why a report cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -34,7 +33,6 @@ pub struct ReportFile {
     pub report: Report,
     /// Whether its failures list every difference. Earlier releases ended a case at its first mismatch.
     pub is_complete: bool,
-    found: BTreeMap<String, Found>,
 }
 
 impl ReportFile {
@@ -55,40 +53,37 @@ impl ReportFile {
             }
             None => {}
         }
-        let report: Report =
+        let mut report: Report =
             lookback_files::read(&text, 1).map_err(|error| invalid(error.to_string()))?;
         // Findings of a kind that only a later release knows are read from their `failure`.
         let found = fields
             .get("found")
             .and_then(|it| serde::Deserialize::deserialize(it).ok());
+        stored::restore_found(&mut report.cases, found.unwrap_or_default());
         Ok(Self {
             report,
             // Only releases that list every difference write an `outcome` field.
             is_complete: fields.get("outcome").is_some(),
-            found: found.unwrap_or_default(),
         })
-    }
-
-    /// The report with its findings.
-    pub fn judged(self) -> Judged {
-        Judged::new(self.report, self.found)
     }
 
     /// The report, without its failure details if they may be incomplete (see [`Self::is_complete`]). A difference that an old
     /// report merely omitted would otherwise look new.
-    pub(crate) fn judged_if_complete(mut self) -> Judged {
+    pub(crate) fn judged_if_complete(mut self) -> Report {
         if !self.is_complete {
-            let cases = self.report.cases.iter_mut();
-            cases.for_each(|case| case.failure = None);
+            for case in &mut self.report.cases {
+                case.failure = None;
+                case.changes.clear();
+            }
         }
-        self.judged()
+        self.report
     }
 
     /// Reads the baseline for a run that counts differences down to the severity `tier`.
     ///
     /// # Errors
     /// The file is not a report, or its run used a different `--tier`.
-    pub(crate) fn read_judged_baseline(path: &Path, tier: Tier) -> Result<Judged, ReportFileError> {
+    pub(crate) fn read_judged_baseline(path: &Path, tier: Tier) -> Result<Report, ReportFileError> {
         let report = Self::read(path)?.judged_if_complete();
         if report.tier() != tier {
             return Err(ReportFileError::TierMismatch {

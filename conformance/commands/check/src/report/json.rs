@@ -8,7 +8,8 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::causes::{self, Cause};
-use super::{Found, Judged, Outcome, Report};
+use super::stored::{StoredFindings, found_in};
+use super::{Outcome, Report};
 
 /// A whole run.
 #[derive(Serialize, JsonSchema)]
@@ -42,12 +43,12 @@ struct Document<'a> {
     causes: Vec<Cause>,
     /// For each failing case, its `failure` as data. Reports of earlier releases lack it.
     #[serde(default)]
-    found: BTreeMap<String, Found>,
+    found: BTreeMap<String, StoredFindings>,
 }
 
 /// Renders the report, with the region and the account of a run on AWS.
 pub fn render(
-    report: &Judged,
+    report: &Report,
     outcome: &Outcome,
     region: Option<&str>,
     account: Option<&str>,
@@ -63,7 +64,7 @@ pub fn render(
         promises: &report.promises,
         warnings: Vec::new(),
         causes: causes::of(&report.cases),
-        found: report.found(),
+        found: found_in(&report.cases),
     };
     serde_json::to_string_pretty(&document).unwrap_or_default() + "\n"
 }

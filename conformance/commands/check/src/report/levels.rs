@@ -280,7 +280,6 @@ mod tests {
     use lookback_cases::expectations::standing::Rules;
 
     use super::*;
-    use crate::report::CaseReport;
     use crate::report::tests::{corpus, report};
 
     /// The progress towards a level that needs no soak test.
@@ -328,12 +327,9 @@ mod tests {
         let restores = &report.levels[1];
         // restore/passes passes, restore/away is unsupported, restore/slow has no verdict.
         assert_eq!((restores.cases, restores.passed), (3, 1));
-        let passed: Vec<CaseReport> = report.cases.into_iter().collect();
-        let passed: Vec<CaseReport> = passed
-            .into_iter()
-            .filter(|case| case.id == "restore/passes")
-            .collect();
-        let levels = LevelReport::of_cases(&corpus(), &lookback_cases::stored::converted(&passed));
+        let mut passed = report.cases;
+        passed.retain(|case| case.id == "restore/passes");
+        let levels = LevelReport::of_cases(&corpus(), &passed);
         assert_eq!(levels[1].distance(), "2 not attempted");
     }
 
@@ -353,8 +349,7 @@ mod tests {
         let id = "consistency/fine".to_owned();
         corpus.cases.last_mut().unwrap().id.clone_from(&id);
         report.cases.last_mut().unwrap().id = id;
-        report.levels =
-            LevelReport::of_cases(&corpus, &lookback_cases::stored::converted(&report.cases));
+        report.levels = LevelReport::of_cases(&corpus, &report.cases);
         report.record_passed_soak(LEVELS[4]);
         assert!(!report.levels[4].is_reached());
         assert_eq!(

@@ -39,8 +39,9 @@ pub fn render(
 ) -> String {
     // A gate's page is about the change, and the known failures would be nearly all of its weight.
     let of_change = matches!(gate, Gate::Baseline(_)).then(|| {
-        let is_red = |it: &super::CaseReport| it.standing != Standing::Expected;
-        report.clone().edited(|it| it.cases.retain(is_red))
+        let mut report = report.clone();
+        report.cases.retain(|it| it.standing != Standing::Expected);
+        report
     });
     let causes = causes::of(&of_change.as_ref().unwrap_or(report).cases);
     let changes = before.map(|before| between(before, report));

@@ -25,8 +25,8 @@ use lookback_cases::run::{CaseResult, PathQuestion};
 use lookback_cases::words;
 use lookback_command::counted;
 
+use super::case::selector;
 use super::causes::most_important;
-use super::judged::selector;
 use super::table::title;
 use super::{Judged, Report};
 pub use counts::table_of_counts;

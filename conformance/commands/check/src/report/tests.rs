@@ -4,13 +4,13 @@ use lookback_cases::case::load;
 use lookback_cases::corpus::Corpus;
 use lookback_cases::expectations::standing::Rules;
 use lookback_cases::expectations::{Expectations, Expected, Policy};
-use lookback_cases::finding::Tier;
+use lookback_cases::finding::{Findings, Tier};
 use lookback_cases::pattern::Difference;
-use lookback_cases::run::Verdict;
-use lookback_cases::stored::{CaseRun, Failure, converted};
+use lookback_cases::run::{CaseResult, Verdict};
+use lookback_cases::stored::Failure;
 
 use super::{
-    Figures, Judged, Outcome, Report, RunInfo, TargetReport, changes, json, junit, table, terminal,
+    Figures, Outcome, Report, RunInfo, TargetReport, changes, json, junit, table, terminal,
 };
 
 /// A small corpus: seven cases, and two clauses, one with strong evidence and one with weak evidence.
@@ -52,8 +52,18 @@ pub(super) fn corpus() -> Corpus {
     }
 }
 
-pub(super) fn run(id: &str, verdict: Verdict) -> CaseRun {
-    let failure = Failure {
+/// The findings that a stored report would have with this wording.
+pub(super) fn findings(step: &str, differences: Vec<Difference>) -> Findings {
+    Findings::from(&Failure {
+        step: step.to_owned(),
+        differences,
+        request: None,
+        answer: None,
+    })
+}
+
+pub(super) fn run(id: &str, verdict: Verdict) -> CaseResult {
+    let failure = Findings::from(&Failure {
         step: "steps/0 CreateBackup".to_owned(),
         differences: vec![Difference::words(
             "/BackupDetails/BackupStatus",
@@ -62,20 +72,16 @@ pub(super) fn run(id: &str, verdict: Verdict) -> CaseRun {
         )],
         request: Some("CreateBackup {}".to_owned()),
         answer: Some("HTTP 200 {\"BackupDetails\":{\"BackupStatus\":\"AVAILABLE\"}}".to_owned()),
-    };
+    });
     let reason = match verdict {
         Verdict::Pass | Verdict::Fail => None,
         Verdict::Unsupported => Some("UnknownOperationException".to_owned()),
         _ => Some("no answer within 30 s".to_owned()),
     };
-    CaseRun {
-        id: id.to_owned(),
-        verdict,
-        reason,
+    CaseResult {
         failure: (verdict == Verdict::Fail).then_some(failure),
-        observed: Vec::new(),
-        leftovers: Vec::new(),
         took_s: 0.5,
+        ..CaseResult::new(id, verdict, reason)
     }
 }
 
@@ -102,16 +108,16 @@ pub(super) fn report(rules: &Rules) -> Report {
         repeat: "lookback check --endpoint http://127.0.0.1:9".to_owned(),
     };
     let policy = Policy::new(&corpus(), rules, Tier::Wording);
-    let report = Judged::of_results(&corpus(), &converted(&runs), &policy, info);
+    let report = Report::of_results(&corpus(), &runs, &policy, info);
     Report {
         tool: "lookback".to_owned(),
-        ..Report::clone(&report)
+        ..report
     }
 }
 
-/// A report that a test has edited, with the findings that its wording stands for.
-pub(super) fn judged(report: &Report) -> Judged {
-    Judged::new(report.clone(), BTreeMap::new())
+/// The report as it is read back from a file without the member `found`.
+fn read_back(report: &Report) -> Report {
+    serde_json::from_str(&serde_json::to_string(report).unwrap()).unwrap()
 }
 
 fn printed(report: &Report, verbose: bool) -> String {
@@ -120,17 +126,11 @@ fn printed(report: &Report, verbose: bool) -> String {
         ..Default::default()
     };
     let is_gate = report.cases.iter().any(|case| case.expected.is_some());
-    terminal::render(
-        &judged(report),
-        layout,
-        &Outcome::of(report),
-        [is_gate, false],
-        None,
-    )
+    terminal::render(report, layout, &Outcome::of(report), [is_gate, false], None)
 }
 
 fn compared(before: &Report, now: &Report) -> Outcome {
-    changes::outcome_between(&judged(before), &judged(now))
+    changes::outcome_between(before, now)
 }
 
 fn rules_with_known_failures() -> Rules {
@@ -165,7 +165,7 @@ fn the_terminal_report_of_a_known_target() {
 
 #[test]
 fn the_json_report() {
-    let report = judged(&report(&rules_with_known_failures()));
+    let report = report(&rules_with_known_failures());
     insta::assert_snapshot!(json::render(
         &report,
         &Outcome::of(&report),
@@ -177,7 +177,7 @@ fn the_json_report() {
 
 #[test]
 fn the_junit_report() {
-    let report = judged(&report(&rules_with_known_failures()));
+    let report = report(&rules_with_known_failures());
     insta::assert_snapshot!(junit::render(&report, &Outcome::of(&report)).unwrap());
 }
 
@@ -296,6 +296,7 @@ fn repairs_are_counted_and_regressions_shown_in_full() {
         changed.reason = Some(format!("the known failure has changed\n{changes}"));
         report.cases.push(changed.clone());
     }
+    let report = read_back(&report);
     let text = printed(&report, false);
     let summary = "1 passing case now, and 1 failure with fewer differences (1 a, 1 restore)";
     assert!(
@@ -309,10 +310,12 @@ fn repairs_are_counted_and_regressions_shown_in_full() {
 #[test]
 fn an_example_of_generated_data_says_what_its_numbers_count() {
     let mut case = report(&Rules::default()).cases.remove(0);
-    let failure = case.failure.as_mut().unwrap();
-    failure.step = "steps/3 items of ${case}-copy (backup)".to_owned();
     let got = "nothing (54 missing, 301 expected in all)";
-    failure.differences = vec![Difference::words("/Items/missing", "the item a", got)];
+    let missing = Difference::words("/Items/missing", "the item a", got);
+    case.failure = Some(findings(
+        "steps/3 items of ${case}-copy (backup)",
+        vec![missing],
+    ));
     let words = "steps/3 items of copy (backup)\n  expected  the item a\n  got       no such item (54 missing; 301 expected)";
-    assert!(terminal::details_of(&(&case).into()).contains(words));
+    assert!(terminal::details_of(&case).contains(words));
 }

@@ -18,7 +18,12 @@ pub fn check(input: &[u8]) {
     };
     round_trip::<Expectations>(&text, 1);
     round_trip::<State>(&text, 2);
-    round_trip::<Report>(&text, 1);
+    // A report reads its findings from their wording, and writes them in today's.
+    if let Ok(report) = lookback_files::read::<Report>(&text, 1) {
+        let written = serde_json::to_string(&report).unwrap();
+        let read: Report = lookback_files::read(&written, 1).unwrap();
+        assert_eq!(read.cases.len(), report.cases.len());
+    }
     round_trip::<explore_report::Report>(&text, explore_report::VERSION);
     round_trip::<Profile>(&text, 1);
     if let Some(known) = round_trip::<KnownCauses>(&text, 1) {

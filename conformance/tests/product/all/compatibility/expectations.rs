@@ -92,13 +92,10 @@ fn unchanged_emulators_are_green_with_their_released_expectations() {
     let (corpus, mut red) = (lookback_cases::corpus::shared().unwrap(), Vec::new());
     for name in ["moto.json", "ministack.json", "roto.json"] {
         let policy = policy(corpus, read("e48774f5", name));
-        let report = ReportFile::read(&reports.join(name)).unwrap().judged();
+        let report = ReportFile::read(&reports.join(name)).unwrap().report;
         assert!(!report.cases.is_empty(), "{name}");
         for case in report.cases {
-            let result = CaseResult {
-                failure: case.failure,
-                ..CaseResult::new(&case.view.id, case.view.verdict, case.view.reason)
-            };
+            let result = case.result;
             if policy.standing_of(&result) != Standing::Expected && !policy.needs_update(&result) {
                 red.push(format!("{name}: {}", result.id));
             }

@@ -159,11 +159,10 @@ async fn a_known_behaviour_failure_does_not_mask_new_data_loss() {
         .status,
         1
     );
-    let not_offered = default_report(&before).edited(|report| {
-        for case in &mut report.cases {
-            (case.verdict, case.failure) = (Verdict::Unsupported, None);
-        }
-    });
+    let mut not_offered = default_report(&before);
+    for case in &mut not_offered.cases {
+        (case.verdict, case.failure) = (Verdict::Unsupported, None);
+    }
     assert_eq!(
         changes::outcome_between(&not_offered, &default_report(&repeated_runs)).status,
         0

@@ -16,7 +16,7 @@ use lookback_service::aws::Location;
 use crate::report::levels::Level;
 use crate::report::terminal::Layout;
 use crate::report::{
-    Judged, Outcome, RunInfo, actions, changes, json, junit, levels, page, promises, terminal,
+    Outcome, Report, RunInfo, actions, changes, json, junit, levels, page, promises, terminal,
 };
 
 /// The reports that the user has asked for.
@@ -25,9 +25,9 @@ pub struct Output {
     /// Whether the user has named the cases, which then show their differences even if those are known.
     pub names_cases: bool,
     /// An earlier report to compare with.
-    pub baseline: Option<Judged>,
+    pub baseline: Option<Report>,
     /// The report of `--failed`.
-    pub failed: Option<Judged>,
+    pub failed: Option<Report>,
     /// The user's own case files, which the printed rerun commands must name.
     pub case_files: Vec<super::case_files::CaseFile>,
     /// The level of `--level`.
@@ -58,28 +58,30 @@ impl Output {
         runs: &[CaseResult],
         policy: &Policy,
         info: RunInfo,
-    ) -> Judged {
+    ) -> Report {
         // The command line that reruns a case.
         let command = info.repeat.clone();
-        let mut report = Judged::of_results(corpus, runs, policy, info.clone());
+        let mut report = Report::of_results(corpus, runs, policy, info.clone());
         if let Some(level) = self
             .level
             .filter(|level| level.soak && !self.gates_on_level)
         {
             // The cases of the levels below count for the level, but not for the exit status.
             let own_runs = Vec::from_iter(runs.iter().filter(|run| level.has(&run.id)).cloned());
-            let levels = report.levels.clone();
-            report =
-                Judged::of_results(corpus, &own_runs, policy, info).edited(|it| it.levels = levels);
+            report = Report {
+                levels: report.levels,
+                ..Report::of_results(corpus, &own_runs, policy, info)
+            };
         }
         if self.has_promises {
-            report = report.with_promises(corpus);
+            report.promises = promises::rows(corpus, &report);
         }
-        report.edited(|it| super::rerun::add_case_file_options(&command, &self.case_files, it))
+        super::rerun::add_case_file_options(&command, &self.case_files, &mut report);
+        report
     }
 
     /// The outcome of the cases, and of what else the run has `evidence` about.
-    pub fn outcome(&self, report: &Judged, evidence: Evidence) -> Outcome {
+    pub fn outcome(&self, report: &Report, evidence: Evidence) -> Outcome {
         match self.level.filter(|_| self.gates_on_level) {
             Some(level) => Outcome::of_level(report, level, evidence),
             None if self.answers_promises => promises::outcome(report, evidence),
@@ -88,25 +90,21 @@ impl Output {
     }
 
     /// The report for people: the target's name, or the versions that a page shows instead, are followed by the location.
-    fn located<'r>(&self, report: &'r Judged) -> Cow<'r, Judged> {
+    fn located<'r>(&self, report: &'r Report) -> Cow<'r, Report> {
         if self.location.is_none() {
             return Cow::Borrowed(report);
         }
-        Cow::Owned(report.clone().edited(|it| {
-            let target = &mut it.target;
-            for name in target
-                .versions
-                .last_mut()
-                .into_iter()
-                .chain([&mut target.name])
-            {
-                *name = Location::add_to_text(self.location.as_ref(), name);
-            }
-        }))
+        let mut report = report.clone();
+        let target = &mut report.target;
+        let last_version = target.versions.last_mut();
+        for name in last_version.into_iter().chain([&mut target.name]) {
+            *name = Location::add_to_text(self.location.as_ref(), name);
+        }
+        Cow::Owned(report)
     }
 
     /// Prints the report.
-    pub fn print(&self, report: &Judged, outcome: &Outcome, corpus: &Corpus) {
+    pub fn print(&self, report: &Report, outcome: &Outcome, corpus: &Corpus) {
         if let Some(earlier) = &self.failed {
             print(&super::failed::text(earlier, report));
         }
@@ -168,7 +166,7 @@ impl Output {
     /// A file cannot be written.
     pub fn write(
         &self,
-        report: &Judged,
+        report: &Report,
         outcome: &Outcome,
         corpus: &Corpus,
     ) -> Result<(), CommandError> {
@@ -207,7 +205,7 @@ impl Output {
     pub fn publish(
         &self,
         comparison: &Comparison,
-        report: &Judged,
+        report: &Report,
         outcome: &Outcome,
         corpus: &Corpus,
     ) -> Result<(), CommandError> {
@@ -222,7 +220,7 @@ impl Output {
     /// Writes the files that have every case: the JSON, the page and the badge.
     fn write_files(
         &self,
-        report: &Judged,
+        report: &Report,
         outcome: &Outcome,
         corpus: &Corpus,
         comparison: Option<&Comparison>,

@@ -29,7 +29,7 @@ impl CheckArgs {
             true => cases.retain(|it| matches!(it.standing, Standing::Unexpected | Standing::Weak)),
             false => cases.retain(|it| it.verdict == Verdict::Fail),
         }
-        let ids = Vec::from_iter(cases.into_iter().map(|it| it.id));
+        let ids = Vec::from_iter(cases.into_iter().map(|it| it.result.id));
         match ids.is_empty() {
             true => Err(CommandError(format!(
                 "--failed: no case fails in {path_text}; run all again, without this option"

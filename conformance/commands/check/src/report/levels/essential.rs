@@ -46,10 +46,9 @@ impl Level {
     pub(crate) fn verdict(&self, case: &Case, run: Option<&JudgedCase>) -> Option<Verdict> {
         let (verdict, reason) = match run {
             None => (Verdict::Unsupported, None),
-            Some(JudgedCase {
-                failure: Some(failure),
-                ..
-            }) => counting_only(failure, |it| is_essential(case, it)),
+            Some(run) if let Some(failure) = &run.failure => {
+                counting_only(failure, |it| is_essential(case, it))
+            }
             Some(run) => (run.verdict, run.reason.clone()),
         };
         let is_weak = run.is_some_and(|run| run.verdict == Verdict::Fail && run.strength.is_weak());

@@ -1,13 +1,14 @@
-use crate::report::tests::{corpus, judged, report};
+use lookback_cases::pattern::Difference;
+
+use crate::report::tests::{corpus, findings, report};
 use crate::report::{Outcome, Report};
 
 fn text(report: &Report, before: Option<&Report>) -> String {
-    let (before, outcome) = (before.map(judged), Outcome::of(report));
     super::render(
-        &judged(report),
+        report,
         &corpus(),
-        before.as_ref(),
-        &outcome,
+        before,
+        &Outcome::of(report),
         super::Gate::None,
     )
 }
@@ -41,13 +42,10 @@ fn wrong_data_in_a_case_that_was_unsupported_is_worse_in_every_format() {
     use crate::report::{actions, changes};
     let before = report(&Default::default());
     let mut now = before.clone();
-    let mut failure = now.cases[0].failure.clone().unwrap();
-    failure.step = "steps/1 Scan".to_owned();
-    failure.differences[0].at = "/Items".to_owned();
-    (now.cases[3].verdict, now.cases[3].failure) =
-        (lookback_cases::run::Verdict::Fail, Some(failure));
+    let wrong = Difference::words("/Items", "\"CREATING\"", "\"AVAILABLE\"");
+    now.cases[3].verdict = lookback_cases::run::Verdict::Fail;
+    now.cases[3].failure = Some(findings("steps/1 Scan", vec![wrong]));
     assert!(text(&now, Some(&before)).contains("1 got worse"));
-    let (before, now) = (judged(&before), judged(&now));
     assert_eq!(changes::outcome_between(&before, &now).status, 1);
     assert!(changes::render(&before, &now).starts_with("new difference in the data (1)"));
     let changes = changes::between(&before, &now);

@@ -6,11 +6,10 @@ use lookback_cases::expectations::standing::Rules;
 use lookback_cases::expectations::{Expectations, Policy};
 use lookback_cases::finding::Tier;
 use lookback_cases::pattern::Difference;
-use lookback_cases::run::Verdict;
-use lookback_cases::stored::{CaseRun, Failure, converted};
+use lookback_cases::run::{CaseResult, Verdict};
 
 use super::{Layout, of_run};
-use crate::report::tests::{corpus as small_corpus, run};
+use crate::report::tests::{corpus as small_corpus, findings, run};
 use crate::report::{Judged, Outcome, RunInfo, TargetReport};
 
 const GROUPS: [&str; 6] = [
@@ -33,27 +32,21 @@ fn corpus() -> Corpus {
     }
 }
 
-fn failed(id: &str, step: &str, difference: Difference) -> CaseRun {
-    let failure = Failure {
-        step: step.to_owned(),
-        differences: vec![difference],
-        request: None,
-        answer: None,
-    };
-    CaseRun {
-        failure: Some(failure),
+fn failed(id: &str, step: &str, difference: Difference) -> CaseResult {
+    CaseResult {
+        failure: Some(findings(step, vec![difference])),
         ..run(id, Verdict::Fail)
     }
 }
 
-fn lost_items(id: &str, origin: &str, count: usize) -> CaseRun {
+fn lost_items(id: &str, origin: &str, count: usize) -> CaseResult {
     let got = format!("nothing ({count} missing, 90 expected in all)");
     let difference = Difference::words("/Items/missing", "the item a", got);
     failed(id, &format!("steps/4 items of t{origin}"), difference)
 }
 
 /// A service with 300 failures from 42 causes.
-fn runs() -> Vec<CaseRun> {
+fn runs() -> Vec<CaseResult> {
     let cases = corpus().cases;
     let runs = cases
         .iter()
@@ -78,7 +71,7 @@ fn known() -> Expectations {
     let mut known = Expectations::default();
     let corpus = corpus();
     known.record(
-        &converted(&runs()),
+        &runs(),
         &corpus.cases,
         &corpus.ids(),
         "unused",
@@ -87,7 +80,7 @@ fn known() -> Expectations {
     known
 }
 
-fn text(runs: Vec<CaseRun>, expectations: Option<Expectations>, layout: Layout) -> String {
+fn text(runs: Vec<CaseResult>, expectations: Option<Expectations>, layout: Layout) -> String {
     let info = RunInfo {
         target: TargetReport {
             name: "emulator".to_owned(),
@@ -105,7 +98,7 @@ fn text(runs: Vec<CaseRun>, expectations: Option<Expectations>, layout: Layout) 
         ..Rules::default()
     };
     let policy = Policy::new(&corpus, &rules, Tier::Wording);
-    let report = Judged::of_results(&corpus, &converted(&runs), &policy, info);
+    let report = Judged::of_results(&corpus, &runs, &policy, info);
     of_run(
         &report,
         layout,
@@ -117,7 +110,7 @@ fn text(runs: Vec<CaseRun>, expectations: Option<Expectations>, layout: Layout) 
 }
 
 /// The runs in which the first `count` cases of two groups are worse.
-fn worse_runs(count: usize) -> Vec<CaseRun> {
+fn worse_runs(count: usize) -> Vec<CaseResult> {
     let mut runs = runs();
     for run in &mut runs[..count] {
         *run = lost_items(&run.id, " (backup)", 2);
@@ -127,7 +120,8 @@ fn worse_runs(count: usize) -> Vec<CaseRun> {
     }
     // A new difference behind an old one.
     let added = Difference::words("/RestoreSummary", "something", "nothing");
-    runs[500].failure.as_mut().unwrap().differences.push(added);
+    let added = findings("steps/0 DescribeTable", vec![added]);
+    runs[500].failure.as_mut().unwrap().0.extend(added.0);
     runs
 }
 

@@ -1,137 +1,90 @@
-//! A report with the findings themselves, of which every output format is a view.
+//! One case of a report: its result, and how that is judged. Every output format is a view of it.
 
-use std::collections::BTreeMap;
-use std::ops::Deref;
+use std::ops::{Deref, DerefMut};
 
 use lookback_cases::case::dimension::Dimension;
+use lookback_cases::corpus::Strength;
 use lookback_cases::expectations::changes::{Change, CountsAtPlace};
 use lookback_cases::expectations::{OWN, Standing};
 use lookback_cases::finding::{Finding, Findings, Tier};
-use lookback_cases::run::Verdict;
+use lookback_cases::program::Kind;
+use lookback_cases::run::{CaseResult, Verdict};
 use lookback_cases::words;
-use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{CaseReport, Report};
+use super::NEW_CASE;
+use super::stored::StoredCase;
 
-/// What a failing case has found.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct Found {
-    pub findings: Findings,
-    /// How that differs from its known failure.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+/// The result of a case, with its evidence and its standing. It dereferences to the result.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(from = "StoredCase", into = "StoredCase")]
+pub struct CaseReport {
+    pub result: CaseResult,
+    pub title: String,
+    /// The id of the clause that the case is reported under.
+    pub clause: String,
+    /// What that clause states.
+    pub statement: String,
+    pub strength: Strength,
+    /// The sources of the clause, then the cited observations of DynamoDB.
+    pub evidence: Vec<String>,
+    /// How the verdict compares with the expected one.
+    pub standing: Standing,
+    /// The reason given in the expectation file.
+    pub expected: Option<String>,
+    /// Whether the expectation file is too old to tell if this verdict is a change of the service.
+    pub needs_update: bool,
+    /// How its failure differs from the known one.
     pub changes: Vec<Change>,
     /// What the case varies on its path.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dimension: Option<Dimension>,
+    /// The command that repeats this case.
+    pub repeat: String,
 }
 
-/// One case, with the form that a file has of it.
-#[derive(Clone, Debug)]
-pub struct JudgedCase {
-    pub view: CaseReport,
-    pub failure: Option<Findings>,
-    pub changes: Vec<Change>,
-    pub dimension: Option<Dimension>,
-}
+impl Deref for CaseReport {
+    type Target = CaseResult;
 
-/// A whole run, with the form that a file has of it.
-#[derive(Clone, Debug)]
-pub struct Judged {
-    view: Report,
-    pub cases: Vec<JudgedCase>,
-    /// Only a run of `--profile promises` has them.
-    pub promises: Vec<super::promises::Row>,
-}
-
-impl Deref for JudgedCase {
-    type Target = CaseReport;
-
-    fn deref(&self) -> &CaseReport {
-        &self.view
+    fn deref(&self) -> &CaseResult {
+        &self.result
     }
 }
 
-impl Deref for Judged {
-    type Target = Report;
-
-    fn deref(&self) -> &Report {
-        &self.view
+impl DerefMut for CaseReport {
+    fn deref_mut(&mut self) -> &mut CaseResult {
+        &mut self.result
     }
-}
-
-impl Judged {
-    /// A case that `found` lacks is read from its wording.
-    pub fn new(view: Report, mut found: BTreeMap<String, Found>) -> Self {
-        let cases = view.cases.iter().map(|case| match found.remove(&case.id) {
-            Some(Found {
-                findings,
-                changes,
-                dimension,
-            }) => JudgedCase {
-                dimension,
-                failure: case.failure.is_some().then_some(findings),
-                view: case.clone(),
-                changes,
-            },
-            None => case.into(),
-        });
-        let cases = cases.collect();
-        Self {
-            view,
-            cases,
-            promises: Vec::new(),
-        }
-    }
-
-    /// What the failing cases have found, by id.
-    pub fn found(&self) -> BTreeMap<String, Found> {
-        found_in(&self.cases)
-    }
-
-    /// Changes the stored form.
-    #[must_use]
-    pub fn edited(self, edit: impl FnOnce(&mut Report)) -> Self {
-        let (found, mut view) = (self.found(), self.view);
-        edit(&mut view);
-        Self {
-            promises: self.promises,
-            ..Self::new(view, found)
-        }
-    }
-
-    /// Adds the rows of the promises.
-    #[must_use]
-    pub fn with_promises(mut self, corpus: &lookback_cases::corpus::Corpus) -> Self {
-        self.promises = super::promises::rows(corpus, &self);
-        self
-    }
-}
-
-pub(super) fn found_in(cases: &[JudgedCase]) -> BTreeMap<String, Found> {
-    let found = cases.iter().filter_map(|case| {
-        let (findings, changes) = (case.failure.clone()?, case.changes.clone());
-        Some((
-            case.id.clone(),
-            Found {
-                findings,
-                changes,
-                dimension: case.dimension,
-            },
-        ))
-    });
-    found.collect()
 }
 
 /// How to run the case with this id, in few words. `--case` knows only the catalogue, so a user's case gets its whole command.
-pub(super) fn selector<'a>(cases: impl IntoIterator<Item = &'a JudgedCase>, id: &str) -> String {
+pub(super) fn selector<'a>(cases: impl IntoIterator<Item = &'a CaseReport>, id: &str) -> String {
     let own = cases
         .into_iter()
         .find(|it| it.id == id && id.starts_with(OWN));
     own.map_or_else(|| format!("--case {id}"), |it| it.repeat.clone())
 }
 
-impl JudgedCase {
+impl CaseReport {
+    /// A report has no more of a case than its id.
+    pub(crate) fn kind(&self) -> Kind {
+        Kind::of_id(&self.id)
+    }
+
+    /// The feature area of the case, such as `restore`: the first part of its id.
+    pub fn capability(&self) -> &str {
+        self.id.split('/').next().unwrap_or_default()
+    }
+
+    /// Whether a failure rests on weak evidence. A user's own case needs none.
+    pub(super) fn is_weak(&self) -> bool {
+        self.strength.is_weak() && !self.id.starts_with(OWN)
+    }
+
+    /// Whether the verdict differs from the expectations, but the case is newer than they are.
+    pub(super) fn is_new(&self) -> bool {
+        self.expected.as_deref() == Some(NEW_CASE)
+    }
+
     /// The most severe kind of difference; `None` unless the case failed.
     pub fn tier(&self) -> Option<Tier> {
         self.failure.as_ref().map(Findings::tier)
