@@ -13,6 +13,7 @@ use serde_json::{Value, json};
 use super::env::Env;
 use super::session::Session;
 use super::twins::read_twin;
+use crate::bind::Bindings;
 use crate::blame;
 use crate::blame::trace::Subject;
 use crate::case::fault::RESTART;
@@ -21,7 +22,7 @@ use crate::finding::{Blamed, RecoveryPath};
 use crate::journal::Stop;
 use crate::json::elements;
 use crate::judge::wrong::Compared;
-use crate::program::{Action, flattened};
+use crate::program::{Action, Program, flattened};
 use crate::run::Answer;
 use crate::run::observe::reads::get_item;
 use crate::run::schedule::attempt::AttemptPlan;
@@ -104,7 +105,7 @@ impl Controls {
 /// If the first of these steps starts a job, reads what the calls that follow at once will need.
 pub async fn before_step(session: &mut Session<'_>, steps: &[Action]) {
     let first = steps.first().and_then(Action::call);
-    if session.controls.is_beside_job || !first.is_some_and(|it| starts_job(&it.call)) {
+    if session.observers.controls.is_beside_job || !first.is_some_and(|it| starts_job(&it.call)) {
         return;
     }
     let mut states = Vec::new();
@@ -136,8 +137,8 @@ pub(super) async fn before_request(
     session: &mut Session<'_>,
     request: &Request,
 ) -> Result<Option<Before>, Stop> {
-    let is_evidence = session.controls.aside.is_none()
-        && (request.caller == Caller::Own || session.controls.can_read)
+    let is_evidence = session.observers.controls.aside.is_none()
+        && (request.caller == Caller::Own || session.observers.controls.can_read)
         && (!is_read(&request.operation) || request.operation == "ListBackups");
     let Some(transcript) = session.transcript().filter(|_| is_evidence) else {
         return Ok(None);
@@ -204,7 +205,7 @@ async fn read_bystanders(
 ) -> Vec<Bystander> {
     let transcript = session
         .transcript()
-        .filter(|_| !session.controls.is_beside_job);
+        .filter(|_| !session.observers.controls.is_beside_job);
     let bystanders = transcript.map(of_event).unwrap_or_default();
     for (state, suspect) in &bystanders {
         if session.knows(|it| it.holder(*state) != Some(*suspect)) {
@@ -264,10 +265,11 @@ pub async fn blames(
 }
 
 async fn read_in_time(session: &mut Session<'_>, state: State) {
-    let is_put_off =
-        |it: &Transcript| session.controls.is_beside_job && !it.readings(state).is_empty();
+    let is_put_off = |it: &Transcript| {
+        session.observers.controls.is_beside_job && !it.readings(state).is_empty()
+    };
     let is_due = |it: &Transcript| it.reads_first && !it.is_read(state) && !is_put_off(it);
-    if session.knows(is_due) && !session.meanwhile.may_be_ahead(&session.at) {
+    if session.knows(is_due) && !session.calls.meanwhile.may_be_ahead(&session.at) {
         read_table(session, state).await;
         settle(session, state).await;
     }
@@ -305,9 +307,13 @@ pub(super) async fn read_control(
     looks_up: bool,
 ) -> Option<Control> {
     let transcript = session.transcript();
-    let transcript = transcript.filter(|_| session.controls.can_read)?;
+    let transcript = transcript.filter(|_| session.observers.controls.can_read)?;
     let key_names = transcript.table(state)?.key_names();
-    let keys = looks_up.then(|| transcript.keys(state, &|| listed_items(session)));
+    let keys = looks_up.then(|| {
+        transcript.keys(state, &|| {
+            listed_items(session.env.program, &session.bindings)
+        })
+    });
     let was = session.step_aside(caller);
     let scan = match session.scan(table, None).await {
         Ok(items) => Some(Ok(items)),
@@ -356,15 +362,15 @@ async fn look_up(
 }
 
 /// The items that the steps of the case expect.
-fn listed_items(session: &Session<'_>) -> Vec<Value> {
+fn listed_items(program: &Program, bindings: &Bindings) -> Vec<Value> {
     let mut items = Vec::new();
-    for step in flattened(&session.env.program.steps) {
+    for step in flattened(&program.steps) {
         match step {
             Action::Items(it) => items.extend(it.are.iter().chain(&it.contain).flatten()),
             Action::Export(it) => items.extend(it.are.iter().chain(&it.contain).flat_map(elements)),
             _ => {}
         }
     }
-    let bound = |it| session.bindings.value(it).ok();
+    let bound = |it| bindings.value(it).ok();
     items.into_iter().filter_map(bound).collect()
 }

@@ -4,6 +4,7 @@ use std::fmt;
 
 use crate::finding::{StepId, StepKind};
 use crate::program::Action;
+use crate::run::steps::suspend::ResumePoint;
 
 /// It prints as the name of the step, such as `steps/2 CreateBackup`.
 #[derive(Default)]
@@ -14,6 +15,10 @@ pub struct Cursor {
     pub path: Vec<usize>,
     pub label: String,
     pub kind: StepKind,
+    /// Set in a resumed case until the suspended step is reached.
+    pub resume_point: Option<ResumePoint>,
+    /// The variable that the step needed and that has no value.
+    pub missing_variable: Option<String>,
 }
 
 impl Cursor {

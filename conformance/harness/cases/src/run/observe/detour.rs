@@ -60,14 +60,15 @@ pub async fn past_write(session: &mut Session<'_>, step: &Action, stop: Stop) ->
         return Err(stop);
     };
     let is_plain = call.raw.is_none() && call.caller.is_none() && call.bind.is_empty();
-    let is_judged = session.env.program.unspecified.is_none() && session.missing_variable.is_none();
+    let is_judged =
+        session.env.program.unspecified.is_none() && session.at.missing_variable.is_none();
     if !(writes_items(&call.call) && is_plain && is_judged) {
         return Err(stop);
     }
     if session.transcript().is_none() {
         return past_rejected_write(session, call, stop).await;
     }
-    let sent = session.last_request().map_or(&[][..], |it| &it.body);
+    let sent = session.calls.last_request().map_or(&[][..], |it| &it.body);
     let names_arn = String::from_utf8_lossy(sent).contains(":table/");
     let is_defect = |it: &Finding| is_defect_of_the_write(it, names_arn);
     let has_effect = !call.expects_error();
@@ -79,7 +80,7 @@ pub async fn past_write(session: &mut Session<'_>, step: &Action, stop: Stop) ->
             if has_effect && write_plainly(session, call).await?.is_none() {
                 return Err(Stop::Unsupported(why));
             }
-            session.detours.unsupported.get_or_insert(why);
+            session.calls.detours.unsupported.get_or_insert(why);
         }
         // A service may leave the same writes of a batch unprocessed each time.
         Stop::StateNotReached(_) | Stop::StatusMissed(_)
@@ -88,14 +89,20 @@ pub async fn past_write(session: &mut Session<'_>, step: &Action, stop: Stop) ->
         Stop::Fail(findings) if findings.0.iter().any(is_defect) => {
             note_misanswered(session);
             let error = findings.error().and_then(|it| it.error.clone());
-            let may_follow = session.detours.lacks_item
+            let may_follow = session.calls.detours.lacks_item
                 && has_effect
                 && !["PutItem", "BatchWriteItem"].contains(&&*call.call);
-            if !may_follow && session.detours.reported.insert((call.call.clone(), error)) {
+            if !may_follow
+                && session
+                    .calls
+                    .detours
+                    .reported
+                    .insert((call.call.clone(), error))
+            {
                 session.record_mismatch(findings);
             }
             if has_effect && write_plainly(session, call).await? == Some(false) {
-                session.detours.lacks_item = session.env.program.takes_detours;
+                session.calls.detours.lacks_item = session.env.program.takes_detours;
             }
         }
         stop => return Err(stop),
@@ -114,14 +121,14 @@ async fn past_rejected_write(
         _ => return Err(stop),
     };
     let is_rejected = |it: &Finding| it.is_wrong_rejection() && is_defect_of_the_write(it, true);
-    let exchange = session.last_exchange.clone();
+    let exchange = session.calls.last_exchange.clone();
     if findings.0.iter().any(is_rejected)
         && matches!(write_plainly(session, call).await, Ok(Some(true)))
     {
         session.record_mismatch(findings.clone());
         return Ok(());
     }
-    session.last_exchange = exchange;
+    session.calls.last_exchange = exchange;
     Err(stop)
 }
 
@@ -132,13 +139,14 @@ fn definition_of(session: &Session<'_>, table: &str) -> Option<(String, Value)> 
         return Some((table.name.clone(), table.definition.clone()?));
     }
     let mut prepared = session.env.program.tables.iter();
-    let (_, spec) = prepared.find(|(name, _)| format!("{}-{name}", session.prefix) == table)?;
+    let (_, spec) =
+        prepared.find(|(name, _)| format!("{}-{name}", session.resources.prefix) == table)?;
     Some((table.to_owned(), spec.create_body(table)))
 }
 
 /// Notes that the last request was a write that got the wrong response.
 pub fn note_misanswered(session: &mut Session<'_>) {
-    if let Some((request, _)) = &session.last_exchange {
+    if let Some((request, _)) = &session.calls.last_exchange {
         session.note(Evidence::Misanswered(request.clone().into()));
     }
 }
@@ -147,7 +155,7 @@ pub fn note_misanswered(session: &mut Session<'_>) {
 /// Returns whether the service has accepted all those values, or `None` if they are not known.
 async fn write_plainly(session: &mut Session<'_>, call: &CallStep) -> Result<Option<bool>, Stop> {
     let mut input = session.value(&call.input).await?;
-    let answer = session.last_answer();
+    let answer = session.calls.last_answer();
     let mut errors = answer.map(statement_errors).unwrap_or_default().into_iter();
     if let Some(Value::Array(statements)) = input.get_mut("Statements") {
         statements.retain(|_| errors.next() != Some(None));
@@ -203,20 +211,20 @@ pub async fn waits_for_busy_table(
         )
         && session.env.program.unspecified.is_none();
     if !is_busy
-        || session.detours.stays_busy
+        || session.calls.detours.stays_busy
         || !session.env.journal.does(Added::WAIT_FOR_BUSY_TABLE, true)
     {
         return Ok(false);
     }
     let poll = poll.get_or_insert_with(|| Poll::new(session, BUSY_S_MAX, None));
-    session.detours.stays_busy = !Box::pin(poll.pause(session)).await?;
-    if !session.detours.stays_busy
-        && !std::mem::replace(&mut session.detours.has_met_busy_table, true)
+    session.calls.detours.stays_busy = !Box::pin(poll.pause(session)).await?;
+    if !session.calls.detours.stays_busy
+        && !std::mem::replace(&mut session.calls.detours.has_met_busy_table, true)
     {
         let rejection = Finding::rejection(&request.operation, answer);
         session.record_mismatch(session.of_any_step(&request.operation, rejection));
     }
-    Ok(!session.detours.stays_busy)
+    Ok(!session.calls.detours.stays_busy)
 }
 
 /// A story calls GetItem only to learn whether an item is there. If that is rejected, a Scan supplies the response.
@@ -234,7 +242,12 @@ pub async fn past_rejected_lookup(
         return Ok(answer);
     };
     let (operation, error) = ("GetItem".to_owned(), answer.error().map(str::to_owned));
-    if session.detours.reported.insert((operation.clone(), error)) {
+    if session
+        .calls
+        .detours
+        .reported
+        .insert((operation.clone(), error))
+    {
         let finding = Finding::rejection(&operation, &answer);
         session.record_mismatch(session.findings(vec![finding]));
     }
@@ -257,7 +270,7 @@ pub async fn send_read(
     let mut plain = input.clone();
     let is_consistent = plain.unset("ConsistentRead").is_some();
     let plain = Request::of(operation, &plain);
-    let request = match session.detours.omits_consistent_read {
+    let request = match session.calls.detours.omits_consistent_read {
         true => plain.clone(),
         false => Request::of(operation, input),
     };
@@ -271,14 +284,14 @@ pub async fn send_read(
         return Ok(answer);
     }
     let rejection = session.of_any_step(operation, Finding::rejection(operation, &answer));
-    let last_exchange = session.last_exchange.take();
+    let last_exchange = session.calls.last_exchange.take();
     let second = session.send(plain).await?;
     if !second.is_ok() {
-        session.last_exchange = last_exchange;
+        session.calls.last_exchange = last_exchange;
         return Ok(answer);
     }
-    if session.controls.aside.is_none() {
-        session.detours.omits_consistent_read = true;
+    if session.observers.controls.aside.is_none() {
+        session.calls.detours.omits_consistent_read = true;
         session.record_mismatch(rejection);
     }
     Ok(second)

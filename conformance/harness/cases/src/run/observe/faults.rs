@@ -52,11 +52,14 @@ async fn deliver_aside(
         session.attempt.ambiguous_write.get_or_insert(write);
     }
     let answer = answer?;
-    session.fault = Some(fault).filter(|_| !answer.is_ok());
-    session.last_exchange = Some((request.clone(), Some(answer.clone())));
+    session.calls.fault = Some(fault).filter(|_| !answer.is_ok());
+    session.calls.last_exchange = Some((request.clone(), Some(answer.clone())));
     // Whatever a relation expects of a first response need not hold of this one, so for them the call has had none.
     if answer.is_ok() {
-        session.relations.judge(request, &empty_answer(500));
+        session
+            .observers
+            .relations
+            .judge(request, &empty_answer(500));
     }
     Ok(answer)
 }

@@ -53,7 +53,7 @@ pub async fn bind_identity(session: &mut Session<'_>, arn: Option<&str>) -> Resu
 async fn identity_from_probe_table(session: &mut Session<'_>) -> Result<Identity, Stop> {
     let spec: TableSpec = serde_json::from_value(json!({}))
         .map_err(|error| Stop::Indeterminate(error.to_string()))?;
-    let name = format!("{}-probe", session.prefix);
+    let name = format!("{}-probe", session.resources.prefix);
     let answer = session
         .call("CreateTable", &spec.create_body(&name))
         .await?;

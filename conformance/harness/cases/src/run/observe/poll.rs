@@ -144,7 +144,7 @@ impl Poll {
     pub fn new(session: &mut Session<'_>, within_s: f64, every_s: Option<f64>) -> Self {
         let has_movable_clock = session.env.has_movable_clock();
         session.attempt.transient_status = None;
-        let resume_point = session.resume_point.take();
+        let resume_point = session.at.resume_point.take();
         let earlier_invocations_s = resume_point.map_or(0.0, |resume_point| resume_point.polled_s);
         let left_s = (within_s - earlier_invocations_s).max(0.0);
         let allowed_s = if has_movable_clock {
@@ -207,7 +207,7 @@ impl Poll {
     /// Applies when the run's time limit is shorter than the case's. Returns whether to stop now, because the response is final or
     /// no verdict is possible. Extends the poll up to `wait_s_max` if that can produce a verdict.
     fn should_stop_else_extend(&mut self, session: &Session<'_>) -> bool {
-        let Some((request, Some(answer))) = &session.last_exchange else {
+        let Some((request, Some(answer))) = &session.calls.last_exchange else {
             return false;
         };
         let wait_s_max = session.env.options.wait_s_max;
@@ -276,7 +276,7 @@ impl Poll {
     }
 
     async fn pause_in_overtime(&mut self, session: &Session<'_>) -> bool {
-        let (journal, last) = (session.env.journal, session.last_exchange.as_ref());
+        let (journal, last) = (session.env.journal, session.calls.last_exchange.as_ref());
         let work = last.and_then(|it| work_in_progress(&it.0.operation, it.1.as_ref()?));
         // On a real clock, the run's own limit may have ended the poll.
         let has_time = self.has_movable_clock || !self.is_limited_by_run();

@@ -167,7 +167,7 @@ async fn delay_left_s(
     session: &Session<'_>,
     expectation: &Expectation,
 ) -> Result<Option<f64>, Stop> {
-    let Some((request, Some(answer))) = &session.last_exchange else {
+    let Some((request, Some(answer))) = &session.calls.last_exchange else {
         return Ok(None);
     };
     let Some(delay) = DELAYS.iter().find(|delay| {
@@ -182,7 +182,7 @@ async fn delay_left_s(
     let delay_started_s = delay
         .started_by
         .iter()
-        .filter_map(|name| session.timed.last_success_s.get(*name));
+        .filter_map(|name| session.resources.timed.last_success_s.get(*name));
     let Some(delay_started_s) = delay_started_s.copied().reduce(f64::max) else {
         return Ok(None);
     };

@@ -48,7 +48,7 @@ pub struct RealTime {
 impl RealTime {
     pub fn new(session: &Session<'_>, within_s: f64, can_fail: bool) -> Self {
         Self {
-            wait: session.timed.real_wait(session.env, within_s),
+            wait: session.resources.timed.real_wait(session.env, within_s),
             within_s,
             can_fail,
             grace_from: Duration::ZERO,
@@ -67,15 +67,17 @@ impl RealTime {
 
     /// Pauses before the next request. Returns `false` instead if no time is left.
     pub async fn pause(&mut self, session: &Session<'_>) -> bool {
-        let operation = session.last_request().map_or("", |it| &it.operation);
-        let is_pending = session.last_answer().is_some_and(is_pending);
+        let operation = session.calls.last_request().map_or("", |it| &it.operation);
+        let is_pending = session.calls.last_answer().is_some_and(is_pending);
         let expects_change = match is_pending {
             true => {
                 self.can_fail
                     && self.shared.stuck_polls.load(Ordering::Relaxed) < STUCK_POLLS_MAX
                     && !session.is_stuck_again(self.wait.elapsed())
             }
-            false => is_item_operation(operation) && session.timed.may_see_expiry(session.env),
+            false => {
+                is_item_operation(operation) && session.resources.timed.may_see_expiry(session.env)
+            }
         };
         if expects_change {
             self.grace_from = self.wait.elapsed();
@@ -117,11 +119,11 @@ impl RealTime {
 
     /// Whether the service is still at work, and has had less real time than the case allows.
     pub fn is_cut_short(&self, session: &Session<'_>) -> bool {
-        let request = session.last_request();
+        let request = session.calls.last_request();
         let awaits_expiry = request.is_some_and(|it| is_item_operation(&it.operation))
-            && session.timed.lacks_time_for_expiry(session.env);
+            && session.resources.timed.lacks_time_for_expiry(session.env);
         self.can_fail
-            && (session.last_answer().is_some_and(is_pending) || awaits_expiry)
+            && (session.calls.last_answer().is_some_and(is_pending) || awaits_expiry)
             && self.wait.elapsed().as_secs_f64() < self.within_s
     }
 }

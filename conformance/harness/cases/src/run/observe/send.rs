@@ -7,7 +7,6 @@ use lookback_client::ledger::Resource;
 use lookback_client::retry::after_lost_connection;
 use lookback_client::{RawAnswer, Request, Unreachable};
 use serde_json::Value;
-use tokio::time::Instant;
 
 use super::control::before_request;
 use super::detour::waits_for_busy_table;
@@ -62,25 +61,13 @@ impl Session<'_> {
     ///
     /// A long page of a Scan or a Query is left for its reader to parse.
     pub async fn send(&mut self, mut request: Request) -> Result<Answer, Stop> {
-        request.caller = self.controls.aside.unwrap_or(request.caller);
+        request.caller = self.observers.controls.aside.unwrap_or(request.caller);
         self.exchange(&request, None).await
     }
 
     /// [`Self::send`] for a well-formed request.
     pub async fn call(&mut self, operation: &str, input: &Value) -> Result<Answer, Stop> {
         self.send(Request::of(operation, input)).await
-    }
-
-    /// Since when the case has repeated this request to see the end of some work.
-    fn awaited_since(&self, request: &Request) -> Instant {
-        match &self.awaited {
-            Some((last, since))
-                if last.operation == request.operation && last.body == request.body =>
-            {
-                *since
-            }
-            _ => Instant::now(),
-        }
     }
 
     /// Like [`Self::send`]. A request that the case has `written` need not be idempotent, and comes with a test for the responses
@@ -93,22 +80,25 @@ impl Session<'_> {
         let is_repeatable = is_repeatable(request, written.is_none());
         let expected = |answer: &Answer| written.is_some_and(|it| it(answer));
         self.env.check_interrupted()?;
-        let awaited_since = self.awaited_since(request);
+        let awaited_since = self.calls.awaited_since(request);
         self.env.check_wait(awaited_since)?;
         self.env.check_offered(request)?;
         if self.env.buckets().is_ok_and(|it| it.are_prefixes()) && needs_own_bucket(request) {
             return Err(Stop::Unsupported(Prerequisite::DedicatedBucket.reason()));
         }
         let is_interrupted =
-            written.is_some() && self.fault.is_some_and(|it| it.shutdown().is_some());
+            written.is_some() && self.calls.fault.is_some_and(|it| it.shutdown().is_some());
         let before = before_request(self, request).await?;
-        save_before_sending(self, request)?;
-        let (is_of_step, shared) = (self.controls.aside.is_none(), Arc::new(request.clone()));
+        save_before_sending(self.env, &self.resources.prefix, request)?;
+        let (is_of_step, shared) = (
+            self.observers.controls.aside.is_none(),
+            Arc::new(request.clone()),
+        );
         if is_of_step {
             self.note(Fact::Requested(shared.clone()));
         }
         let step = self.at.index().filter(|_| is_of_step);
-        match (&mut self.shadow, step) {
+        match (&mut self.observers.shadow, step) {
             (Some(shadow), Some(_)) => Box::pin(shadow.note_request(self.env, request)).await,
             (Some(shadow), None) => shadow.is_disturbed = true,
             (None, _) => {}
@@ -122,13 +112,13 @@ impl Session<'_> {
         // DescribeLimits allows one call a minute: the only documented rate limit whose period is longer than the backoff.
         let mut may_wait_a_minute = request.operation == "DescribeLimits";
         let answer = loop {
-            self.pacer.pace(self.env, request).await?;
-            let answer = match self.fault.take_if(|_| written.is_some()) {
+            self.calls.pacer.pace(self.env, request).await?;
+            let answer = match self.calls.fault.take_if(|_| written.is_some()) {
                 Some(fault) => super::faults::deliver(self, fault, request).await?,
                 None => self.send_once(request, written.is_none()).await?,
             };
             if !(answer.is_throttle() && expected(&answer))
-                && let Some(throttle) = self.pacer.note(self.env, request, &answer).await?
+                && let Some(throttle) = self.calls.pacer.note(self.env, request, &answer).await?
             {
                 // Which call is throttled depends on timing, and known failures must be the same in every run.
                 let step = StepId::of_any_call("steps/*", &request.operation);
@@ -165,13 +155,13 @@ impl Session<'_> {
             }
             let error =
                 |wanted| Finding::new(Place::Status, Wanted::words(wanted), (&answer).into());
-            if answer.raw.status == 500 && self.controls.aside.is_none() {
+            if answer.raw.status == 500 && self.observers.controls.aside.is_none() {
                 let error = error("its regular response");
                 retried_error = Some(self.of_any_step(&request.operation, error));
             }
             if answer.raw.status >= 500 && !is_repeatable {
                 let mut failure = self.findings(vec![error("no server error")]);
-                self.output.show(self.env, &self.at, &mut failure);
+                self.observers.output.show(self.env, &self.at, &mut failure);
                 server_error = Some(AmbiguousWrite {
                     path: self.at.path.clone(),
                     failure,
@@ -179,13 +169,13 @@ impl Session<'_> {
                 });
             }
         };
-        if let (Some(shadow), Some(step)) = (&mut self.shadow, step) {
+        if let (Some(shadow), Some(step)) = (&mut self.observers.shadow, step) {
             let found = Box::pin(shadow.compare(self.env, step, request, &answer)).await;
             self.note_fields(&request.operation, found);
         }
-        self.note_job(request, &answer);
+        self.resources.jobs.note(self.env, request, &answer);
         let work = work_in_progress(&request.operation, &answer);
-        self.awaited = work.map(|_| (shared.clone(), awaited_since));
+        self.calls.awaited = work.map(|_| (shared.clone(), awaited_since));
         if is_of_step {
             let job = job_arn(&answer).and_then(Value::as_str).map(str::to_owned);
             let error = match answer.error() {
@@ -222,10 +212,10 @@ impl Session<'_> {
     }
 
     async fn send_once(&mut self, request: &Request, is_own: bool) -> Result<Answer, Stop> {
-        self.last_exchange = Some((request.clone(), None));
-        let raw = match self.controls.aside {
+        self.calls.last_exchange = Some((request.clone(), None));
+        let raw = match self.observers.controls.aside {
             Some(_) => self.env.call(request).await,
-            None => self.meanwhile.call(self.env, request).await,
+            None => self.calls.meanwhile.call(self.env, request).await,
         };
         let raw = self.resend_if_lost(request, is_own, raw).await;
         let wire = || {
@@ -234,6 +224,7 @@ impl Session<'_> {
         };
         self.note(Fact::Call(Call {
             sender: self
+                .observers
                 .controls
                 .aside
                 .map_or(Sender::Step, |_| Sender::Control),
@@ -243,7 +234,7 @@ impl Session<'_> {
         }));
         let is_page = is_own
             && matches!(&*request.operation, "Scan" | "Query")
-            && !self.relations.concern(&request.operation);
+            && !self.observers.relations.concern(&request.operation);
         let answer = match raw {
             Ok(raw) if is_page && raw.status == 200 && raw.body.len() > ERROR_BYTES_MAX => {
                 Answer { raw, json: None }
@@ -251,20 +242,20 @@ impl Session<'_> {
             Ok(raw) => Answer::new(raw),
             Err(error) => {
                 // The request may have taken effect anyway.
-                self.created.note(request, None);
+                self.resources.created.note(request, None);
                 return Err(stop_at(&self.at, &error));
             }
         };
-        self.created.note(request, Some(&answer));
+        self.resources.created.note(request, Some(&answer));
         // No step looks at these items again, and cloning them is slow.
         let is_read = is_own && answer.is_ok() && reads_items(&request.operation);
         let last_answer = Answer {
             raw: answer.raw.clone(),
             json: answer.json.as_ref().filter(|_| !is_read).cloned(),
         };
-        self.last_exchange = Some((request.clone(), Some(last_answer)));
-        if self.controls.aside.is_none() {
-            for breach in self.relations.judge(request, &answer) {
+        self.calls.last_exchange = Some((request.clone(), Some(last_answer)));
+        if self.observers.controls.aside.is_none() {
+            for breach in self.observers.relations.judge(request, &answer) {
                 let findings = self.of_any_step(&request.operation, breach);
                 self.note(Fact::Wrong(Weight::Relation, findings));
             }
@@ -274,7 +265,8 @@ impl Session<'_> {
 
             if propagation::starts_delay(&request.operation) {
                 let now_s = self.env.clock_s().await?;
-                self.timed
+                self.resources
+                    .timed
                     .last_success_s
                     .insert(request.operation.clone(), now_s);
             }
@@ -297,7 +289,7 @@ impl Session<'_> {
         {
             return first;
         }
-        self.created.note(request, None);
+        self.resources.created.note(request, None);
         let second = after_lost_connection(first, || self.env.service.call(request)).await;
         if second.is_ok() && !is_repeatable {
             let got = Got::NoResponse { has_crashed: false };
@@ -322,11 +314,12 @@ impl Session<'_> {
         let table = body.text("TableName").and_then(|it| it.rsplit('/').next());
         let unknown = Resource::BackupsOf(request.caller, table.unwrap_or_default().to_owned());
         let backoff = self.env.options.backoff();
-        self.created
+        self.resources
+            .created
             .remove(self.env.target, &unknown, &backoff)
             .await;
         // A listing may be stale, so the clean-up looks again, and reports what is left.
-        self.created.note_possible(unknown);
+        self.resources.created.note_possible(unknown);
     }
 
     /// Ends the case as unsupported if the target does not implement the operation.

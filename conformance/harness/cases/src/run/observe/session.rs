@@ -1,26 +1,21 @@
 //! The state of a running case.
 
-use lookback_client::ledger::Ledger;
-use lookback_client::{Caller, Request};
-use lookback_traffic::dataset::ContentsCache;
+use lookback_client::Caller;
 
 use super::assembled::{self, Assembled};
-use super::control::Controls;
+use super::calls::{Calls, Exchange};
 use super::cursor::Cursor;
 use super::env::Env;
-use super::omitted_indexes::OmittedIndexes;
-use super::relations::CitedRelations;
+use super::observers::Observers;
+use super::resources::Resources;
 use crate::bind::Bindings;
-use crate::case::fault::Fault;
-use crate::fields::{Comparison, Shadow};
+use crate::fields::Comparison;
 use crate::finding::{Finding, Findings, Got, StepId, Wanted};
 use crate::journal::{Fact, Stop, Weight};
 use crate::judge::insight;
 use crate::pattern::difference::shortened;
 use crate::run::Answer;
 use crate::run::schedule::attempt::{AmbiguousWrite, Attempt, AttemptPlan};
-use crate::run::steps::catch_up::Timed;
-use crate::run::steps::suspend::ResumePoint;
 use crate::transcript::{State, Transcript};
 use crate::verdict::trail::Subject;
 
@@ -31,43 +26,12 @@ const DISPLAYED_CHARS_MAX: usize = 1500;
 pub struct Session<'a> {
     pub env: Env<'a>,
     pub attempt: Attempt,
-    /// What follows from the evidence in the journal so far. Each request depends on it, so it is kept up to date.
-    transcript: Option<Transcript>,
     pub at: Cursor,
-    /// Set in a resumed case until the suspended step is reached.
-    pub resume_point: Option<ResumePoint>,
-    /// The prefix of the case's resource names, which steps refer to as `${case}`.
-    pub prefix: String,
-    pub created: Ledger,
     /// The values of the `${name}` variables.
     pub bindings: Bindings,
-    /// The variable that the current step needed and that has no value.
-    pub missing_variable: Option<String>,
-    /// The last request and its response.
-    pub last_exchange: Option<(Request, Option<Answer>)>,
-
-    /// The fault that the next request of the current step gets.
-    pub fault: Option<Fault>,
-    /// When a fault has last closed a connection, and at which step.
-    pub last_cut: Option<(std::time::Instant, StepId)>,
-    /// The last request, if its response said that the service is at work, and since when it has had such responses.
-    pub awaited: Option<(
-        std::sync::Arc<lookback_client::Request>,
-        tokio::time::Instant,
-    )>,
-
-    pub controls: Controls,
-    pub datasets: ContentsCache,
-    pub detours: super::detour::Detours,
-    pub exports: crate::run::steps::shared_prefix::Exports,
-    pub jobs: super::stuck::Jobs,
-    pub meanwhile: super::meanwhile::Meanwhile,
-    pub omitted_indexes: OmittedIndexes,
-    pub output: super::printed::Output,
-    pub pacer: super::throttling::Pacer,
-    pub relations: CitedRelations<'a>,
-    pub shadow: Option<Box<Shadow>>,
-    pub timed: Timed,
+    pub resources: Resources,
+    pub calls: Calls,
+    pub observers: Observers<'a>,
 }
 
 impl<'a> Session<'a> {
@@ -79,51 +43,29 @@ impl<'a> Session<'a> {
         bindings.set("case", prefix.as_str());
         bindings.set("other_account", identities.other_account.as_str());
         bindings.set("other_region", identities.other_region.as_str());
-        let shadow = Shadow::of(env, &prefix);
-        let (controls, transcript) = Controls::of(env, &plan);
         Self {
             env,
-            controls,
+            observers: Observers::new(env, &prefix, &plan),
+            resources: Resources::new(env, prefix),
             attempt: Attempt {
                 plan,
                 ..Attempt::default()
             },
-            created: Ledger::new(&prefix),
-            relations: CitedRelations::of(env.program, &prefix, shadow.is_some()),
-            shadow,
-            omitted_indexes: OmittedIndexes::of(env.program, &env.shared().lacks),
-            prefix,
+            at: Cursor::default(),
             bindings,
-            missing_variable: None,
-            resume_point: None,
-            last_exchange: None,
-            fault: None,
-            last_cut: None,
-            awaited: None,
-            transcript,
-            at: Default::default(),
-            datasets: Default::default(),
-            detours: Default::default(),
-            exports: Default::default(),
-            jobs: Default::default(),
-            meanwhile: Default::default(),
-            output: Default::default(),
-            pacer: Default::default(),
-            timed: Default::default(),
+            calls: Calls::default(),
         }
     }
 
     pub fn note(&mut self, fact: impl Into<Fact>) {
         let (step, fact) = (self.at.id(), fact.into());
-        if let (Fact::Evidence(evidence), Some(transcript)) = (&fact, &mut self.transcript) {
-            transcript.follow(&step, evidence);
-        }
+        self.observers.follow(&step, &fact);
         self.env.journal.current().note(step, fact);
     }
 
     /// `None` if the case takes no recovery path.
     pub fn transcript(&self) -> Option<&Transcript> {
-        self.transcript.as_ref()
+        self.observers.transcript()
     }
 
     pub fn knows(&self, question: impl FnOnce(&Transcript) -> bool) -> bool {
@@ -141,17 +83,9 @@ impl<'a> Session<'a> {
 
     /// Records a failure that does not end its step. No later step gets its output again.
     pub fn record_mismatch(&mut self, mut failure: Findings) {
-        self.output.show(self.env, &self.at, &mut failure);
-        self.output.skip(self.env);
+        self.observers.output.show(self.env, &self.at, &mut failure);
+        self.observers.output.skip(self.env);
         self.note(Fact::Wrong(Weight::Fails, failure));
-    }
-
-    pub fn last_request(&self) -> Option<&Request> {
-        Some(&self.last_exchange.as_ref()?.0)
-    }
-
-    pub fn last_answer(&self) -> Option<&Answer> {
-        Option::as_ref(&self.last_exchange)?.1.as_ref()
     }
 
     /// Ends the case without a verdict, at the current step.
@@ -162,28 +96,30 @@ impl<'a> Session<'a> {
     /// Begins requests that are no part of the case.
     pub fn step_aside(&mut self, caller: Caller) -> Aside {
         Aside {
-            last_exchange: self.last_exchange.take(),
+            last_exchange: self.calls.last_exchange.take(),
             ambiguous_write: self.attempt.ambiguous_write.take(),
             transient_status: self.attempt.transient_status.take(),
-            aside: self.controls.aside.replace(caller),
+            aside: self.observers.controls.aside.replace(caller),
         }
     }
 
     pub fn step_back(&mut self, was: Aside) {
-        self.last_exchange = was.last_exchange;
+        self.calls.last_exchange = was.last_exchange;
         self.attempt.ambiguous_write = was.ambiguous_write;
         self.attempt.transient_status = was.transient_status;
-        self.controls.aside = was.aside;
+        self.observers.controls.aside = was.aside;
     }
 
     /// These findings at the current step, with the last request and its response.
     pub fn findings(&self, findings: Vec<Finding>) -> Findings {
         let mut findings = Findings(findings).in_step(&self.at.id());
-        let answer = self.last_answer();
+        let answer = self.calls.last_answer();
         let mut all = findings.0.iter();
         let failure = all.find_map(|it| insight::of_failure(it, answer?));
-        if let Some((first, (request, answer))) =
-            findings.0.first_mut().zip(self.last_exchange.as_ref())
+        if let Some((first, (request, answer))) = findings
+            .0
+            .first_mut()
+            .zip(self.calls.last_exchange.as_ref())
         {
             let body = shortened(&String::from_utf8_lossy(&request.body), DISPLAYED_CHARS_MAX);
             // The last request has nothing to do with files.
@@ -203,7 +139,7 @@ impl<'a> Session<'a> {
 
     /// Lets the comparison of fields know when the writes so far have happened.
     pub async fn note_time(&mut self) {
-        if let Some(shadow) = &mut self.shadow {
+        if let Some(shadow) = &mut self.observers.shadow {
             // Without the time, the shadow gives up its model, and counts the comparisons that it then cannot make.
             let _ = shadow.note_time(self.env).await;
         }
@@ -245,7 +181,7 @@ impl<'a> Session<'a> {
 
 /// What a case had before it sent requests that are no part of it.
 pub struct Aside {
-    last_exchange: Option<(Request, Option<Answer>)>,
+    last_exchange: Option<Exchange>,
     ambiguous_write: Option<AmbiguousWrite>,
     transient_status: Option<super::transient::TransientStatus>,
     aside: Option<Caller>,

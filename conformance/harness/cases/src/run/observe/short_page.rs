@@ -80,6 +80,6 @@ pub async fn fill_page(
     adapt_headers(&mut raw.headers, &raw.body, &body);
     raw.body = body;
     let filled = Assembled::Pages.marked(Answer::new(raw));
-    session.last_exchange = Some((request.clone(), Some(filled.clone())));
+    session.calls.last_exchange = Some((request.clone(), Some(filled.clone())));
     Ok(filled)
 }

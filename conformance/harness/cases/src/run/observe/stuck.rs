@@ -15,6 +15,7 @@ use lookback_launch::unfinished::{self, Examination};
 use lookback_protocol::wire::Operation;
 use tokio::time::Instant;
 
+use super::env::Env;
 use super::faults::job_arn;
 use super::overtime::work_in_progress;
 use super::session::Session;
@@ -87,10 +88,11 @@ fn plainest_case(operation: &str) -> Option<Case> {
     corpus.cases.into_iter().find(|it| it.id == id)
 }
 
-impl Session<'_> {
-    pub(super) fn note_job(&mut self, request: &Request, answer: &Answer) {
-        let (operation, program) = (request.operation.as_str(), self.env.program);
-        if !answer.is_ok() || !self.env.may_need_real_time() {
+impl Jobs {
+    /// Notes the job that a call has started, or how long one has taken that it shows to have ended.
+    pub(super) fn note(&mut self, env: Env<'_>, request: &Request, answer: &Answer) {
+        let (operation, program) = (request.operation.as_str(), env.program);
+        if !answer.is_ok() || !env.may_need_real_time() {
             return;
         }
         let described = operation.strip_prefix("Describe");
@@ -103,21 +105,26 @@ impl Session<'_> {
                 has_bulk_data: program.has_bulk_data(),
                 has_faults: program.faults().next().is_some(),
             };
-            (self.jobs.0).extend(name.map(|it| (it.to_owned(), (kind, Instant::now()))));
+            self.0
+                .extend(name.map(|it| (it.to_owned(), (kind, Instant::now()))));
         } else if matches!(described, Some("Table" | "Backup" | "Export" | "Import"))
             && work_in_progress(operation, answer).is_none()
-            && let Some((kind, began)) = subject(request).and_then(|it| self.jobs.0.remove(&it))
+            && let Some((kind, began)) = subject(request).and_then(|it| self.0.remove(&it))
         {
-            let mut fastest = lock(&self.env.shared().jobs.fastest);
+            let mut fastest = lock(&env.shared().jobs.fastest);
             let key = (kind.operation, kind.has_bulk_data);
             let took = fastest.entry(key).or_insert(Duration::MAX);
             *took = began.elapsed().min(*took);
         }
     }
+}
 
+impl Session<'_> {
     /// The kind of job that the last request has asked about.
     fn polled_job(&self) -> Option<&Kind> {
-        Some(&self.jobs.0.get(&subject(self.last_request()?)?)?.0)
+        let name = subject(self.calls.last_request()?)?;
+        let (kind, _) = self.resources.jobs.0.get(&name)?;
+        Some(kind)
     }
 
     /// Whether one of its kind has been stuck, and this one has `waited` for long enough to be so too.
@@ -159,7 +166,8 @@ impl Session<'_> {
             false => unfinished::REAL_TIME_MIN,
         };
         let is_due = self.env.may_need_real_time() && (has_had_time || waited >= real_time_min);
-        let Some((poll, Some(answer))) = self.last_exchange.as_ref().filter(|_| is_due) else {
+        let Some((poll, Some(answer))) = self.calls.last_exchange.as_ref().filter(|_| is_due)
+        else {
             return Examination::Unknown;
         };
         let log = &self.env.shared().incidents;
@@ -188,7 +196,7 @@ impl Session<'_> {
                 return;
             };
             let options = Options {
-                prefix: self.prefix.clone(),
+                prefix: self.resources.prefix.clone(),
                 wait_s_max: limit.as_secs_f64(),
                 keeper: None,
                 ..self.env.options.clone()

@@ -115,6 +115,11 @@ impl Pacer {
         self.0 = env.journal.flag("is_paced", is_paced).then_some(None);
     }
 
+    /// Whether this is the second run of a throttled case, in which no other case runs.
+    fn runs_alone(&self) -> bool {
+        self.0.is_some()
+    }
+
     /// The documented calls per second of a request's operation, if the case is about them.
     fn cited_rate(env: Env<'_>, request: &Request) -> Option<u32> {
         let is_cited = RATE_CLAUSES.contains(&(request.operation.as_str(), env.program.clause()?));

@@ -357,8 +357,8 @@ pub async fn run_control_attempt(
 /// Asks the service whether the resource is still in this status.
 async fn still_holds(session: &mut Session<'_>, transient: &TransientStatus) -> Result<bool, Stop> {
     // Preserve `last_exchange`, so that a failure shows the step's request and response rather than this check's.
-    let last = session.last_exchange.take();
+    let last = session.calls.last_exchange.take();
     let answer = session.send(transient.describe.clone()).await?;
-    session.last_exchange = last;
+    session.calls.last_exchange = last;
     Ok(transient.is_reported_in(&answer))
 }

@@ -38,7 +38,7 @@ pub(super) async fn read_twin(session: &mut Session<'_>, twin: Twin) {
         let name = name_of_twin(session, twin).await?;
         let read = read_control(session, Caller::Own, &name, twin.state, !twin.is_sample);
         let mut control = read.await?;
-        control.has_gaps |= session.controls.twins.incomplete.contains(&name);
+        control.has_gaps |= session.observers.controls.twins.incomplete.contains(&name);
         Some(control)
     };
     let control = control.await;
@@ -50,26 +50,34 @@ pub(super) async fn read_twin(session: &mut Session<'_>, twin: Twin) {
 
 /// The name of a twin, which is made if it does not exist.
 async fn name_of_twin(session: &mut Session<'_>, twin: Twin) -> Option<String> {
-    if let Some(name) = session.controls.twins.names.get(&twin) {
+    if let Some(name) = session.observers.controls.twins.names.get(&twin) {
         return Some(name.clone());
     }
     let name = next_twin_name(session);
     let recipe = session.transcript()?.recipe(twin, &name)?;
     fill(session, &name, twin.state, recipe).await?;
-    session.controls.twins.names.insert(twin, name.clone());
+    session
+        .observers
+        .controls
+        .twins
+        .names
+        .insert(twin, name.clone());
     Some(name)
 }
 
 fn next_twin_name(session: &mut Session<'_>) -> String {
-    session.controls.twins.count += 1;
-    format!("{}-live-{}", session.prefix, session.controls.twins.count)
+    session.observers.controls.twins.count += 1;
+    format!(
+        "{}-live-{}",
+        session.resources.prefix, session.observers.controls.twins.count
+    )
 }
 
 /// Creates and fills a table like that of `state`.
 async fn fill(session: &mut Session<'_>, name: &str, state: State, recipe: Recipe) -> Option<()> {
     let transcript = session.transcript();
     let table = transcript
-        .filter(|_| session.controls.can_read)?
+        .filter(|_| session.observers.controls.can_read)?
         .table(state)?;
     let (mut definition, key_names) = (table.definition.clone()?, table.key_names());
     (definition.as_object_mut()?).insert("TableName".to_owned(), json!(name));
@@ -94,7 +102,12 @@ async fn fill(session: &mut Session<'_>, name: &str, state: State, recipe: Recip
         if !are_equal(start.item(item).flatten(), Some(item))
             && !try_write(session, put_item(name, item)).await.ok()?
         {
-            session.controls.twins.incomplete.insert(name.to_owned());
+            session
+                .observers
+                .controls
+                .twins
+                .incomplete
+                .insert(name.to_owned());
         }
     }
     for event in recipe.history {
@@ -129,7 +142,9 @@ pub async fn next_stand_in(
     repeated: &mut Repeated<'_>,
     more_items: &[Value],
 ) -> Option<(StandIn, String)> {
-    let state = repeated.state.filter(|_| session.controls.can_read)?;
+    let state = repeated
+        .state
+        .filter(|_| session.observers.controls.can_read)?;
     while let Some(stand_in) = repeated.next_stand_in() {
         let transcript = session.transcript()?;
         let (copy, source) = (transcript.table(state)?, transcript.source_of(state)?);
@@ -163,9 +178,9 @@ pub async fn next_stand_in(
 
 /// Blames the findings of a `call` or `pages` step that reads items, by the same request to stand-ins.
 pub async fn repeat_read(session: &mut Session<'_>, step: &Action, findings: &mut Findings) {
-    let last = session.last_request();
+    let last = session.calls.last_request();
     let is_sent =
-        matches!(step, Action::Call(_) | Action::Pages(_)) && session.missing_variable.is_none();
+        matches!(step, Action::Call(_) | Action::Pages(_)) && session.at.missing_variable.is_none();
     let Some(request) = last.filter(|it| is_sent && reads_items(&it.operation)) else {
         return;
     };

@@ -17,7 +17,7 @@ impl Session<'_> {
     /// The failure of a step whose values cannot be substituted or computed.
     pub fn fail_to_bind(&mut self, expected: &str, error: &BindError) -> Stop {
         match error {
-            BindError::Unknown(name) => self.missing_variable = Some(name.clone()),
+            BindError::Unknown(name) => self.at.missing_variable = Some(name.clone()),
             BindError::Limit(exceeded) => return self.give_up(exceeded),
             BindError::Compute(_) => {}
         }
@@ -27,7 +27,7 @@ impl Session<'_> {
     /// Binds `${now}` if one of the values uses it.
     pub async fn read_clock(&mut self, values: &[&Value]) -> Result<(), Stop> {
         // A resumed poll repeats its original request.
-        if self.resume_point.is_some() && self.bindings.get("now").is_some() {
+        if self.at.resume_point.is_some() && self.bindings.get("now").is_some() {
             return Ok(());
         }
         if values.iter().any(|value| mentions(value, "now")) {

@@ -97,12 +97,15 @@ pub async fn run_attempt(
             }
         }
         (Err(Stop::Fail(mut failure)), _) => {
-            session.output.show(env, &session.at, &mut failure);
+            session
+                .observers
+                .output
+                .show(env, &session.at, &mut failure);
             Err(Stop::Fail(failure))
         }
         (outcome, _) => outcome,
     };
-    session.note(Fact::Omitted(session.omitted_indexes.features()));
+    session.note(Fact::Omitted(session.resources.omitted_indexes.features()));
     session.note(Fact::Ended(outcome));
     let (run, attempt) = (
         timed(env.journal.current().result(program)),
@@ -110,7 +113,7 @@ pub async fn run_attempt(
     );
     let mut run = match outage {
         Some(_) => run,
-        None => attempt.conclude(env, session.controls.can_read, run),
+        None => attempt.conclude(env, session.observers.controls.can_read, run),
     };
     let keeps_variables = options.policy.keeps_variables && run.trail.calls.is_complete;
     run.trail.variables = keeps_variables.then(|| session.bindings.values().clone());
@@ -148,7 +151,7 @@ async fn save_verdict_and_clean_up(session: Session<'_>, run: CaseResult) -> Cas
     let (env, id) = (session.env, &session.env.program.id);
     let (target, options) = (env.target, env.options);
     let Some(store) = options.keeper.as_deref() else {
-        let leftovers = clean_up(session.created, target, options).await;
+        let leftovers = clean_up(session.resources.created, target, options).await;
         return CaseResult { leftovers, ..run };
     };
     let has_verdict = run.verdict != Verdict::Indeterminate;
@@ -159,9 +162,12 @@ async fn save_verdict_and_clean_up(session: Session<'_>, run: CaseResult) -> Cas
     }
     // The store remembers a write error, and reports it at the end of the run.
     if has_verdict || !(is_interrupted || store.was_continued(id)) {
-        drop(store.record_verdict(&(&run).into(), &CreatedResources::of(&session.created)));
+        drop(store.record_verdict(
+            &(&run).into(),
+            &CreatedResources::of(&session.resources.created),
+        ));
     }
-    let leftovers = clean_up(session.created, target, options).await;
+    let leftovers = clean_up(session.resources.created, target, options).await;
     let run = CaseResult { leftovers, ..run };
     if !has_verdict && (is_interrupted || store.was_continued(id)) {
         drop(store.reopen(id));
@@ -172,8 +178,8 @@ async fn save_verdict_and_clean_up(session: Session<'_>, run: CaseResult) -> Cas
 }
 
 async fn prepare_and_run_steps(session: &mut Session<'_>) -> Result<(), Stop> {
-    session.pacer.begin(session.env);
-    session.output.skip(session.env);
+    session.calls.pacer.begin(session.env);
+    session.observers.output.skip(session.env);
     let outcome = prepare(session).await;
     note_outcome(session, &outcome);
     outcome?;
@@ -183,17 +189,17 @@ async fn prepare_and_run_steps(session: &mut Session<'_>) -> Result<(), Stop> {
 /// Runs the steps from the first one, or from the resume point of a suspended case.
 async fn run_remaining_steps(session: &mut Session<'_>) -> Result<(), Stop> {
     session.at.location.push("steps".to_owned());
-    session.output.skip(session.env);
+    session.observers.output.skip(session.env);
     let program = session.env.program;
     let outcome = run_steps(session, &program.steps).await;
     if matches!(outcome, Ok(()) | Err(Stop::Blocked))
-        && !session.meanwhile.has_ended_amid_writes(&session.at)
+        && !session.calls.meanwhile.has_ended_amid_writes(&session.at)
     {
         check_sources(session).await;
     }
     outcome?;
     // A case that is about a write has not passed without it.
-    match session.detours.unsupported.take() {
+    match session.calls.detours.unsupported.take() {
         Some(why)
             if !program.has_generated_data()
                 && !program.takes_detours

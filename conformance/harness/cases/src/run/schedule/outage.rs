@@ -55,7 +55,7 @@ impl<'a> Watch<'a> {
     ) -> Option<(Outage, StepId)> {
         let (instance, count) = self.instance?;
         let is_recent = |it: &&(Instant, StepId)| it.0.elapsed() < 2 * AFTERMATH;
-        let cut = session.last_cut.as_ref().filter(is_recent);
+        let cut = session.calls.last_cut.as_ref().filter(is_recent);
         if let Some((at, _)) = cut {
             tokio::time::sleep(AFTERMATH.saturating_sub(at.elapsed())).await;
         }

@@ -69,7 +69,10 @@ pub(super) async fn tables_before(session: &mut Session<'_>, step: &Action) -> O
         return None;
     }
     let request = Request::of(&call.call, &session.bindings.value(&call.input).ok()?);
-    let (created, mut tables) = (CreatedResources::of(&session.created), Tables::new());
+    let (created, mut tables) = (
+        CreatedResources::of(&session.resources.created),
+        Tables::new(),
+    );
     for (caller, table) in created.tables() {
         if caller == Caller::Own && names_table(&request, table) {
             let was = session.step_aside(Caller::Own);

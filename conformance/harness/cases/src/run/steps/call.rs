@@ -55,7 +55,7 @@ pub async fn run_call(session: &mut Session<'_>, step: &CallStep) -> Result<(), 
         None => call_once(session, step, &request, transient.as_ref()).await,
     };
     // Track a short-lived status, such as CREATING, even after a mismatch, because the case may continue.
-    let last_answer = session.last_answer();
+    let last_answer = session.calls.last_answer();
     let has_to_succeed = !step.observe && !step.expects_error() && step.raw.is_none();
     if has_to_succeed && last_answer.is_some_and(|it| it.not_implemented().is_some()) {
         let env = session.env;
@@ -68,17 +68,18 @@ pub async fn run_call(session: &mut Session<'_>, step: &CallStep) -> Result<(), 
         .and_then(|transient| transient.after_step(step));
     let answer = answer?;
     if answer.is_ok() {
-        session.timed.note(&request);
+        session.resources.timed.note(&request);
         note_early_expiries(session, &answer);
     }
     if let Some(Value::String(arn)) = answer.at("/ExportDescription/ExportArn") {
-        session.exports.note(arn, &request);
+        session.resources.exports.note(arn, &request);
     }
     if step.observe || session.env.program.unspecified.is_some() {
         session.observe(&answer);
     }
     // A fixed scenario is about items, and leaves the filters of a listing to other cases.
     let exchange = session
+        .calls
         .last_exchange
         .as_ref()
         .filter(|_| session.env.program.takes_detours);
@@ -243,7 +244,7 @@ async fn build_request(session: &mut Session<'_>, step: &CallStep) -> Result<Req
         Some(text) => session.text(text).await?.into_bytes(),
         None => {
             let mut body = session.value(&step.input).await?;
-            session.omitted_indexes.remove_from(&mut body);
+            session.resources.omitted_indexes.remove_from(&mut body);
             body.to_string().into_bytes()
         }
     };

@@ -190,7 +190,7 @@ pub async fn pass_expiry(session: &mut Session<'_>, seconds: f64) -> Result<f64,
     end_states(session, ended.unwrap_or_default(), true).await?;
     if !journal.flag(
         "awaits_expiry",
-        seconds >= EXPIRY_WAIT_S_MIN && session.timed.may_see_expiry(session.env),
+        seconds >= EXPIRY_WAIT_S_MIN && session.resources.timed.may_see_expiry(session.env),
     ) {
         return Ok(seconds);
     }
@@ -201,12 +201,15 @@ pub async fn pass_expiry(session: &mut Session<'_>, seconds: f64) -> Result<f64,
     } else {
         f64::INFINITY
     };
-    let (mut wait, mut has_waited) = (session.timed.real_wait(session.env, limit_s), false);
+    let (mut wait, mut has_waited) = (
+        session.resources.timed.real_wait(session.env, limit_s),
+        false,
+    );
     while has_overdue_item(session).await? {
         session.env.check_interrupted()?;
         session.env.release_slot_after(&wait);
         let goes_on = !journal.is_replay()
-            && session.timed.may_see_expiry(session.env)
+            && session.resources.timed.may_see_expiry(session.env)
             && wait.pause(session.env.target).await.is_ok();
         if !journal.flag("awaits_expiry", goes_on) {
             if skips_timer {
@@ -216,7 +219,7 @@ pub async fn pass_expiry(session: &mut Session<'_>, seconds: f64) -> Result<f64,
             }
             if journal.flag(
                 "lacks_time_for_expiry",
-                session.timed.lacks_time_for_expiry(session.env),
+                session.resources.timed.lacks_time_for_expiry(session.env),
             ) {
                 return Err(Stop::Indeterminate(format!(
                     "{CUT_SHORT}: expired items are still there, and a real timer may need a minute; raise --max-wait"
@@ -242,7 +245,7 @@ fn is_overdue(item: &Value, attribute: &str, now_s: f64) -> bool {
 
 async fn has_overdue_item(session: &mut Session<'_>) -> Result<bool, Stop> {
     let now_s = session.env.clock_s().await?;
-    for (table, attribute) in session.timed.expiring.clone() {
+    for (table, attribute) in session.resources.timed.expiring.clone() {
         // The case may have deleted the table.
         let Ok(items) = session.scan(&table, None).await else {
             continue;

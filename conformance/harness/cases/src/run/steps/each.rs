@@ -10,7 +10,7 @@ use crate::program::Each;
 use crate::run::observe::session::Session;
 
 pub async fn run_each(session: &mut Session<'_>, step: &Each) -> Result<(), Stop> {
-    let resumed_iteration = next_resume_index(session);
+    let resumed_iteration = next_resume_index(&mut session.at);
     let mut labels = BTreeSet::new();
     for iteration in resumed_iteration.unwrap_or(0)..step.rounds() {
         let mut assignments = Vec::new();

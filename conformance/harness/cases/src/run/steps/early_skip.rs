@@ -31,14 +31,14 @@ pub(super) fn skip_if_unsupported(session: &mut Session<'_>) -> Result<(), Stop>
             continue;
         }
         let mut input = call.input.clone();
-        session.omitted_indexes.remove_from(&mut input);
+        session.resources.omitted_indexes.remove_from(&mut input);
         let request = Request::of(&call.call, &input);
         session.env.check_offered(&request)?;
         // The other build may offer it, so the refusal is the result of that very step.
         if let Some(answer) = shared.lacks.known_refusal(&request) {
             session.at.enter(format!("steps/{index}"), index);
             session.at.begin(step);
-            session.last_exchange = Some((request.clone(), Some(answer.clone())));
+            session.calls.last_exchange = Some((request.clone(), Some(answer.clone())));
             return session.check_supported(&request, &answer);
         }
     }

@@ -40,6 +40,7 @@ pub async fn judge_unmet_precondition(
     let is_defect = env.has_movable_clock()
         && !env.journal.is_replay()
         && session
+            .resources
             .timed
             .returns_overdue_item(env, request, answer)
             .await
@@ -60,7 +61,7 @@ async fn expires_elsewhere(session: &Session<'_>) -> bool {
         return false;
     };
     let options = Options {
-        prefix: format!("{}-control", session.prefix),
+        prefix: format!("{}-control", session.resources.prefix),
         keeper: None,
         stops_at: None,
         ..session.env.options.clone()

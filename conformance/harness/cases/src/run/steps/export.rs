@@ -42,7 +42,7 @@ pub async fn run_export(session: &mut Session<'_>, step: &ExportStep) -> Result<
     let mut outcome = check_export(session, step, &arn).await;
     if let Err(Stop::Fail(findings)) = &mut outcome
         && session.attempt.plan.separates_exports
-        && session.exports.has_neighbours(&arn)
+        && session.resources.exports.has_neighbours(&arn)
     {
         findings
             .0
@@ -55,7 +55,11 @@ pub async fn run_export(session: &mut Session<'_>, step: &ExportStep) -> Result<
 async fn check_export(session: &mut Session<'_>, step: &ExportStep, arn: &str) -> Result<(), Stop> {
     let within_s = session.limit(&step.within_s, EXPORT_WITHIN_S).await?;
     let mut description = wait_until_completed(session, arn, within_s).await?;
-    let asked = session.exports.get(arn).map(|it| it.input.clone());
+    let asked = session
+        .resources
+        .exports
+        .get(arn)
+        .map(|it| it.input.clone());
     check_destination(session, asked.as_ref(), &mut description)?;
     let (check, generated) = export_check(session, step).await?.unzip();
     let mut content = ExportContent {
@@ -71,8 +75,11 @@ async fn check_export(session: &mut Session<'_>, step: &ExportStep, arn: &str) -
     } else if !is_readable {
         session.note(Fact::UnreadExport);
     }
-    if let (Some(shadow), Some(step), true) = (&mut session.shadow, session.at.index(), is_readable)
-    {
+    if let (Some(shadow), Some(step), true) = (
+        &mut session.observers.shadow,
+        session.at.index(),
+        is_readable,
+    ) {
         let found = Box::pin(shadow.compare_files(session.env, step, arn, &document)).await;
         session.note_fields("DescribeExport", found);
     }
@@ -208,7 +215,10 @@ async fn add_encryption(session: &Session<'_>, document: &mut Value) -> Result<(
     if !kinds.contains(&Some(KMS.to_owned())) && text("/description/S3SseAlgorithm") == "KMS"
         || kinds.contains(&None)
     {
-        let is_own = session.created.owns(&Resource::Bucket(bucket.to_owned()));
+        let is_own = session
+            .resources
+            .created
+            .owns(&Resource::Bucket(bucket.to_owned()));
         let put = s3.put_encrypted(bucket, "probe", Vec::new(), Some("alias/aws/s3"));
         if !is_own
             || put.await.is_err()
@@ -229,7 +239,11 @@ pub(super) async fn wait_until_completed(
     arn: &str,
     within_s: f64,
 ) -> Result<Value, Stop> {
-    let caller = session.exports.get(arn).map_or(Caller::Own, |it| it.caller);
+    let caller = session
+        .resources
+        .exports
+        .get(arn)
+        .map_or(Caller::Own, |it| it.caller);
     let request = Request::of("DescribeExport", &json!({ "ExportArn": arn })).by(caller);
     let mut poll = Poll::new(session, within_s, None);
     loop {

@@ -78,7 +78,7 @@ pub(super) async fn read_export(
     for key in keys {
         let expected = listed_files.iter().find(|it| it.is("dataFileS3Key", &key));
         let object = fetch(session, bucket, &key).await?;
-        if let Some((shadow, object)) = session.shadow.as_mut().zip(object.as_ref()) {
+        if let Some((shadow, object)) = session.observers.shadow.as_mut().zip(object.as_ref()) {
             shadow.note_object(bucket, &key, &object.bytes);
         }
         let file = inconsistencies.data_file(&key, object, expected, content);

@@ -17,7 +17,7 @@ pub async fn explain_by_import(session: &mut Session<'_>, step: &Action, finding
         _ => return,
     };
     if let Some(first) = findings.0.first_mut()
-        && session.missing_variable.is_none()
+        && session.at.missing_variable.is_none()
     {
         let was = session.step_aside(Caller::Own);
         let why = failure_of_import(session, table).await;

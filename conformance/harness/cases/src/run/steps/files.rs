@@ -45,11 +45,14 @@ pub async fn prepare_buckets(session: &mut Session<'_>) -> Result<(), Stop> {
     let program: &Program = session.env.program;
     for name in &program.buckets {
         session.at.label = format!("preparation of bucket {name}");
-        let bucket_name = format!("{}-{name}", session.prefix).to_ascii_lowercase();
+        let bucket_name = format!("{}-{name}", session.resources.prefix).to_ascii_lowercase();
         let created = session.env.buckets()?.create(&bucket_name).await;
         // After any other error the bucket may exist.
         if !matches!(created, Err(S3Error::NoS3(_))) {
-            session.created.adopt(Resource::Bucket(bucket_name.clone()));
+            session
+                .resources
+                .created
+                .adopt(Resource::Bucket(bucket_name.clone()));
         }
         created.map_err(|error| match error {
             S3Error::Refused(message) | S3Error::Missing(message) => {
@@ -108,7 +111,7 @@ async fn put_object(
     key: &str,
     bytes: Vec<u8>,
 ) -> Result<(), Stop> {
-    if let Some(shadow) = &mut session.shadow {
+    if let Some(shadow) = &mut session.observers.shadow {
         shadow.note_object(bucket, key, &bytes);
     }
     session.note(Fact::Uploaded(Arc::new(S3File {
@@ -163,7 +166,7 @@ pub async fn check_s3_data(
 
 /// A failure that shows this data instead of the last DynamoDB response.
 pub fn fail_on_files(session: &mut Session<'_>, files: Answer, findings: Vec<Finding>) -> Stop {
-    if let Some((_, last)) = &mut session.last_exchange {
+    if let Some((_, last)) = &mut session.calls.last_exchange {
         *last = Some(files);
     }
     session.fail(findings)

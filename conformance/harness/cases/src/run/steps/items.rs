@@ -29,7 +29,7 @@ pub async fn run_items(session: &mut Session<'_>, step: &ItemsStep) -> Result<()
     }
     let index = session.optional_text(&step.index).await?;
     let index = index.as_deref();
-    if index.is_some_and(|name| session.omitted_indexes.includes_name(name)) {
+    if index.is_some_and(|name| session.resources.omitted_indexes.includes_name(name)) {
         return Ok(());
     }
     if step.is_of_itself() {

@@ -38,14 +38,14 @@ pub async fn handle_step_failure(
     }
     explain_by_import(session, step, &mut failure).await;
     // A step that lacks a value from an earlier, failed step is skipped instead of failing too.
-    let missing = session.missing_variable.take();
+    let missing = session.at.missing_variable.take();
     if missing
         .iter()
         .any(|it| session.env.journal.current().is_unbound(it))
     {
         return skip_dependent_step(session, step);
     }
-    let answer = session.last_answer().cloned();
+    let answer = session.calls.last_answer().cloned();
     let findings = failure.counted();
     // A twin repeats the writes of a table without their faults, so later blame could not tell a consequence from a new defect.
     let mut earlier = program.steps.iter().take(index.unwrap_or(0));
@@ -65,7 +65,11 @@ pub async fn handle_step_failure(
         session.note_checked();
     }
     if continues {
-        let requested = session.last_exchange.as_ref().and_then(requested_backups);
+        let requested = session
+            .calls
+            .last_exchange
+            .as_ref()
+            .and_then(requested_backups);
         bind_usable_values(session, step, requested.or(answer).as_ref(), &mut failure);
     }
     session.record_mismatch(failure);

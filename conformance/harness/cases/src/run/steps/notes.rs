@@ -18,12 +18,12 @@ const JOB_ARNS: [&str; 2] = [
 
 /// Notes that the current step has passed, or has ended the case without failing it although the service is the cause.
 pub fn note_outcome(session: &mut Session<'_>, outcome: &Result<(), Stop>) {
-    if let Some((request, answer)) = &session.last_exchange
+    if let Some((request, answer)) = &session.calls.last_exchange
         && session.env.policy().makes_every_check
     {
         session.note(Fact::Exchange(Exchange::of(request, answer.as_ref())));
     }
-    let (wanted, got) = match (outcome, &session.last_exchange) {
+    let (wanted, got) = match (outcome, &session.calls.last_exchange) {
         (Ok(()), _) => return session.note_checked(),
         (Err(Stop::Unsupported(_)), Some((request, Some(answer)))) if !answer.is_ok() => (
             Wanted::Success(request.operation.to_string()),
@@ -53,7 +53,7 @@ pub(super) fn note_job(session: &mut Session<'_>, step: &Action) {
     if let (Action::Call(call), Some(_)) =
         (step, RecoveryPath::started_by(session.env.program, step))
     {
-        let answer = session.last_answer();
+        let answer = session.calls.last_answer();
         let table = created_table_pointer(&call.call).and_then(|at| input.pointer(at));
         let arns = JOB_ARNS.map(|at| answer?.at(at));
         let names = arns.into_iter().chain([table]).filter_map(text);

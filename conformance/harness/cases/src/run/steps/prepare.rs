@@ -32,19 +32,21 @@ pub async fn prepare(session: &mut Session<'_>) -> Result<(), Stop> {
     }
     super::early_skip::skip_if_unsupported(session)?;
     if session.env.journal.does(Added::UNIQUE_NAMES, true) {
-        session.bindings.make_names_unique(&session.prefix);
+        session
+            .bindings
+            .make_names_unique(&session.resources.prefix);
     }
     prepare_buckets(session).await?;
     let mut first_arn = None;
     for (name, spec) in &session.env.program.tables {
         session.at.label = format!("preparation of table {name}");
-        let table_name = format!("{}-{name}", session.prefix);
+        let table_name = format!("{}-{name}", session.resources.prefix);
         prepare_table(session, &spec.create_body(&table_name)).await?;
         session.bindings.set(name, table_name);
     }
     for (name, spec) in &session.env.program.tables {
         session.at.label = format!("preparation of table {name}");
-        let table_name = format!("{}-{name}", session.prefix);
+        let table_name = format!("{}-{name}", session.resources.prefix);
         let answer = wait_for_table_status(session, &table_name, "ACTIVE", ACTIVE_WITHIN_S).await?;
         for (field, pointer) in [
             ("arn", "/Table/TableArn"),
@@ -82,7 +84,7 @@ pub async fn prepare(session: &mut Session<'_>) -> Result<(), Stop> {
 
 pub async fn create_table(session: &mut Session<'_>, definition: &Value) -> Result<(), Stop> {
     let mut body = session.value(definition).await?;
-    session.omitted_indexes.remove_from(&mut body);
+    session.resources.omitted_indexes.remove_from(&mut body);
     let request = Request::of("CreateTable", &body);
     // The quota on concurrent table creations is not under test here, so it is waited out.
     let mut poll = Poll::new(session, ACTIVE_WITHIN_S, Some(1.0));
@@ -118,9 +120,9 @@ async fn prepare_table(session: &mut Session<'_>, definition: &Value) -> Result<
         outcome => return outcome,
     };
     for omitted in OmittedIndexes::to_try(session.env.program, definition) {
-        let earlier = std::mem::replace(&mut session.omitted_indexes, omitted);
+        let earlier = std::mem::replace(&mut session.resources.omitted_indexes, omitted);
         match create_table(session, definition).await {
-            Err(Stop::Fail(_)) => session.omitted_indexes = earlier,
+            Err(Stop::Fail(_)) => session.resources.omitted_indexes = earlier,
             outcome => {
                 session.record_mismatch(rejection);
                 return outcome;

@@ -111,15 +111,20 @@ pub(super) async fn separate_export(
         return Ok(());
     }
     let destination = Destination::of(&body_of(request));
-    if let [last] = session.exports.unseparated(&destination).as_slice() {
+    if let [last] = session
+        .resources
+        .exports
+        .unseparated(&destination)
+        .as_slice()
+    {
         // How it ends is the matter of its own step.
         match wait_until_completed(session, last, EXPORT_WITHIN_S).await {
             Ok(_) | Err(Stop::Fail(_)) => {}
             Err(stop) => return Err(stop),
         }
         let listed = list_destination(session, &destination).await?;
-        let files = session.exports.new_files(&destination, &listed);
-        let last = session.exports.0.entry(last.clone());
+        let files = session.resources.exports.new_files(&destination, &listed);
+        let last = session.resources.exports.0.entry(last.clone());
         last.and_modify(|it| it.files = Some(files));
     }
     Ok(())
@@ -132,18 +137,23 @@ pub(super) fn unlisted_data_files(
     destination: &Destination,
     listed: &[ListedObject],
 ) -> Result<Vec<ListedObject>, Stop> {
-    if let Some(files) = session.exports.get(arn).and_then(|it| it.files.as_ref()) {
+    if let Some(files) = session
+        .resources
+        .exports
+        .get(arn)
+        .and_then(|it| it.files.as_ref())
+    {
         return Ok(files.clone());
     }
     // Where a neighbour has a manifest, this export has lost its own, and another attempt could hide that.
-    let writes_manifests = session.exports.to(destination).any(|(it, _)| {
+    let writes_manifests = session.resources.exports.to(destination).any(|(it, _)| {
         has_file_manifest(listed, &format!("{}{}/", destination.root, export_id(it)))
     });
-    let files = session.exports.new_files(destination, listed);
+    let files = session.resources.exports.new_files(destination, listed);
     let separates = !writes_manifests && !files.is_empty();
     if session.env.journal.flag("separates_exports", separates) {
         session.attempt.plan.separates_exports = true;
-        if session.exports.unseparated(destination).len() > 1 {
+        if session.resources.exports.unseparated(destination).len() > 1 {
             session.attempt.has_mixed_exports = true;
             return Err(Stop::Indeterminate(format!(
                 "{}: manifest-files.json is missing, so the files of the exports under this prefix cannot be told apart",

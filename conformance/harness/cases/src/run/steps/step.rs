@@ -39,7 +39,7 @@ pub fn run_steps<'s>(
     steps: &'s [Action],
 ) -> BoxFuture<'s, Result<(), Stop>> {
     Box::pin(async move {
-        let first_index = next_resume_index(session).unwrap_or(0);
+        let first_index = next_resume_index(&mut session.at).unwrap_or(0);
         for (index, step) in steps.iter().enumerate().skip(first_index) {
             session.env.check_interrupted()?;
             session.at.enter(index.to_string(), index);
@@ -64,15 +64,18 @@ pub fn run_steps<'s>(
             let remaining = steps.get(index..).unwrap_or_default();
             before_step(session, remaining).await;
             session
+                .calls
                 .meanwhile
                 .plan(session.env, &session.at, &session.bindings, remaining);
             let before = aftermath::tables_before(session, step).await;
-            session
-                .output
-                .skip_before(session.env, step, session.controls.is_beside_job);
-            session.fault = step.call().and_then(|it| it.fault);
+            session.observers.output.skip_before(
+                session.env,
+                step,
+                session.observers.controls.is_beside_job,
+            );
+            session.calls.fault = step.call().and_then(|it| it.fault);
             let outcome = run_step(session, step).await;
-            session.controls.after_step(step);
+            session.observers.controls.after_step(step);
             lock(&shared.current_steps).remove(id);
             note_outcome(session, &outcome);
             if session.env.policy().makes_every_check {
@@ -95,7 +98,7 @@ pub fn run_steps<'s>(
                 outcome => outcome?,
             }
             if step.writes_items() {
-                session.output.skip(session.env);
+                session.observers.output.skip(session.env);
             }
             session.at.leave();
         }
@@ -152,7 +155,7 @@ async fn run_call_past_invariant_failure(
         return outcome;
     }
     let always = session.expectation(&step.always).await?.unwrap_or_default();
-    let answer = session.last_answer();
+    let answer = session.calls.last_answer();
     // Return any failure that the invariant did not cause.
     if answer.is_none_or(|it| session.findings(response::findings(&always, it)) != *failure) {
         return outcome;

@@ -13,6 +13,8 @@ use crate::json::Json;
 use crate::resume::state::ExistingTable;
 use crate::resume::{ResumeStore, Waiting};
 use crate::run::CreatedResources;
+use crate::run::observe::cursor::Cursor;
+use crate::run::observe::env::Env;
 use crate::run::observe::service_clock::service_now_s;
 use crate::run::observe::session::Session;
 use crate::verdict::{CaseResult, Verdict};
@@ -37,17 +39,17 @@ pub struct ResumePoint {
 }
 
 /// While a case is being resumed, the index at which to enter the next list of steps or loop iterations.
-pub fn next_resume_index(session: &mut Session<'_>) -> Option<usize> {
-    session.resume_point.as_mut()?.path.pop_front()
+pub fn next_resume_index(at: &mut Cursor) -> Option<usize> {
+    at.resume_point.as_mut()?.path.pop_front()
 }
 
 /// Saves the resources that a request may create to the state file. Call it before sending.
-pub fn save_before_sending(session: &Session<'_>, request: &Request) -> Result<(), Stop> {
-    let Some(store) = &session.env.options.keeper else {
+pub fn save_before_sending(env: Env<'_>, prefix: &str, request: &Request) -> Result<(), Stop> {
+    let Some(store) = &env.options.keeper else {
         return Ok(());
     };
     store
-        .record_request(&session.env.program.id, &session.prefix, request)
+        .record_request(&env.program.id, prefix, request)
         .map_err(Stop::Indeterminate)
 }
 
@@ -65,8 +67,8 @@ pub async fn resume(
     }
     store.note_continued(&session.env.program.id);
     let late_s = waiting.late_s.max(now_s - waiting.until_s).max(0.0);
-    session.created = created.added_to(Ledger::new(&prefix));
-    session.prefix = prefix;
+    session.resources.created = created.added_to(Ledger::new(&prefix));
+    session.resources.prefix = prefix;
     session.bindings = waiting.bindings;
     let saved = session.bindings.take(SAVED_MISMATCHES);
     let earlier = saved.as_ref().map(Mismatches::read).transpose();
@@ -78,7 +80,7 @@ pub async fn resume(
         observed: waiting.observed,
         late_s,
     });
-    session.resume_point = Some(ResumePoint {
+    session.at.resume_point = Some(ResumePoint {
         path: waiting.path.into(),
         left_s: (waiting.due_s - now_s).max(0.0),
         polled_s: waiting.polled_s + (now_s - waiting.since_s).max(0.0),
@@ -92,7 +94,7 @@ pub async fn suspend(
     store: &ResumeStore,
     suspension: Suspension,
 ) -> Result<CaseResult, Stop> {
-    let created = CreatedResources::of(&session.created);
+    let created = CreatedResources::of(&session.resources.created);
     let tables = existing_tables(session.env.target, &created).await?;
     // Rounds up, because the service reports whole seconds.
     let now_s = service_now_s(session.env.target).await? + 1.0;
@@ -123,7 +125,12 @@ pub async fn suspend(
     };
     let run = pending(&session.env.program.id, &waiting);
     store
-        .suspend(&session.env.program.id, &session.prefix, &created, waiting)
+        .suspend(
+            &session.env.program.id,
+            &session.resources.prefix,
+            &created,
+            waiting,
+        )
         .map_err(Stop::Indeterminate)?;
     Ok(run)
 }

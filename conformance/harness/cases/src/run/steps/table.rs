@@ -21,6 +21,7 @@ pub async fn run_table(session: &mut Session<'_>, step: &TableStep) -> Result<()
     // If the table of a failed import is missing, the import's description says why.
     let has_failed = |it: &Answer| it.is("/ImportTableDescription/ImportStatus", "FAILED");
     let failed_import = session
+        .calls
         .last_exchange
         .clone()
         .filter(|it| it.1.iter().any(has_failed));
@@ -37,7 +38,7 @@ pub async fn run_table(session: &mut Session<'_>, step: &TableStep) -> Result<()
     }
     match wait_for_table_status(session, &name, &step.becomes, within_s).await {
         Err(Stop::Fail(failure)) if failed_import.is_some() => {
-            session.last_exchange = failed_import;
+            session.calls.last_exchange = failed_import;
             Err(session.fail(failure.0))
         }
         outcome => outcome.map(drop),

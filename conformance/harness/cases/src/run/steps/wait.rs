@@ -17,10 +17,10 @@ pub async fn run_wait(session: &mut Session<'_>, step: &WaitStep) -> Result<(), 
     }
     // After a wait, later steps no longer rely on a temporary status such as CREATING.
     session.attempt.transient_status = None;
-    let seconds = match session.resume_point.take() {
+    let seconds = match session.at.resume_point.take() {
         Some(resume_point) => resume_point.left_s,
         None if step.is_for_lag() && session.env.has_movable_clock() => LAG_WAIT_S,
-        None if step.is_for_lag() => match session.timed.has_no_lag(session.env).await? {
+        None if step.is_for_lag() => match session.resources.timed.has_no_lag(session.env).await? {
             true => return Ok(()),
             false => LAG_WAIT_S - NO_LAG_WAIT_S,
         },
@@ -37,11 +37,21 @@ pub async fn run_wait(session: &mut Session<'_>, step: &WaitStep) -> Result<(), 
         });
     }
     before_wait(session, seconds).await;
-    let window_goal_s = session.timed.window_goal_s(session.env, seconds).await?;
+    let window_goal_s = session
+        .resources
+        .timed
+        .window_goal_s(session.env, seconds)
+        .await?;
     let left_s = pass_expiry(session, seconds).await?;
     session.env.wait_without_slot(left_s).await?;
     match window_goal_s {
-        Some(goal_s) => session.timed.wait_for_windows(session.env, goal_s).await,
+        Some(goal_s) => {
+            session
+                .resources
+                .timed
+                .wait_for_windows(session.env, goal_s)
+                .await
+        }
         None => Ok(()),
     }
 }

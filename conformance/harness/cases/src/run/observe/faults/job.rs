@@ -165,6 +165,7 @@ pub async fn await_end(
                 .filter(|_| describe.operation == "DescribeTable")
             {
                 session
+                    .resources
                     .created
                     .release(&Resource::Table(Caller::Own, name.to_owned()));
             }

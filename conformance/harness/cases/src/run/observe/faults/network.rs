@@ -33,7 +33,7 @@ pub async fn retry(
             let copies = [(); 2].map(|()| session.env.call(request));
             for raw in futures::future::join_all(copies).await {
                 let answer = raw.ok().map(Answer::new);
-                session.created.note(request, answer.as_ref());
+                session.resources.created.note(request, answer.as_ref());
                 unseen.extend(answer.filter(Answer::is_ok));
             }
         }
@@ -96,7 +96,7 @@ async fn find_import(session: &mut Session<'_>, request: &Request) -> Result<Ans
 async fn cut(session: &mut Session<'_>, request: &Request, cut: Cut) -> Result<(), Stop> {
     let is_remote = session.env.target.describe().http;
     if cut == Cut::BeforeResponse {
-        session.created.note(request, None);
+        session.resources.created.note(request, None);
     } else if !is_remote {
         return Ok(());
     }
@@ -110,7 +110,7 @@ async fn cut(session: &mut Session<'_>, request: &Request, cut: Cut) -> Result<(
         return Err(session.give_up(format!("the fault was not injected: {error}")));
     }
     if is_remote {
-        session.last_cut = Some((Instant::now(), session.at.id()));
+        session.calls.last_cut = Some((Instant::now(), session.at.id()));
         tokio::time::sleep(RETRY_PAUSE).await;
     }
     check_listens(session).await

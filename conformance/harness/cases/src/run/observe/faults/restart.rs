@@ -55,10 +55,14 @@ pub async fn stop_and_start(env: Env<'_>, shutdown: Shutdown) -> Result<(), Stop
 
 /// The tables of the case that are ACTIVE.
 pub async fn active_tables(session: &mut Session<'_>) -> Result<Vec<String>, Stop> {
-    let names = session.created.remaining().filter_map(|it| match it {
-        Resource::Table(Caller::Own, name) => Some(name.clone()),
-        _ => None,
-    });
+    let names = session
+        .resources
+        .created
+        .remaining()
+        .filter_map(|it| match it {
+            Resource::Table(Caller::Own, name) => Some(name.clone()),
+            _ => None,
+        });
     let mut active = Vec::new();
     for name in Vec::from_iter(names) {
         let answer = (session.call("DescribeTable", &json!({ "TableName": name }))).await?;
@@ -72,13 +76,13 @@ pub async fn check_tables(session: &mut Session<'_>, tables: &[String]) -> Resul
     let mut lost = Vec::new();
     for name in tables {
         let answer = (session.call("DescribeTable", &json!({ "TableName": name }))).await?;
-        lost.extend(is_not_found(&answer).then(|| (name, session.last_exchange.clone())));
+        lost.extend(is_not_found(&answer).then(|| (name, session.calls.last_exchange.clone())));
     }
     let lost_count = lost.len();
     let Some((name, exchange)) = lost.into_iter().next() else {
         return Ok(());
     };
-    let table = name.strip_prefix(&session.prefix).unwrap_or(name);
+    let table = name.strip_prefix(&session.resources.prefix).unwrap_or(name);
     let table = table.trim_start_matches('-').to_owned();
     let wanted = format!("the table `{table}`, which was ACTIVE before the restart");
     let got = format!(
@@ -89,6 +93,6 @@ pub async fn check_tables(session: &mut Session<'_>, tables: &[String]) -> Resul
         table,
         are_all: lost_count == tables.len(),
     };
-    session.last_exchange = exchange;
+    session.calls.last_exchange = exchange;
     Err(session.fail(vec![harm.finding(wanted, Got::Words(got))]))
 }

@@ -155,7 +155,7 @@ struct Load<'l, 'a> {
 impl Load<'_, '_> {
     async fn judge_rates(&mut self) -> Result<(), Stop> {
         let env = self.session.env;
-        let is_alone = self.session.pacer.0.is_some();
+        let is_alone = self.session.calls.pacer.runs_alone();
         let throttle = match (env.journal.is_replay(), is_alone) {
             (true, _) => None,
             (false, true) => self.prove_throttle().await?,
@@ -186,7 +186,7 @@ impl Load<'_, '_> {
             "no throttle at the documented {rate} calls a second"
         ));
         let got = Got::Words(format!("{}, {circumstance}", throttle.response));
-        self.session.last_exchange = None;
+        self.session.calls.last_exchange = None;
         let findings = self
             .session
             .findings(vec![Finding::new(Place::Rate, wanted, got)]);
@@ -343,7 +343,10 @@ impl Load<'_, '_> {
         for ((operation, request), response) in requests.into_iter().zip(responses) {
             // A lost connection says nothing about a rate, and the steps that follow find a service that is gone.
             let answer = response.ok().map(Answer::new);
-            self.session.created.note(&request, answer.as_ref());
+            self.session
+                .resources
+                .created
+                .note(&request, answer.as_ref());
             let Some(answer) = answer else { continue };
             self.backups
                 .extend(answer.at("/BackupDetails/BackupArn").cloned());
@@ -364,7 +367,7 @@ impl Load<'_, '_> {
         let input = match operation {
             "CreateBackup" => {
                 self.created_count += 1;
-                let name = format!("{}-{}", self.session.prefix, self.created_count);
+                let name = format!("{}-{}", self.session.resources.prefix, self.created_count);
                 json!({ "TableName": table, "BackupName": name })
             }
             "DeleteBackup" => json!({ "BackupArn": self.backups.pop_front()? }),

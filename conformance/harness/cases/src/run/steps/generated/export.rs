@@ -21,7 +21,7 @@ pub async fn export_check(
     if let Some(reference) = items {
         let full: ExportData = resolve(session, reference).await?;
         dataset = dataset_of(session, &full.data)?;
-        contents = session.datasets.contents(&dataset);
+        contents = session.resources.datasets.contents(&dataset);
         if let Some(name) = &full.having {
             contents.retain_having(name);
         }
@@ -32,10 +32,10 @@ pub async fn export_check(
         let changes: ChangeData = resolve(session, reference).await?;
         let start = dataset_of(session, &changes.since)?;
         dataset = dataset_of(session, &changes.data)?;
-        contents = session.datasets.contents(&dataset);
+        contents = session.resources.datasets.contents(&dataset);
         let written = contents.written_since(start.round_count());
         period = Some(ExportPeriod {
-            before: session.datasets.contents(&start),
+            before: session.resources.datasets.contents(&start),
             written: written.map(|(key, _)| key.clone()).collect(),
             has_old_images: !changes.new_image_only,
         });

@@ -43,7 +43,10 @@ pub async fn check_table(
 ) -> Result<(), Stop> {
     let expected: TableData = resolve(session, reference).await?;
     let dataset = dataset_of(session, &expected.data)?;
-    let (schema, mut contents) = (&dataset.schema(), session.datasets.contents(&dataset));
+    let (schema, mut contents) = (
+        &dataset.schema(),
+        session.resources.datasets.contents(&dataset),
+    );
     if let Some(oldest) = &expected.or_since {
         // Each item may have any version since the dataset state `oldest`. A first Scan shows which versions the table has,
         // and all further reads have to agree with it.
@@ -69,8 +72,8 @@ pub async fn check_table(
     // Where the Scan is wrong, the other reads would only repeat its differences. If those are the live table's, or beside a
     // baseline, they have to agree with the Scan.
 
-    let went_on =
-        !session.controls.can_read && session.env.journal.reads_on_in(&session.at.to_string());
+    let went_on = !session.observers.controls.can_read
+        && session.env.journal.reads_on_in(&session.at.to_string());
     let are_inherited = blamed.iter().all(|(compared, blames)| {
         let reads_on = session.env.policy().makes_every_check && !compared.shows_nothing();
         (went_on || reads_on || blames.iter().all(|it| it.is_live_table()))
@@ -101,7 +104,7 @@ pub async fn check_table(
         return Ok(());
     };
     // The failure omits the last response, because that page rarely holds the item that differs.
-    session.last_exchange = first
+    session.calls.last_exchange = first
         .request_of_example(blames)
         .map(|it| (it.clone(), None));
     let findings = blamed.iter().flat_map(|(it, blames)| {
@@ -153,7 +156,9 @@ async fn indexes<'s>(
     let mut indexes: Vec<&Index> = schema
         .indexes
         .iter()
-        .filter(|index| expected.includes(index) && !session.omitted_indexes.includes(index))
+        .filter(|index| {
+            expected.includes(index) && !session.resources.omitted_indexes.includes(index)
+        })
         .collect();
     if matches!(expected, Indexes::Listed) {
         let answer = wait_for_table_status(session, table, "ACTIVE", 0.0).await?;

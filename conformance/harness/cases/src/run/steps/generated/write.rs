@@ -48,7 +48,7 @@ pub async fn run_write(session: &mut Session<'_>, step: &program::Round) -> Resu
         failure: None,
         misanswered: Vec::new(),
     };
-    for write in session.datasets.next_writes(&dataset, activity) {
+    for write in session.resources.datasets.next_writes(&dataset, activity) {
         // In a randomly generated (`Mixed`) dataset, the result of a write depends on the earlier writes of its key. Once one
         // of those had an unexpected result, the write is not sent, and is recorded as having no effect.
         if dataset.kind() == Kind::Mixed
@@ -59,6 +59,7 @@ pub async fn run_write(session: &mut Session<'_>, step: &program::Round) -> Resu
         {
             round.record(&write, !write.expected.is_accepted());
         } else if session
+            .resources
             .omitted_indexes
             .would_be_sole_cause_of_rejection(&round.schema, &write)
         {
