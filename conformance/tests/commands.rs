@@ -1,10 +1,5 @@
 //! One run of each command, from end to end, with nothing but Rust and on the smallest main stack. The slow tier has their options and their failures.
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::indexing_slicing,
-    clippy::panic
-)]
+#![cfg(test)]
 
 #[path = "product/closed_port.rs"]
 mod closed_port;

@@ -1,11 +1,6 @@
 //! Consistency checks of `corpus/`: the test cases, the clauses and records that they cite, and the known results of other
 //! services.
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::indexing_slicing,
-    clippy::panic
-)]
+#![cfg(test)]
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

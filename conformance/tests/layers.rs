@@ -1,5 +1,5 @@
 //! The folders of the workspace are its layers, and packages are named after their folders.
-#![allow(clippy::unwrap_used)]
+#![cfg(test)]
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -1,12 +1,7 @@
 //! Runs JSON test cases of `corpus/cases` on the in-process reference model, as one test per case, named by its id.
 //!
 //! Cases that need HTTP are skipped here; `lookback check` and `tests/product/check/reference.rs` run them.
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::indexing_slicing,
-    clippy::panic
-)]
+#![cfg(test)]
 
 use std::path::Path;
 

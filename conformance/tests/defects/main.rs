@@ -14,13 +14,7 @@
 //!
 //! A sample runs by default, and `-- --ignored` runs all. That leaves each verdict with its story in `target/tmp/defects.jsonl`.
 //! After a repair, `AGAIN='catalogue drops Query .*'` judges only some defects again, and takes the other verdicts from there.
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::indexing_slicing,
-    clippy::panic,
-    clippy::disallowed_methods
-)]
+#![cfg(test)]
 
 mod campaign;
 mod defect;

@@ -1,5 +1,5 @@
 //! `lookback soak --sql` on an existing PostgreSQL server: `cargo test --features slow --test postgres -- --ignored`.
-#![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic)]
+#![cfg(test)]
 #![cfg(unix)]
 
 mod access;

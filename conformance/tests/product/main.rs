@@ -1,10 +1,5 @@
 //! End-to-end tests of the program, its library and its documentation.
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::indexing_slicing,
-    clippy::panic
-)]
+#![cfg(test)]
 
 mod all;
 mod bench;

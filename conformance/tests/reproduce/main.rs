@@ -1,5 +1,5 @@
 //! Shrinks failures on models with one defect each.
-#![allow(clippy::unwrap_used, clippy::indexing_slicing)]
+#![cfg(test)]
 
 mod faithful;
 mod readable;

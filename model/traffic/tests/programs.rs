@@ -1,12 +1,7 @@
 //! Properties of generated item programs and of their shrinking.
 //!
 //! A *program* is a random sequence of API calls. It refers to its tables by the placeholders `${t}` and `${u}`.
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::indexing_slicing,
-    clippy::panic
-)]
+#![cfg(test)]
 
 use std::collections::BTreeSet;
 

@@ -1,10 +1,5 @@
 //! Properties that hold for every seed.
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::indexing_slicing,
-    clippy::panic
-)]
+#![cfg(test)]
 
 use std::collections::BTreeMap;
 

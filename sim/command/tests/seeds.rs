@@ -1,6 +1,6 @@
 //! A few seeds of both simulations, from end to end. The slow tier has the campaigns and the planted bugs.
 #![cfg(all(madsim, unix))]
-#![allow(clippy::unwrap_used)]
+#![cfg(test)]
 
 use std::process::Command;
 

@@ -7,21 +7,6 @@
 //!
 //! The source reads from top to bottom: a module imports only from those that are declared above it.
 
-#![warn(
-    clippy::too_many_lines,
-    clippy::many_single_char_names,
-    clippy::fn_params_excessive_bools,
-    clippy::option_option,
-    clippy::manual_let_else,
-    clippy::semicolon_if_nothing_returned,
-    clippy::needless_for_each,
-    clippy::map_unwrap_or,
-    clippy::redundant_closure_for_method_calls,
-    clippy::items_after_statements,
-    clippy::if_not_else,
-    clippy::match_bool
-)]
-
 // The settings of a run.
 pub mod settings;
 

@@ -12,20 +12,6 @@
 //!
 //! A *job* is a backup, a restore, an export or an import. A case with a very long wait may be *suspended*: its state is saved, and a
 //! later invocation of Lookback *resumes* it.
-#![warn(
-    clippy::too_many_lines,
-    clippy::many_single_char_names,
-    clippy::fn_params_excessive_bools,
-    clippy::option_option,
-    clippy::manual_let_else,
-    clippy::semicolon_if_nothing_returned,
-    clippy::needless_for_each,
-    clippy::map_unwrap_or,
-    clippy::redundant_closure_for_method_calls,
-    clippy::items_after_statements,
-    clippy::if_not_else,
-    clippy::match_bool
-)]
 
 mod events;
 pub mod mismatches;

@@ -8,20 +8,6 @@
 //! | `told` | keeps the calls that the journal has found relevant |
 //! | `calls` | chooses the events among them, by the key of the wrong item (`keys`) |
 //! | `file` | finds the line of that item in an imported or exported file |
-#![warn(
-    clippy::too_many_lines,
-    clippy::many_single_char_names,
-    clippy::fn_params_excessive_bools,
-    clippy::option_option,
-    clippy::manual_let_else,
-    clippy::semicolon_if_nothing_returned,
-    clippy::needless_for_each,
-    clippy::map_unwrap_or,
-    clippy::redundant_closure_for_method_calls,
-    clippy::items_after_statements,
-    clippy::if_not_else,
-    clippy::match_bool
-)]
 
 mod calls;
 mod file;

@@ -1,5 +1,5 @@
 //! The modules of this crate are the stages of one run: none uses a later stage.
-#![allow(clippy::unwrap_used, clippy::disallowed_methods)]
+#![cfg(test)]
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{MAIN_SEPARATOR, Path, PathBuf};

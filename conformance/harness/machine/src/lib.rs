@@ -34,21 +34,6 @@
 //! - An *instant* is a time that the program saves, in order to restore or export it later.
 //! - A recovery *path* is a way to get items back, such as a backup, a point-in-time restore or an export.
 
-#![warn(
-    clippy::too_many_lines,
-    clippy::many_single_char_names,
-    clippy::fn_params_excessive_bools,
-    clippy::option_option,
-    clippy::manual_let_else,
-    clippy::semicolon_if_nothing_returned,
-    clippy::needless_for_each,
-    clippy::map_unwrap_or,
-    clippy::redundant_closure_for_method_calls,
-    clippy::items_after_statements,
-    clippy::if_not_else,
-    clippy::match_bool
-)]
-
 mod apply;
 mod attribute;
 mod canonical;

@@ -24,20 +24,6 @@
 //! | `title`, `promise`, `pytest` | name what is broken, and write the test |
 //! | `defect`, `files` | write one file for each defect, and never overwrite a file |
 //! | `replay` | says which known failures remain |
-#![warn(
-    clippy::too_many_lines,
-    clippy::many_single_char_names,
-    clippy::fn_params_excessive_bools,
-    clippy::option_option,
-    clippy::manual_let_else,
-    clippy::semicolon_if_nothing_returned,
-    clippy::needless_for_each,
-    clippy::map_unwrap_or,
-    clippy::redundant_closure_for_method_calls,
-    clippy::items_after_statements,
-    clippy::if_not_else,
-    clippy::match_bool
-)]
 
 mod defect;
 mod echo;

@@ -1,11 +1,6 @@
 //! Tests of the public API, through the AWS SDK.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::indexing_slicing,
-    clippy::panic
-)]
+#![cfg(test)]
 
 mod callers;
 mod clocks;

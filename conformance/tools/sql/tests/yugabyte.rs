@@ -1,6 +1,6 @@
 //! Runs the YugabyteDB profile against stub programs that print the documented output. It checks the arguments and the
 //! parsing, and says nothing about YugabyteDB itself.
-#![allow(clippy::unwrap_used)]
+#![cfg(test)]
 #![cfg(unix)]
 
 use std::os::unix::fs::PermissionsExt;

@@ -1,11 +1,6 @@
 //! Tests of the history format: parsing, errors, serialisation and statistics.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::indexing_slicing,
-    clippy::panic
-)]
+#![cfg(test)]
 
 mod any;
 mod chunks;

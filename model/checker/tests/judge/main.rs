@@ -1,10 +1,5 @@
 //! Tests of the checker, one behaviour at a time, on histories of a few calls.
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::indexing_slicing,
-    clippy::panic
-)]
+#![cfg(test)]
 
 /// Backups, restores and exports.
 mod artefacts;

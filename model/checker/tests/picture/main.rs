@@ -1,10 +1,5 @@
 //! Pictures of witnesses: their appearance, and their robustness against arbitrary input.
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::indexing_slicing,
-    clippy::panic
-)]
+#![cfg(test)]
 
 mod contradictions;
 mod escaping;

@@ -1,10 +1,5 @@
 //! Export format tests: recorded files, snapshots and round trips.
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::indexing_slicing,
-    clippy::panic
-)]
+#![cfg(test)]
 
 mod bucket;
 mod damage;

@@ -1,10 +1,5 @@
 //! Tests of the import parsers.
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::indexing_slicing,
-    clippy::panic
-)]
+#![cfg(test)]
 
 mod compressions;
 mod csv;

@@ -1,10 +1,5 @@
 //! The model's random programs in full number. The quick tier runs a few of them, as a part of the test program `service`.
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::indexing_slicing,
-    clippy::panic
-)]
+#![cfg(test)]
 
 mod generator;
 #[path = "../../../reference/tests/service"]

@@ -1,12 +1,7 @@
 //! Fuzz targets for the parsers of the crates in `model/`. `cargo test` replays the saved inputs; `cargo bolero test`
 //! searches for new ones (docs/CONTRIBUTING.md).
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::indexing_slicing,
-    clippy::panic,
-    clippy::disallowed_types
-)]
+#![cfg(test)]
+#![allow(clippy::disallowed_types)]
 
 mod allocation;
 mod contracts;

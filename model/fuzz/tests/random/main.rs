@@ -1,11 +1,6 @@
 //! Tests with random histories: legal ones pass, corrupted ones fail, and on tiny ones the checker agrees with brute force.
 //! The histories come from a deliberately simple store that shares no logic with the checker.
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::indexing_slicing,
-    clippy::panic
-)]
+#![cfg(test)]
 
 /// Compares the checker with a brute-force oracle.
 mod brute;

@@ -1,10 +1,5 @@
 //! Integration tests, with one module per part of the protocol.
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::indexing_slicing,
-    clippy::panic
-)]
+#![cfg(test)]
 
 mod expression;
 mod item_op;

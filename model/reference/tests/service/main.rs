@@ -1,12 +1,7 @@
 //! Tests of behaviour that the conformance cases in `corpus/cases` cannot express: non-default modes and limits, exact
 //! timing, the interface through which a server writes exports and reads imports, properties over random sequences of
 //! operations, and snapshots of whole responses.
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::indexing_slicing,
-    clippy::panic
-)]
+#![cfg(test)]
 
 mod fixture;
 

@@ -1,11 +1,6 @@
 //! The program `lookback-simulate`, as a user runs it.
 #![cfg(all(madsim, unix))]
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::indexing_slicing,
-    clippy::panic
-)]
+#![cfg(test)]
 
 #[cfg(unix)]
 #[path = "../../../../conformance/tests/product/guarded.rs"]

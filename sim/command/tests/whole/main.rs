@@ -1,11 +1,6 @@
 //! End-to-end tests of the specimen.
 #![cfg(all(madsim, unix))]
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::indexing_slicing,
-    clippy::panic
-)]
+#![cfg(test)]
 
 mod clocks;
 mod determinism;

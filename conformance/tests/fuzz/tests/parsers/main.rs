@@ -1,11 +1,6 @@
 //! Fuzz targets for the inputs of the server and the runner. `cargo test` replays the saved inputs; `cargo bolero test` searches
 //! for new ones (docs/CONTRIBUTING.md).
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::indexing_slicing,
-    clippy::panic
-)]
+#![cfg(test)]
 
 mod aws_backup;
 mod cases;

@@ -4,12 +4,7 @@
 //! apt-get install postgresql
 //! cargo test --test postgres -- --ignored
 //! ```
-#![allow(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::indexing_slicing,
-    clippy::panic
-)]
+#![cfg(test)]
 
 mod correct;
 mod harness;

@@ -5,20 +5,6 @@
 //!
 //! The terminal report and the HTML page call [`of`] for a list of cases, and the report for GitHub Actions calls [`of_case`] for one.
 //! A *finding* is one difference from what a case expects. It is *new* if the target's file of expectations does not list it.
-#![warn(
-    clippy::too_many_lines,
-    clippy::many_single_char_names,
-    clippy::fn_params_excessive_bools,
-    clippy::option_option,
-    clippy::manual_let_else,
-    clippy::semicolon_if_nothing_returned,
-    clippy::needless_for_each,
-    clippy::map_unwrap_or,
-    clippy::redundant_closure_for_method_calls,
-    clippy::items_after_statements,
-    clippy::if_not_else,
-    clippy::match_bool
-)]
 
 use std::collections::BTreeSet;
 

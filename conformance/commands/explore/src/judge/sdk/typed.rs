@@ -162,7 +162,6 @@ structures! { Some:
 
 /// The SDK call for a request, or `None` if the tables lack its operation or one of its members. The future yields a message if the
 /// call fails without an error code from the service, as when the SDK cannot parse the response.
-#[allow(clippy::too_many_lines, reason = "it is one table")]
 pub(super) fn call(
     client: &Client,
     operation: &str,
