@@ -1,6 +1,6 @@
 //! A shrunk case shows the defect that was reported, reliably, under a fitting name and clause.
 
-use lookback_reproduce::Ending;
+use lookback_reproduce::ShrinkEnding;
 use lookback_reproduce::files::Folder;
 
 use super::*;
@@ -167,13 +167,13 @@ async fn a_case_that_was_stopped_gets_no_test_and_one_without_tries_does() {
     };
     let stops = &|| runs.load(Ordering::Relaxed) > 4;
     for (limits, ending) in [
-        (Limits { stops, ..LIMITS }, Ending::Stopped),
+        (Limits { stops, ..LIMITS }, ShrinkEnding::Stopped),
         (
             Limits {
                 tries_max: 0,
                 ..LIMITS
             },
-            Ending::AsFound,
+            ShrinkEnding::AsFound,
         ),
     ] {
         let shrunk = Box::pin(reproduce(&case, &failure, limits, service))
@@ -181,7 +181,7 @@ async fn a_case_that_was_stopped_gets_no_test_and_one_without_tries_does() {
             .unwrap();
         assert_eq!(
             (shrunk.ending, shrunk.deserves_test(), shrunk.runs),
-            (ending, ending == Ending::AsFound, 1)
+            (ending, ending == ShrinkEnding::AsFound, 1)
         );
     }
 }

@@ -28,7 +28,7 @@ use serde_json::{Map, Value};
 use crate::check::{SelectionError, add_case_file, case_file_id, find_case};
 pub use shell::quote;
 use shell::variable;
-use steps::Script;
+use steps::ShellScript;
 
 const USAGE: &str = "
 Run it with bash; it needs the AWS CLI 2, jq and curl. The case itself is at the end, below the functions.
@@ -94,7 +94,7 @@ fn script_of_case_in(
 ) -> String {
     let plain = without_generated_data(case, file.is_some());
     let case = plain.as_ref().unwrap_or(case);
-    let mut script = Script::default();
+    let mut script = ShellScript::default();
     script.line("#!/usr/bin/env bash");
     script.comment(&case.id);
     script.comment(&case.title);
@@ -168,7 +168,7 @@ fn without_generated_data(case: &Case, is_own: bool) -> Option<Case> {
 }
 
 /// The commands that save the source objects of the case's imports as files. They may have megabytes.
-fn write_generated_objects(script: &mut Script, case: &Case, is_verbose: bool) {
+fn write_generated_objects(script: &mut ShellScript, case: &Case, is_verbose: bool) {
     let objects = case.steps.iter().filter_map(|step| match step {
         Action::Put(put) => generated_objects(put.lines.as_ref()?.first()?, put.compress).ok(),
         _ => None,
@@ -189,7 +189,7 @@ fn write_generated_objects(script: &mut Script, case: &Case, is_verbose: bool) {
 
 /// The lines that are specific to the case: clean-up, set-up and steps.
 fn body(case: &Case) -> String {
-    let mut script = Script::default();
+    let mut script = ShellScript::default();
     write_cleanup(&mut script, case);
     let needs_transient_status = relies_on_transient_status(&case.steps);
     if needs_transient_status {
@@ -221,7 +221,7 @@ fn body(case: &Case) -> String {
     script.text()
 }
 
-fn write_cleanup(script: &mut Script, case: &Case) {
+fn write_cleanup(script: &mut ShellScript, case: &Case) {
     let steps = flattened(&case.steps);
     script.line("clean_up() {");
     for name in &case.buckets {
@@ -247,7 +247,7 @@ fn write_cleanup(script: &mut Script, case: &Case) {
     script.line("");
 }
 
-fn write_table(script: &mut Script, case: &Case, name: &str, spec: &TableSpec) {
+fn write_table(script: &mut ShellScript, case: &Case, name: &str, spec: &TableSpec) {
     let table = format!("${{{name}}}");
     script.assign(name, &Value::from(format!("${{case}}-{name}")));
     script.set_up("CreateTable", &spec.create_body(&table));
@@ -278,7 +278,7 @@ fn write_table(script: &mut Script, case: &Case, name: &str, spec: &TableSpec) {
 }
 
 /// Sets `partition` and `account` from the ARN of a table. A case without tables gets one for this purpose.
-fn write_account(script: &mut Script, case: &Case) {
+fn write_account(script: &mut ShellScript, case: &Case) {
     script.comment("Set-up: the caller's partition and account, from the ARN of a table");
     let table = match case.tables.keys().next() {
         Some(name) => name.as_str(),

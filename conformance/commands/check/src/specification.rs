@@ -14,13 +14,13 @@ struct Outline {
     /// The groups of clauses, in the order in which one would build them.
     groups: Vec<String>,
     #[serde(default)]
-    files: Vec<Sample>,
+    files: Vec<SampleObject>,
 }
 
 /// An object in S3. The text is what it holds once it is decompressed.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Sample {
+struct SampleObject {
     key: String,
     text: String,
 }
@@ -56,7 +56,7 @@ pub fn of_path(
         .filter(|it| it.observable())
         .partition(|it| needed_for_data.contains(&it.id));
     let clauses = |list: &[&Clause]| String::from_iter(list.iter().map(|it| entry(corpus, it)));
-    let samples = outline.files.iter().map(|Sample { key, text }| {
+    let samples = outline.files.iter().map(|SampleObject { key, text }| {
         let lines = text.lines().map(|line| format!("  {line}\n"));
         match text.is_empty() {
             true => format!("{key} (empty)\n"),
@@ -141,7 +141,7 @@ mod tests {
             for group in &outline.groups {
                 assert!(text.contains(&format!("\n{group}-0")), "{group}");
             }
-            for Sample { key, text } in &outline.files {
+            for SampleObject { key, text } in &outline.files {
                 let format = match key {
                     it if it.ends_with(".ion.gz") || it == "ion/items" => Format::Ion,
                     it if it.ends_with(".json.gz") || it == "json/items" => Format::DynamoDbJson,

@@ -11,7 +11,7 @@ use lookback_cases::corpus::{CorpusError, Source};
 
 /// The result of rechecking one history.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Replayed {
+pub struct RecheckedHistory {
     /// The history's file name without the extension.
     pub name: String,
     /// How the verdict differs from the expected one, if it does.
@@ -22,7 +22,7 @@ pub struct Replayed {
 ///
 /// # Errors
 /// A file is unreadable or malformed, or a verdict file has no history or names a contract that is not built in.
-pub fn replay(source: &Source) -> Result<Vec<Replayed>, CorpusError> {
+pub fn replay(source: &Source) -> Result<Vec<RecheckedHistory>, CorpusError> {
     let mut results = Vec::new();
     for (path, text) in source.files("traces")? {
         let Some(name) = path.strip_suffix(".verdict.json") else {
@@ -47,7 +47,7 @@ pub fn replay(source: &Source) -> Result<Vec<Replayed>, CorpusError> {
         })?;
         let read = history::read(text.as_bytes());
         let history = read.map_err(|error| malformed(&history_path, error.to_string()))?;
-        results.push(Replayed {
+        results.push(RecheckedHistory {
             name: name.trim_start_matches("traces/").to_owned(),
             difference: expected.difference(&history, &contract),
         });
@@ -56,7 +56,7 @@ pub fn replay(source: &Source) -> Result<Vec<Replayed>, CorpusError> {
 }
 
 /// A summary line, and a line for each changed verdict.
-pub fn text(results: &[Replayed]) -> String {
+pub fn text(results: &[RecheckedHistory]) -> String {
     let unchanged = results.iter().filter(|trace| trace.difference.is_none());
     let mut text = format!(
         "self-test of Lookback, not of the service: {} of {} stored histories get their known verdict\n",
@@ -72,7 +72,7 @@ pub fn text(results: &[Replayed]) -> String {
 }
 
 /// Whether every recorded history got its expected verdict again.
-pub fn all_as_before(results: &[Replayed]) -> bool {
+pub fn all_as_before(results: &[RecheckedHistory]) -> bool {
     results.iter().all(|trace| trace.difference.is_none())
 }
 

@@ -21,7 +21,7 @@ use serde::de::DeserializeOwned;
 use crate::case::error::CaseError;
 use crate::case::{Case, load};
 pub use clause::{Clause, Strength};
-use index::{Index, Summary};
+use index::{CaseIndex, CaseSummary};
 pub use record::{Conflict, Record};
 pub use source::Source;
 
@@ -41,7 +41,7 @@ pub struct Corpus {
     /// The clause groups that are marked as fully covered: each observable clause has a case or a stated exemption.
     pub complete: BTreeSet<String>,
     /// The cases that [`Self::load_selected`] has left out.
-    pub unloaded: Vec<Summary>,
+    pub unloaded: Vec<CaseSummary>,
 }
 
 /// Why the corpus cannot be used.
@@ -197,8 +197,8 @@ impl Corpus {
 fn load_cases(
     source: &Source,
     is_selected: &dyn Fn(&str) -> bool,
-) -> Result<(Vec<Case>, Vec<Summary>), CorpusError> {
-    let mut index = Index::built_in();
+) -> Result<(Vec<Case>, Vec<CaseSummary>), CorpusError> {
+    let mut index = CaseIndex::built_in();
     let (mut cases, mut unloaded, mut errors) = (Vec::new(), Vec::new(), Vec::new());
     for (path, text) in source.files("cases")? {
         let summaries = index.take(&path, &text);

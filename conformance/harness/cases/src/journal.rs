@@ -128,7 +128,7 @@ pub struct Call {
     pub operation: String,
     pub is_ok: bool,
     /// The raw request and its response. Only a recorded run keeps them, because they add up to all the items of a case.
-    pub wire: Option<Box<(wire::Sent, Result<wire::Received, S3Error>)>>,
+    pub wire: Option<Box<(wire::RecordedRequest, Result<wire::Received, S3Error>)>>,
 }
 
 /// Which part of the run sent a request.

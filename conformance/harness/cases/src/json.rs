@@ -128,10 +128,10 @@ pub fn repetition(name: &str) -> Option<(&str, usize)> {
 }
 
 /// An error within a value: the JSON pointer, and what is wrong there.
-type Checked = Result<(), (String, String)>;
+type CheckedValue = Result<(), (String, String)>;
 
 /// Applies a check to each field or element.
-pub(crate) fn check_each(value: &Value, check: fn(&Value) -> Checked) -> Checked {
+pub(crate) fn check_each(value: &Value, check: fn(&Value) -> CheckedValue) -> CheckedValue {
     for (name, inner) in value.as_object().into_iter().flatten() {
         check(inner).map_err(|(at, why)| (format!("/{name}{at}"), why))?;
     }

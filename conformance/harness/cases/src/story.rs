@@ -19,7 +19,7 @@ use lookback_reporting::story::{Event, Severity, Story, plain};
 
 use crate::finding::{Finding, Got, Harm, Tier};
 use crate::words;
-pub(crate) use calls::{Calls, Earlier, Last, Write, Written};
+pub(crate) use calls::{Earlier, Last, StoryCalls, StoryItem, StoryWrite};
 pub use file::S3File;
 pub use title::{title, title_of_earlier_cause, wrong_items};
 pub(crate) use told::EarlierCause;

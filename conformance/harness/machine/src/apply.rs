@@ -28,7 +28,7 @@ mod writes;
 
 pub(crate) use descriptions::SETTINGS_SUBJECT;
 pub(crate) use faults::PlannedFault;
-pub(crate) use reads::Comparison;
+pub(crate) use reads::ItemsCheck;
 pub(crate) use reported_time::REPORTED_TIME_CLAUSE;
 pub(crate) use retries::REPEATED_SUBJECT;
 

@@ -10,23 +10,23 @@ use serde_json::{Value, json};
 use crate::Item;
 
 /// What one key may hold, with `None` for no item.
-pub(crate) type Candidates = Vec<Option<Rc<Item>>>;
+pub(crate) type PossibleItems = Vec<Option<Rc<Item>>>;
 
 /// A key, with what it may hold.
 #[derive(Clone)]
-pub(crate) struct Entry {
+pub(crate) struct KeyEntry {
     pub key: Rc<Item>,
-    pub candidates: Candidates,
+    pub candidates: PossibleItems,
 }
 
 /// An entry for every key that a table has ever had.
 #[derive(Clone, Default)]
-pub(crate) struct Contents {
-    pub entries: Vec<Entry>,
+pub(crate) struct TableContents {
+    pub entries: Vec<KeyEntry>,
 }
 
 /// What a read has to return.
-pub(crate) enum Expected {
+pub(crate) enum ExpectedRead {
     Exactly(Vec<Value>),
     Partly {
         /// Parts of items. Each is in some item of the result.
@@ -36,7 +36,7 @@ pub(crate) enum Expected {
     },
 }
 
-impl Entry {
+impl KeyEntry {
     pub fn is_certain(&self) -> bool {
         self.candidates.len() == 1
     }
@@ -78,20 +78,20 @@ impl Entry {
     }
 }
 
-impl Contents {
+impl TableContents {
     pub fn is_certain(&self) -> bool {
-        self.entries.iter().all(Entry::is_certain)
+        self.entries.iter().all(KeyEntry::is_certain)
     }
 
     /// The items that are the only candidates of their keys.
     pub fn certain_items(&self) -> impl Iterator<Item = &Item> {
         let certain = self.entries.iter().filter(|entry| entry.is_certain());
-        certain.flat_map(Entry::items)
+        certain.flat_map(KeyEntry::items)
     }
 
     /// Every item that any key may hold.
     pub fn possible_items(&self) -> impl Iterator<Item = &Item> {
-        self.entries.iter().flat_map(Entry::items)
+        self.entries.iter().flat_map(KeyEntry::items)
     }
 
     /// Whether a read may return nothing, as far as its certain items tell.
@@ -103,14 +103,14 @@ impl Contents {
     pub fn view(&self, view_of_item: impl Fn(&Item) -> Option<Item>) -> Self {
         let mut entries = Vec::new();
         for entry in &self.entries {
-            let mut candidates = Candidates::new();
+            let mut candidates = PossibleItems::new();
             for candidate in &entry.candidates {
                 let shown = candidate.as_deref().and_then(&view_of_item);
                 candidates.push(shown.map(Rc::new));
             }
             candidates.dedup();
             let key = Rc::clone(&entry.key);
-            entries.push(Entry { key, candidates });
+            entries.push(KeyEntry { key, candidates });
         }
         Self { entries }
     }
@@ -136,13 +136,13 @@ impl Contents {
     }
 
     /// The assertion that holds for every combination of candidates.
-    pub fn expected(&self) -> Expected {
+    pub fn expected(&self) -> ExpectedRead {
         if self.is_certain() {
-            return Expected::Exactly(self.certain_items().map(|item| json!(item)).collect());
+            return ExpectedRead::Exactly(self.certain_items().map(|item| json!(item)).collect());
         }
-        let common_parts = self.entries.iter().filter_map(Entry::common_part);
+        let common_parts = self.entries.iter().filter_map(KeyEntry::common_part);
         let absent = self.entries.iter().filter(|entry| entry.is_absent());
-        Expected::Partly {
+        ExpectedRead::Partly {
             contain: common_parts.map(Value::from).collect(),
             lack: absent.map(|entry| json!(*entry.key)).collect(),
         }

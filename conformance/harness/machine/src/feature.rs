@@ -53,7 +53,7 @@ pub enum Feature {
 }
 
 /// One line of [`FEATURES`].
-pub(crate) struct Row {
+pub(crate) struct FeatureRow {
     pub feature: Feature,
     /// Its name in reports.
     name: &'static str,
@@ -61,8 +61,8 @@ pub(crate) struct Row {
     pub sparse_percent: u64,
 }
 
-const fn row(feature: Feature, name: &'static str, sparse_percent: u64) -> Row {
-    Row {
+const fn row(feature: Feature, name: &'static str, sparse_percent: u64) -> FeatureRow {
+    FeatureRow {
         feature,
         name,
         sparse_percent,
@@ -70,9 +70,9 @@ const fn row(feature: Feature, name: &'static str, sparse_percent: u64) -> Row {
 }
 
 /// The features that apply on any clock. Each is listed after the features that it depends on.
-/// The columns are the feature, its name in reports, and [`Row::sparse_percent`].
+/// The columns are the feature, its name in reports, and [`FeatureRow::sparse_percent`].
 #[rustfmt::skip]
-pub(crate) const FEATURES: [Row; 33] = [
+pub(crate) const FEATURES: [FeatureRow; 33] = [
     row(Feature::Backups,            "backups",                                  90),
     row(Feature::PointInTime,        "point-in-time recovery",                   90),
     row(Feature::Imports,            "imports",                                  75),

@@ -11,7 +11,7 @@ use std::rc::Rc;
 
 use crate::Item;
 use crate::canonical::{KeyId, key_id};
-use crate::contents::{Candidates, Contents, Entry};
+use crate::contents::{KeyEntry, PossibleItems, TableContents};
 
 #[derive(Clone, Default)]
 pub(crate) struct History {
@@ -29,7 +29,7 @@ struct Timeline {
 #[derive(Clone)]
 struct Version {
     written_s: i64,
-    candidates: Candidates,
+    candidates: PossibleItems,
 }
 
 /// The times from `from_s` to `to_s`, both included. A read sees each item as it was at one of them.
@@ -75,12 +75,12 @@ impl Timeline {
     }
 
     /// The candidates of the last version before the interval, and of all versions in it.
-    fn during(&self, interval: Interval) -> Candidates {
+    fn during(&self, interval: Interval) -> PossibleItems {
         let earlier_count = self
             .versions
             .partition_point(|version| version.written_s < interval.from_s);
         let last_before_interval = earlier_count.saturating_sub(1);
-        let mut candidates = Candidates::new();
+        let mut candidates = PossibleItems::new();
         for version in self.versions.iter().skip(last_before_interval) {
             if version.written_s > interval.to_s {
                 break;
@@ -100,7 +100,7 @@ impl Timeline {
 
 impl History {
     /// Notes a write, after which the key holds one of the candidates.
-    pub fn record(&mut self, key: &Item, written_s: i64, candidates: Candidates) {
+    pub fn record(&mut self, key: &Item, written_s: i64, candidates: PossibleItems) {
         let timeline = self
             .timelines
             .entry(key_id(key))
@@ -132,16 +132,16 @@ impl History {
         candidates.flatten().cloned().collect()
     }
 
-    pub fn present(&self) -> Contents {
+    pub fn present(&self) -> TableContents {
         self.during(Interval::END)
     }
 
-    pub fn during(&self, interval: Interval) -> Contents {
-        let entries = self.timelines.values().map(|timeline| Entry {
+    pub fn during(&self, interval: Interval) -> TableContents {
+        let entries = self.timelines.values().map(|timeline| KeyEntry {
             key: Rc::clone(&timeline.key),
             candidates: timeline.during(interval),
         });
-        Contents {
+        TableContents {
             entries: entries.collect(),
         }
     }

@@ -30,7 +30,7 @@ pub(crate) fn remove_harmful_disconnects(mut steps: &mut [Action]) {
 
 /// What a call does to a table.
 #[derive(Clone, Copy, PartialEq)]
-enum Effect {
+enum TableEffect {
     Creates,
     Deletes,
     Reshapes,
@@ -38,7 +38,7 @@ enum Effect {
     Occupies,
 }
 
-impl Effect {
+impl TableEffect {
     /// The effect of a call, and the name of the table that it has it on.
     fn of(call: &Call) -> Option<(Self, &str)> {
         let (effect, pointer) = match Api::from_name(&call.call)? {
@@ -67,11 +67,11 @@ impl Effect {
 
 /// Whether a late copy of a call could undo or obstruct what a later step does to its table.
 fn may_disturb_table(call: &Call, later_steps: &[Action]) -> bool {
-    let Some((effect, table)) = Effect::of(call) else {
+    let Some((effect, table)) = TableEffect::of(call) else {
         return false;
     };
     for later_call in later_steps.iter().filter_map(Action::call) {
-        if let Some((later_effect, later_table)) = Effect::of(later_call)
+        if let Some((later_effect, later_table)) = TableEffect::of(later_call)
             && may_be_same_table(table, later_table)
             && effect.conflicts_with(later_effect)
         {

@@ -79,7 +79,7 @@ impl Encoding {
 
 /// Variations in how a file is written that an import must handle without being told.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Layout {
+pub(crate) struct FileLayout {
     pub reverses_columns: bool,
     pub ends_rows_with_crlf: bool,
     pub omits_last_line_feed: bool,
@@ -95,7 +95,7 @@ pub(crate) struct Object {
     pub encoding: Encoding,
     /// For CSV, their attributes are strings and numbers.
     pub items: Vec<Item>,
-    pub layout: Layout,
+    pub layout: FileLayout,
 }
 
 impl Object {
@@ -104,7 +104,7 @@ impl Object {
             key,
             encoding: encoding.clone(),
             items,
-            layout: Layout::default(),
+            layout: FileLayout::default(),
         }
     }
 

@@ -24,7 +24,7 @@ use backups::Backup;
 use exports::Exported;
 use jobs::Job;
 use tables::Table;
-use tokens::Sent;
+use tokens::RepeatableRequest;
 
 use crate::Feature;
 use crate::object::Object;
@@ -55,7 +55,7 @@ pub(crate) struct State {
     /// The jobs that have started, and that no step has waited for yet.
     pub jobs: Vec<Job>,
     /// The requests that can be repeated, by the numbers of their tokens.
-    pub tokens: BTreeMap<Number, Sent>,
+    pub tokens: BTreeMap<Number, RepeatableRequest>,
 }
 
 impl State {

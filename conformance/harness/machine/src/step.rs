@@ -9,7 +9,7 @@ use lookback_cases::program::{Action, Call, build};
 use serde_json::{Value, json};
 
 use crate::Api;
-use crate::contents::Expected;
+use crate::contents::ExpectedRead;
 use crate::operation::Number;
 
 /// The bucket of exports and imports.
@@ -100,15 +100,15 @@ pub(crate) fn pages_of_items(operation: Api, input: Value, pattern: Option<Value
 }
 
 /// Scans a table or one of its indexes, and compares the items.
-pub(crate) fn scan(table: &str, index: Option<&str>, expected: Expected) -> Action {
+pub(crate) fn scan(table: &str, index: Option<&str>, expected: ExpectedRead) -> Action {
     let mut step = ItemsStep {
         items: table.to_owned(),
         index: index.map(str::to_owned),
         ..ItemsStep::default()
     };
     match expected {
-        Expected::Exactly(items) => step.are = Some(items),
-        Expected::Partly { contain, lack } => {
+        ExpectedRead::Exactly(items) => step.are = Some(items),
+        ExpectedRead::Partly { contain, lack } => {
             step.contain = Some(contain);
             step.lack = Some(lack);
         }

@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 use crate::json::{Json, map_strings, substituted, template};
 use crate::literal;
 use crate::sequence::Sequence;
-use crate::start::{Ending, poll_of};
+use crate::start::{FinalCheck, poll_of};
 use crate::step::{self, Action, FieldCheck, Step};
 use crate::symptom::Failure;
 
@@ -136,13 +136,13 @@ fn new_check(failed: &Step, assertion: &Assertion, operation: &str, pattern: Val
 
 /// Prepares `whole`, the sequence of all steps of a case, for the check of a wrong field in the response to `operation`.
 ///
-/// Returns a copy of it that defines the variables which `assertion` needs, and the [`Ending`]: the new check with its position. `None`
+/// Returns a copy of it that defines the variables which `assertion` needs, and the [`FinalCheck`]: the new check with its position. `None`
 /// if the sequence lacks a step that the assertion refers to.
 pub fn ending(
     whole: &Sequence,
     assertion: &Assertion,
     operation: &str,
-) -> Option<(Sequence, Ending)> {
+) -> Option<(Sequence, FinalCheck)> {
     let mut steps = whole.steps.clone();
     let failed = steps.get(position_of(&steps, assertion.step)?)?.clone();
     let replacements = bind_variables(&mut steps, assertion)?;
@@ -173,7 +173,7 @@ pub fn ending(
     let check = new_check(&failed, assertion, operation, resolved(&assertion.pattern));
     Some((
         whole.with_steps(steps),
-        Ending::with_new_check(position, check),
+        FinalCheck::with_new_check(position, check),
     ))
 }
 

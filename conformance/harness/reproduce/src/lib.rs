@@ -56,7 +56,7 @@ pub use {
     literal::spelled_out,
     oracle::on_model,
     pytest::test_of_whole_case,
-    reproduction::{Ending, Reproduction},
+    reproduction::{Reproduction, ShrinkEnding},
     sequence::case_text,
     shrink::{Limits, NotReproduced, reproduce},
     symptom::Failure,

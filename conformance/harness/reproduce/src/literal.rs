@@ -24,7 +24,7 @@ use serde_json::{Value, json};
 use crate::json::{Json, any_string, is_operator, map_strings, substituted};
 use crate::sequence::Sequence;
 use crate::source;
-use crate::step::{self, Action, Group, Lists, Step, TABLE_PREFIX};
+use crate::step::{self, Action, Group, ItemLists, Step, TABLE_PREFIX};
 
 /// How long a new table may reject backups (PITR-CFG-020), and with which errors.
 const NOT_READY_S: i64 = 120;
@@ -59,7 +59,7 @@ const TABLE_VARIABLES: [TableVariable; 3] = [
 
 /// What becomes of a step that compares a table or an export with generated items.
 #[derive(Clone, Copy, PartialEq)]
-enum Comparison {
+enum GeneratedCheck {
     /// The step lists the items.
     SpelledOut,
     /// The step still reads, but expects nothing. This is for the steps before the failing one, because computing the items is costly.
@@ -118,8 +118,8 @@ pub fn of_program(program: &Program, last: Option<usize>, is_scenario: bool) -> 
     for (origin, action) in program.steps.iter().enumerate() {
         let comparison = match last {
             Some(last) if origin > last => break,
-            Some(last) if origin < last => Comparison::Dropped,
-            _ => Comparison::SpelledOut,
+            Some(last) if origin < last => GeneratedCheck::Dropped,
+            _ => GeneratedCheck::SpelledOut,
         };
         let first_new = speller.steps.len();
         speller.add_action(action, comparison)?;
@@ -240,7 +240,7 @@ impl Speller<'_> {
     }
 
     /// Adds the literal steps of one action. `None` if it cannot be spelled out.
-    fn add_action(&mut self, action: &Action, comparison: Comparison) -> Option<()> {
+    fn add_action(&mut self, action: &Action, comparison: GeneratedCheck) -> Option<()> {
         if let Action::Each(each) = action {
             return self.unroll(each, comparison);
         }
@@ -265,7 +265,7 @@ impl Speller<'_> {
     }
 
     /// Adds a resolved step, or the steps that take its place if it writes, uploads or expects generated data.
-    fn add_step(&mut self, step: Step, comparison: Comparison) -> Option<()> {
+    fn add_step(&mut self, step: Step, comparison: GeneratedCheck) -> Option<()> {
         // The JSON by which the step refers to generated items, such as `{"$data": ...}`.
         let generated_data = step.data_reference().cloned();
         match (&step.action, generated_data) {
@@ -274,8 +274,8 @@ impl Speller<'_> {
             (Action::Put(put), Some(reference)) => self.add_objects(put, &reference)?,
             // Those two send generated items. Any other step that refers to them expects them.
             (_, Some(reference)) => match comparison {
-                Comparison::SpelledOut => self.add_comparison(step, &reference)?,
-                Comparison::Dropped => self.add_read_without_comparison(step),
+                GeneratedCheck::SpelledOut => self.add_comparison(step, &reference)?,
+                GeneratedCheck::Dropped => self.add_read_without_comparison(step),
             },
             (Action::Let(it), None) => self.add_let(it.clone()),
             (_, None) => self.steps.push(step),
@@ -286,16 +286,16 @@ impl Speller<'_> {
     /// Adds a step that still reads its table or export, but passes whatever it finds.
     fn add_read_without_comparison(&mut self, mut step: Step) {
         // `contain` lists the items that have to be present.
-        step.set_lists(Lists {
+        step.set_lists(ItemLists {
             contain: Some(Vec::new()),
-            ..Lists::default()
+            ..ItemLists::default()
         });
         self.steps.push(step);
     }
 
     /// Adds the steps of a loop once for each iteration. The loop has a list of values for each of its variables, and in iteration `n`
     /// each variable is a constant with the `n`th value of its list.
-    fn unroll(&mut self, each: &Each, comparison: Comparison) -> Option<()> {
+    fn unroll(&mut self, each: &Each, comparison: GeneratedCheck) -> Option<()> {
         let lists = self.resolved(&json!(each.each));
         for iteration in 0..each.rounds() {
             for (name, values) in lists.fields("") {

@@ -33,7 +33,7 @@ use lookback_cases::run::relies_on_transient_status;
 
 use crate::reproduction::Reproduction;
 use crate::step::Step;
-use body::Body;
+use body::TestBody;
 
 pub use body::body;
 pub use faults::RESTART_VARIABLE;
@@ -71,7 +71,7 @@ pub fn test_of_whole_case(case: &Case) -> Option<String> {
 }
 
 /// The `def` line of a test function, with a parameter for each fixture that its body uses. If `runs` is above 1, a decorator repeats it.
-fn head(name: &str, body: &Body, runs: u16) -> String {
+fn head(name: &str, body: &TestBody, runs: u16) -> String {
     let used = helpers::identifiers(&body.text);
     let mut parameters = Vec::new();
     for fixture in CLIENT_FIXTURES {
@@ -96,7 +96,7 @@ fn head(name: &str, body: &Body, runs: u16) -> String {
 }
 
 /// The text of a pytest file: imports, the test with `paragraphs` as its docstring, and the helpers that it uses.
-fn file(name: &str, paragraphs: &[String], body: &Body, runs: u16) -> String {
+fn file(name: &str, paragraphs: &[String], body: &TestBody, runs: u16) -> String {
     let test = head(name, body, runs) + &layout::docstring(paragraphs) + &body.text;
     let helpers::Used {
         imports,

@@ -12,7 +12,7 @@ const LISTED_MAX: usize = 40;
 /// What has become of a known failure in the rerun.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Outcome {
+pub enum ReplayOutcome {
     Passes,
     StillFails,
     FailsDifferently,
@@ -26,13 +26,13 @@ pub enum Outcome {
 pub struct Replayed {
     /// The file or the id of a case. For a new failure that has no case, it is its *cause*: the symptom by which failures are grouped.
     pub name: String,
-    pub outcome: Outcome,
+    pub outcome: ReplayOutcome,
     /// What is wrong now, if that has changed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cause: Option<String>,
 }
 
-impl Outcome {
+impl ReplayOutcome {
     const ALL: [Self; 5] = [
         Self::Passes,
         Self::StillFails,
@@ -68,13 +68,13 @@ pub struct Listing<'a> {
 }
 
 impl Listing<'_> {
-    fn with_outcome(&self, outcome: Outcome) -> Vec<&Replayed> {
+    fn with_outcome(&self, outcome: ReplayOutcome) -> Vec<&Replayed> {
         Vec::from_iter(self.cases.iter().filter(|case| case.outcome == outcome))
     }
 
     fn write_heading(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut counts = Vec::new();
-        for outcome in Outcome::ALL {
+        for outcome in ReplayOutcome::ALL {
             match self.with_outcome(outcome).len() {
                 0 => {}
                 1 => counts.push(format!("1 {}", outcome.singular())),
@@ -91,7 +91,7 @@ impl Listing<'_> {
 impl fmt::Display for Listing<'_> {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.write_heading(out)?;
-        for outcome in Outcome::ALL {
+        for outcome in ReplayOutcome::ALL {
             let label = format!("{:LABEL_WIDTH$}", outcome.singular());
             let cases = self.with_outcome(outcome);
             for Replayed { name, cause, .. } in cases.iter().take(LISTED_MAX) {

@@ -31,7 +31,7 @@ const OUTLINE_LINE_CHARS_MAX: usize = 160;
 
 /// Why shrinking has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Ending {
+pub enum ShrinkEnding {
     /// The limit on tries was zero, so the case was not shrunk.
     AsFound,
     /// No further edit keeps the failure.
@@ -60,7 +60,7 @@ pub struct Reproduction {
     pub(crate) has_forced_clock: bool,
     /// The runs on the service that shrinking has taken.
     pub tries: u32,
-    pub ending: Ending,
+    pub ending: ShrinkEnding,
     /// Whether every edit has been tried, so that the failure needs all that is left.
     pub is_minimal: bool,
     /// Whether the failure depends on chance.
@@ -114,10 +114,10 @@ impl Reproduction {
     pub fn deserves_test(&self) -> bool {
         let lines_max = match self.ending {
             // The user has asked for the test without shrinking, however long it is.
-            Ending::AsFound => return true,
-            Ending::Stopped => return false,
-            Ending::Minimal => MINIMAL_LINES_MAX,
-            Ending::OutOfTries => UNFINISHED_LINES_MAX,
+            ShrinkEnding::AsFound => return true,
+            ShrinkEnding::Stopped => return false,
+            ShrinkEnding::Minimal => MINIMAL_LINES_MAX,
+            ShrinkEnding::OutOfTries => UNFINISHED_LINES_MAX,
         };
         !self.is_always_skipped() && self.body().lines().count() <= lines_max
     }
@@ -125,12 +125,14 @@ impl Reproduction {
     /// Why it gets no pytest file, if [`Self::deserves_test`] is false.
     pub fn why_no_test(&self) -> &'static str {
         match self.ending {
-            Ending::Stopped => "shrinking was stopped, or its time ran out",
+            ShrinkEnding::Stopped => "shrinking was stopped, or its time ran out",
             _ if self.is_always_skipped() => {
                 "it needs hours or days to pass, and pytest cannot advance this service's clock"
             }
-            Ending::OutOfTries => "shrinking has used up its tries",
-            Ending::AsFound | Ending::Minimal => "it needs too many calls for a readable test",
+            ShrinkEnding::OutOfTries => "shrinking has used up its tries",
+            ShrinkEnding::AsFound | ShrinkEnding::Minimal => {
+                "it needs too many calls for a readable test"
+            }
         }
     }
 

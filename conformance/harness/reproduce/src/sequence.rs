@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 
 use crate::json::{Json, has_string};
 use crate::step::{self, Step};
-use crate::subject::Subject;
+use crate::subject::TrackedItem;
 
 /// The id under which every sequence runs.
 const ID: &str = "shrunk/case";
@@ -31,7 +31,7 @@ pub struct Sequence {
     pub is_scenario: bool,
     /// The wrong item that the original failure reported, if there is one. An edit counts only if the check still finds this item wrong, so
     /// that shrinking does not drift to another defect.
-    pub subject: Option<Subject>,
+    pub subject: Option<TrackedItem>,
 }
 
 impl Sequence {

@@ -35,7 +35,7 @@ use lookback_cases::program::Program;
 use lookback_cases::run::CaseResult;
 
 use crate::oracle::{self, Completed, OracleError, Rejections};
-use crate::reproduction::{Ending, Reproduction};
+use crate::reproduction::{Reproduction, ShrinkEnding};
 use crate::sequence::Sequence;
 use crate::symptom::Failure;
 use crate::{echo, literal, sequel, timing};
@@ -223,7 +223,7 @@ impl<'a, S: Service> Shrinker<'a, S> {
             let test = self.prepare_test(&mut best).await;
             return Ok(Reproduction {
                 test,
-                ..self.report(best, Ending::AsFound, Rate::UNMEASURED)
+                ..self.report(best, ShrinkEnding::AsFound, Rate::UNMEASURED)
             });
         }
         // The runs that have confirmed the failure do not count against the limits.
@@ -233,9 +233,9 @@ impl<'a, S: Service> Shrinker<'a, S> {
         self.confirm_with_full_waits(&best).await?;
         let test = self.prepare_test(&mut best).await;
         let ending = match end {
-            _ if self.is_stopped() => Ending::Stopped,
-            SearchEnd::Minimal => Ending::Minimal,
-            SearchEnd::OutOfBudget => Ending::OutOfTries,
+            _ if self.is_stopped() => ShrinkEnding::Stopped,
+            SearchEnd::Minimal => ShrinkEnding::Minimal,
+            SearchEnd::OutOfBudget => ShrinkEnding::OutOfTries,
         };
         Ok(Reproduction {
             test,
@@ -251,7 +251,7 @@ impl<'a, S: Service> Shrinker<'a, S> {
         for other in std::mem::take(&mut self.other_defects) {
             if !rate.is_flaky() && self.expects_only_guarantees(&other.sequence).await {
                 // `Ending::Stopped` marks a case whose shrinking is unfinished, so that it gets no pytest file.
-                reports.push(self.report(other, Ending::Stopped, Rate::UNMEASURED));
+                reports.push(self.report(other, ShrinkEnding::Stopped, Rate::UNMEASURED));
             }
         }
         reports
@@ -321,7 +321,7 @@ impl<'a, S: Service> Shrinker<'a, S> {
     }
 
     /// Describes a failing sequence for the caller of [`reproduce`]. `rate` decides how often its test runs.
-    fn report(&self, mut failing: Failing, ending: Ending, rate: Rate) -> Reproduction {
+    fn report(&self, mut failing: Failing, ending: ShrinkEnding, rate: Rate) -> Reproduction {
         // The run that saw the failure may have had a different number of wait steps, and so the check at another position. Set the
         // failure's step index to the position in this sequence, because a replay of the case relies on it.
         let finding = &mut failing.failure.finding;
@@ -342,7 +342,7 @@ impl<'a, S: Service> Shrinker<'a, S> {
             ending,
             has_forced_clock: self.limits.has_forced_clock,
             has_failed_job: failing.rejections.has_failed_job,
-            is_minimal: ending == Ending::Minimal,
+            is_minimal: ending == ShrinkEnding::Minimal,
             is_flaky: runs.is_some(),
             runs: runs.unwrap_or(1),
             others: Vec::new(),

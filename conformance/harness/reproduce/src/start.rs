@@ -1,7 +1,7 @@
 //! Builds the [`Sequence`] from which shrinking starts, for `shrink::first`. It ends with one failing step, the *check*, and the earlier
 //! steps lose their assertions.
 //!
-//! A failure can often be shown by more than one check, and each choice is an [`Ending`]. For example, a restored table lacks an item that
+//! A failure can often be shown by more than one check, and each choice is an [`FinalCheck`]. For example, a restored table lacks an item that
 //! the source table had already lost. One ending scans the source table after its last write, and another is the original Scan of the
 //! restored table. A new check leaves its expected items open, for the [oracle](crate::oracle) to fill in from the reference model.
 //!
@@ -28,7 +28,7 @@ pub use narrow::without_assertions;
 const POSITIONS_MAX: usize = 6;
 
 /// A check, and how many steps precede it.
-pub struct Ending {
+pub struct FinalCheck {
     pub position: usize,
     pub check: Step,
     /// Whether the failure was found by this very check, and so has to look the same.
@@ -74,7 +74,7 @@ pub fn poll_of(step: &Step, operation: &str) -> Option<Step> {
 }
 
 /// The checks that may show a failure, the most direct first. `positions` are those of the steps that it may come from.
-pub fn endings(whole: &Sequence, positions: &[usize], failure: &Failure) -> Vec<Ending> {
+pub fn endings(whole: &Sequence, positions: &[usize], failure: &Failure) -> Vec<FinalCheck> {
     let finding = failure.finding();
     // A job, such as a restore or an export, has changed a table that it should only read. It may be any table, so each gets an ending that
     // scans it after the steps that wait for the job.
@@ -93,10 +93,10 @@ pub fn endings(whole: &Sequence, positions: &[usize], failure: &Failure) -> Vec<
             continue;
         };
         for check in lookups_of_wrong_key(step, failure) {
-            endings.push(Ending::with_new_check(position, check));
+            endings.push(FinalCheck::with_new_check(position, check));
         }
         endings.extend(field_check(step, position, finding));
-        endings.push(Ending {
+        endings.push(FinalCheck {
             position,
             check: narrow::asserting_only(step.clone(), finding),
             is_original: fails_as_in_case(step, finding),
@@ -105,21 +105,21 @@ pub fn endings(whole: &Sequence, positions: &[usize], failure: &Failure) -> Vec<
     endings
 }
 
-fn scans_of_all_tables(whole: &Sequence, position: usize) -> Vec<Ending> {
+fn scans_of_all_tables(whole: &Sequence, position: usize) -> Vec<FinalCheck> {
     let tables = whole.tables();
     tables
         .iter()
-        .map(|table| Ending::with_scan(position, table))
+        .map(|table| FinalCheck::with_scan(position, table))
         .collect()
 }
 
 /// For each table that is written, a scan right after its last write.
-fn scans_after_last_writes(whole: &Sequence) -> Vec<Ending> {
+fn scans_after_last_writes(whole: &Sequence) -> Vec<FinalCheck> {
     let mut endings = Vec::new();
     for table in whole.tables() {
         let writes_table = |step: &Step| step.writes_items() && step::tables(step).contains(&table);
         if let Some(last_write) = whole.iter().rposition(writes_table) {
-            endings.push(Ending::with_scan(last_write + 1, &table));
+            endings.push(FinalCheck::with_scan(last_write + 1, &table));
         }
     }
     endings
@@ -166,7 +166,7 @@ fn lookups_of_wrong_key(step: &Step, failure: &Failure) -> Vec<Step> {
 
 /// An explicit check of a field that the runner verified implicitly: because a later step uses it, or because it must be consistent with
 /// another call.
-fn field_check(step: &Step, position: usize, finding: &Finding) -> Option<Ending> {
+fn field_check(step: &Step, position: usize, finding: &Finding) -> Option<FinalCheck> {
     let is_used_later = matches!(finding.wanted, Wanted::Binding(_));
     // The field may be demanded only if a later step uses it, or if the finding cites a *clause*, a rule of DynamoDB.
     if !is_used_later && finding.clause.is_none() {
@@ -191,7 +191,7 @@ fn field_check(step: &Step, position: usize, finding: &Finding) -> Option<Ending
     } else {
         position
     };
-    Some(Ending::with_new_check(position, check.expecting(body)))
+    Some(FinalCheck::with_new_check(position, check.expecting(body)))
 }
 
 /// The pattern for a whole body that demands `pattern` at a pointer. For `/Tags/0/Key`, that is
@@ -242,7 +242,7 @@ fn unmark_final_race(steps: &mut [Step]) {
     }
 }
 
-impl Ending {
+impl FinalCheck {
     /// An ending whose check is not the one that has found the failure.
     pub(crate) fn with_new_check(position: usize, check: Step) -> Self {
         Self {

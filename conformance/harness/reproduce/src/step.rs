@@ -28,7 +28,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::json::{Json, Strings, as_text, map_strings};
-pub use lists::Lists;
+pub use lists::ItemLists;
 pub use marks::{FieldCheck, Guard, Marks};
 pub use request::{Entry, item_of, key_names};
 

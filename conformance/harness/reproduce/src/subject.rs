@@ -14,13 +14,13 @@ use serde_json::Value;
 use crate::edit::{Item, sent_items};
 use crate::json::{Json, escaped};
 use crate::sequence::Sequence;
-use crate::step::Lists;
+use crate::step::ItemLists;
 use crate::symptom::Failure;
 
 /// The tracked item. Its key and its wrong attribute both have the type [`Item`], so that edits which rename attributes or change values in
 /// the items of a sequence can be applied to them too.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Subject {
+pub struct TrackedItem {
     /// The item's key, as the sequence spells it.
     pub key: Item,
     /// The name of the wrong attribute, stored as the item `{name: null}`. `None` if the whole item is wrong.
@@ -66,7 +66,7 @@ fn is_right(key: &Item, failure: &Failure) -> bool {
 
 /// The items, or the keys of the records, that the failing last step (the [check](Sequence::check)) expects.
 fn expected_items(sequence: &Sequence) -> impl Iterator<Item = &Item> {
-    let Lists {
+    let ItemLists {
         are,
         contain,
         changes,
@@ -77,7 +77,7 @@ fn expected_items(sequence: &Sequence) -> impl Iterator<Item = &Item> {
     items.chain(records).filter_map(Value::as_object)
 }
 
-impl Subject {
+impl TrackedItem {
     /// `None` if the failure is about no item that the sequence names.
     pub fn of(sequence: &Sequence, failure: &Failure) -> Option<Self> {
         let wrong_key = failure.key()?;

@@ -93,7 +93,7 @@ fn needed_tables(step: &Step) -> BTreeSet<String> {
 }
 
 /// A step that only waits for a table or a job.
-struct Poll<'s> {
+struct WaitingStep<'s> {
     /// The name of the table or the ARN of the job, as the step writes it.
     resource: &'s str,
     /// The state that it waits for.
@@ -108,7 +108,7 @@ fn remove_redundant_polls(steps: &mut Vec<Step>) {
     let mut reached = ReachedStates::new();
     steps.retain(|step| {
         forget_changed_resources(&mut reached, step);
-        let Some(Poll { resource, state }) = as_poll(step) else {
+        let Some(WaitingStep { resource, state }) = as_poll(step) else {
             return true;
         };
         let states = reached.entry(resource.to_owned()).or_default();
@@ -140,16 +140,16 @@ fn forget_changed_resources(reached: &mut ReachedStates, step: &Step) {
 }
 
 /// `None` if the step does anything but wait for a table or a job.
-fn as_poll(step: &Step) -> Option<Poll<'_>> {
+fn as_poll(step: &Step) -> Option<WaitingStep<'_>> {
     match &step.action {
-        Action::Table(poll) => Some(Poll {
+        Action::Table(poll) => Some(WaitingStep {
             resource: poll.table.as_str(),
             state: json!(poll.becomes),
         }),
         Action::Call(call) if step.awaits_work() && !step.binds() => {
             let mut fields = ["BackupArn", "ExportArn", "ImportArn"].into_iter();
             let arn = fields.find_map(|field| call.input.text(field))?;
-            Some(Poll {
+            Some(WaitingStep {
                 resource: arn,
                 state: json!(call.until),
             })

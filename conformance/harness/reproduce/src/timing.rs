@@ -3,7 +3,7 @@
 //!
 //! Most waits exist only for DynamoDB's tolerances, such as the minute around a backup, but a defect may need time too. So a wait is
 //! shortened only if the service still fails, and the reference model still passes when it has no *lag*. The lag is how far the latest
-//! restorable time is behind the clock. The [`Window`] says how that time behaves on the service: it `Follows` the clock, it `Lags`, or it
+//! restorable time is behind the clock. The [`RestorableLag`] says how that time behaves on the service: it `Follows` the clock, it `Lags`, or it
 //! is `Stuck`, which means that it was not seen to advance. The *check* is the failing last step of the case.
 //!
 //! For example, a case waits 61 s twice, and the defect needs 5 s in the second wait. With both waits at 0 s, and then at 2 s, the service
@@ -20,7 +20,7 @@ use crate::sequence::Sequence;
 use crate::shrink::{Limits, Service};
 use crate::step::{self, Step};
 pub use window::awaited_tables;
-use window::{Window, may_be_too_early};
+use window::{RestorableLag, may_be_too_early};
 
 /// The polling timeout when waits are shortened. It must equal the default of `patience` in `helpers.py`.
 pub const PATIENCE_S: f64 = 2.0;
@@ -32,14 +32,14 @@ const TIMESTAMP_GAP_S: f64 = 1.0;
 
 /// A shorter length for the wait at a position.
 #[derive(Clone, Copy, PartialEq)]
-struct Cut {
+struct PeriodCut {
     position: usize,
     length_s: f64,
 }
 
 /// The positions of an incremental export, and of the longest wait in its *period*, the time range that it exports. DynamoDB demands at
 /// least 15 minutes, so shortened waits make the period too short for a strict service.
-struct Period {
+struct ExportPeriod {
     export: usize,
     longest_wait: usize,
 }
@@ -57,9 +57,9 @@ pub async fn mark<F: Future<Output = bool>>(
     };
     // Measuring the window takes runs on the service, so skip that if no step depends on it.
     let window = if (0..sequence.check_position()).any(depends_on_window) {
-        Window::of(service, limits).await
+        RestorableLag::of(service, limits).await
     } else {
-        Window::Follows
+        RestorableLag::Follows
     };
     // With no tries allowed, the user wants the case as it was found, so its waits keep their length.
     if limits.tries_max > 0 {
@@ -70,13 +70,15 @@ pub async fn mark<F: Future<Output = bool>>(
         };
         // This comes before the cuts, which refer to waits by position, and have to cover the inserted ones too.
         match window {
-            Window::Stuck => mark_early_requests(sequence),
-            Window::Follows | Window::Lags => search.insert_waits_for_lag(sequence).await,
+            RestorableLag::Stuck => mark_early_requests(sequence),
+            RestorableLag::Follows | RestorableLag::Lags => {
+                search.insert_waits_for_lag(sequence).await
+            }
         }
         let cuts = search.shortest_cuts(sequence).await;
         record_cuts(sequence, &cuts);
     }
-    if window == Window::Stuck {
+    if window == RestorableLag::Stuck {
         // On a wait, this mark keeps the generated test from polling a latest restorable time that may never advance.
         for wait in sequence.iter_mut().filter(|it| it.is_wait()) {
             wait.marks.timing.is_stuck = true;
@@ -96,12 +98,12 @@ fn mark_early_requests(sequence: &mut Sequence) {
 
 /// Notes each cut in the marks of its wait. An incremental export is marked too if any wait is cut, because its period may now be too
 /// short.
-fn record_cuts(sequence: &mut Sequence, cuts: &[Cut]) {
-    for &Cut { position, length_s } in cuts {
+fn record_cuts(sequence: &mut Sequence, cuts: &[PeriodCut]) {
+    for &PeriodCut { position, length_s } in cuts {
         sequence.change(position, |wait| wait.marks.timing.short_s = Some(length_s));
     }
     let is_cut = sequence.any(|step| step.marks.timing.short_s.is_some());
-    if let Some(Period { export, .. }) = period(sequence) {
+    if let Some(ExportPeriod { export, .. }) = period(sequence) {
         sequence.change(export, |step| step.marks.timing.has_short_period = is_cut);
     }
 }
@@ -113,7 +115,7 @@ fn uses_timestamp(step: &Step) -> bool {
 
 /// The period of the sequence's incremental export. `None` unless there is exactly one such export, its request only has to succeed, and
 /// the check compares exported records.
-fn period(sequence: &Sequence) -> Option<Period> {
+fn period(sequence: &Sequence) -> Option<ExportPeriod> {
     let exports = sequence.select(|it| it.input().has("IncrementalExportSpecification"));
     let [(export, request)] = Vec::from_iter(exports)[..] else {
         return None;
@@ -135,14 +137,14 @@ fn period(sequence: &Sequence) -> Option<Period> {
     let within = sequence.iter().enumerate().take(end).skip(start);
     let (longest_wait, _) = within
         .max_by(|(_, one), (_, other)| one.wait_length_s().total_cmp(&other.wait_length_s()))?;
-    Some(Period {
+    Some(ExportPeriod {
         export,
         longest_wait,
     })
 }
 
 /// The cuts that shorten every wait to `length_s`. No wait gets longer, and one that separates timestamps keeps up to a second.
-fn cuts_to(sequence: &Sequence, length_s: f64) -> Vec<Cut> {
+fn cuts_to(sequence: &Sequence, length_s: f64) -> Vec<PeriodCut> {
     let has_times = sequence.any(uses_timestamp);
     let has_period = period(sequence).is_some();
     let mut cuts = Vec::new();
@@ -157,12 +159,12 @@ fn cuts_to(sequence: &Sequence, length_s: f64) -> Vec<Cut> {
             0.0
         };
         let length_s = length_s.max(length_s_min).min(wait.wait_length_s());
-        cuts.push(Cut { position, length_s });
+        cuts.push(PeriodCut { position, length_s });
     }
     cuts
 }
 
-fn with_cuts(sequence: &Sequence, cuts: &[Cut]) -> Sequence {
+fn with_cuts(sequence: &Sequence, cuts: &[PeriodCut]) -> Sequence {
     let mut shorter = sequence.clone();
     for cut in cuts {
         shorter.change(cut.position, |wait| wait.action = build::wait(cut.length_s));
@@ -175,7 +177,7 @@ struct WaitSearch<'a, R> {
     /// Whether the service fails the check of a sequence as before.
     reproduces: R,
     limits: Limits<'a>,
-    window: Window,
+    window: RestorableLag,
 }
 
 impl<R: Fn(Sequence) -> F, F: Future<Output = bool>> WaitSearch<'_, R> {
@@ -207,7 +209,8 @@ impl<R: Fn(Sequence) -> F, F: Future<Output = bool>> WaitSearch<'_, R> {
                 .insert(position, build::wait_for_lag().into());
             // If the service has no lag, the new wait changes nothing. Skip the rerun, which on a real clock would sleep through all the
             // full waits.
-            let skips_rerun = self.window == Window::Follows && !self.limits.has_movable_clock;
+            let skips_rerun =
+                self.window == RestorableLag::Follows && !self.limits.has_movable_clock;
             if oracle::passes_without_lag(&with_wait).await
                 && (skips_rerun || self.still_fails(with_wait.clone()).await)
             {
@@ -217,11 +220,11 @@ impl<R: Fn(Sequence) -> F, F: Future<Output = bool>> WaitSearch<'_, R> {
     }
 
     /// Whether, with these cuts, the test passes on a correct emulator and still fails on the service.
-    async fn are_long_enough(&self, sequence: &Sequence, cuts: &[Cut]) -> bool {
+    async fn are_long_enough(&self, sequence: &Sequence, cuts: &[PeriodCut]) -> bool {
         let mut on_model = with_cuts(sequence, cuts);
         // The model rejects a period below DynamoDB's minimum, so restore that length for the model. On a service that is as strict, the
         // generated test is skipped instead of failing.
-        if let Some(Period { longest_wait, .. }) = period(sequence) {
+        if let Some(ExportPeriod { longest_wait, .. }) = period(sequence) {
             on_model.change(longest_wait, |wait| {
                 wait.action = build::wait(PERIOD_S_MIN + 1.0);
             });
@@ -229,7 +232,7 @@ impl<R: Fn(Sequence) -> F, F: Future<Output = bool>> WaitSearch<'_, R> {
         // On a service with a lag, the test polls until the time is restorable even when waits are shortened. To imitate that, the waits
         // for the lag keep their full length in this run.
         let mut cuts_on_service = cuts.to_vec();
-        if self.window == Window::Lags {
+        if self.window == RestorableLag::Lags {
             cuts_on_service.retain(|cut| awaited_tables(sequence, cut.position).is_empty());
         }
         oracle::passes_without_lag(&on_model).await
@@ -239,7 +242,7 @@ impl<R: Fn(Sequence) -> F, F: Future<Output = bool>> WaitSearch<'_, R> {
     }
 
     /// The shortest length of each wait that still shows the failure. Empty if no length in `LENGTHS_S` is enough.
-    async fn shortest_cuts(&self, sequence: &Sequence) -> Vec<Cut> {
+    async fn shortest_cuts(&self, sequence: &Sequence) -> Vec<PeriodCut> {
         let mut previous = Vec::new();
         for length_s in LENGTHS_S {
             let cuts = cuts_to(sequence, length_s);
@@ -256,7 +259,11 @@ impl<R: Fn(Sequence) -> F, F: Future<Output = bool>> WaitSearch<'_, R> {
     }
 
     /// Refines `cuts`, which shorten all waits alike. Usually only one wait needs that length, so try each wait at its minimum.
-    async fn cut_one_by_one(&self, sequence: &Sequence, mut cuts: Vec<Cut>) -> Vec<Cut> {
+    async fn cut_one_by_one(
+        &self,
+        sequence: &Sequence,
+        mut cuts: Vec<PeriodCut>,
+    ) -> Vec<PeriodCut> {
         // `cuts_to` lists the same waits in the same order for any length, so an index means the same wait in both lists.
         let all_at_minimum = cuts_to(sequence, 0.0);
         for (index, minimum) in all_at_minimum.iter().enumerate() {

@@ -57,12 +57,12 @@ impl Promise {
     /// Every promise, in the order of the report.
     pub fn all() -> &'static [Self] {
         #[derive(Deserialize)]
-        struct File {
+        struct PromisesFile {
             promises: Vec<Promise>,
         }
         static ALL: LazyLock<Vec<Promise>> = LazyLock::new(|| {
             let file = serde_json::from_str(include_str!("../../../../../corpus/promises.json"));
-            file.map_or_else(|_| Vec::new(), |it: File| it.promises)
+            file.map_or_else(|_| Vec::new(), |it: PromisesFile| it.promises)
         });
         &ALL
     }

@@ -45,7 +45,7 @@ use crate::cli::progress::Progress;
 use crate::report::paths::TableOfPaths;
 use crate::report::{Judged, TargetReport, promises};
 use crate::{explain, specification, traces};
-use case_files::CaseFile;
+use case_files::OwnCaseFile;
 use disagreement::SpareRecording;
 use output::Output;
 
@@ -145,7 +145,7 @@ impl<'a> Check<'a> {
         corpus_source: &'a Source,
         corpus: &'a Corpus,
         selection: &'a Selection,
-        case_files: &[CaseFile],
+        case_files: &[OwnCaseFile],
         resume_store: Option<Arc<ResumeStore>>,
     ) -> Result<Self, CommandError> {
         setup::require_address(

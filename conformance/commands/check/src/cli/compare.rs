@@ -54,7 +54,13 @@ pub fn run(args: &CompareArgs) -> Result<u8, CommandError> {
         let (_, corpus) = load_corpus(args.corpus.as_deref())?;
         lookback_command::write(
             path,
-            &page::render(&newer, &corpus, Some(&older), &outcome, page::Gate::None),
+            &page::render(
+                &newer,
+                &corpus,
+                Some(&older),
+                &outcome,
+                page::PageGate::None,
+            ),
         )?;
         print(&format!("wrote {}\n", path.display()));
     }

@@ -113,9 +113,9 @@ impl Variables {
         let inner: String = pieces(text)
             .into_iter()
             .map(|piece| match resolve(piece) {
-                Part::Literal(text) => json_escape(&text),
-                Part::Expansion(shell) if self.is_plain(&piece) => format!("\0{shell}\0"),
-                Part::Expansion(shell) => format!("\0$(escaped \"{shell}\")\0"),
+                TextPiece::Literal(text) => json_escape(&text),
+                TextPiece::Expansion(shell) if self.is_plain(&piece) => format!("\0{shell}\0"),
+                TextPiece::Expansion(shell) => format!("\0$(escaped \"{shell}\")\0"),
             })
             .collect();
         format!("\"{inner}\"")
@@ -154,8 +154,8 @@ pub fn text_word(text: &str) -> String {
     let template: String = pieces(text)
         .into_iter()
         .map(|piece| match resolve(piece) {
-            Part::Literal(text) => text.replace('\0', ""),
-            Part::Expansion(shell) => format!("\0{shell}\0"),
+            TextPiece::Literal(text) => text.replace('\0', ""),
+            TextPiece::Expansion(shell) => format!("\0{shell}\0"),
         })
         .collect();
     word(&template)
@@ -197,28 +197,28 @@ pub fn word(template: &str) -> String {
 }
 
 /// A piece of a text, as the script has it.
-enum Part {
+enum TextPiece {
     Literal(String),
     Expansion(String),
 }
 
-fn resolve(piece: Piece<'_>) -> Part {
+fn resolve(piece: Piece<'_>) -> TextPiece {
     let name = match piece {
-        Piece::Text(text) => return Part::Literal(text.to_owned()),
+        Piece::Text(text) => return TextPiece::Literal(text.to_owned()),
         Piece::Name(name) => name,
     };
     if let Some(text) = name.strip_prefix("base64:") {
-        return Part::Literal(STANDARD.encode(text));
+        return TextPiece::Literal(STANDARD.encode(text));
     }
     // A script runs alone, so its names only have to differ from each other.
     if let Some(unique) = name.strip_prefix("unique:") {
-        return Part::Literal(unique.replace([':', '\0'], "-"));
+        return TextPiece::Literal(unique.replace([':', '\0'], "-"));
     }
     match repetition(name) {
         Some((text, count)) if text.len().saturating_mul(count) <= INLINE_BYTES_MAX => {
-            Part::Literal(text.repeat(count))
+            TextPiece::Literal(text.repeat(count))
         }
-        _ => Part::Expansion(expansion(name)),
+        _ => TextPiece::Expansion(expansion(name)),
     }
 }
 

@@ -25,14 +25,14 @@ const EXPORT_FIELDS: [&str; 4] = ["description", "folder", "summary", "files"];
 
 /// A script under construction.
 #[derive(Default)]
-pub(super) struct Script {
+pub(super) struct ShellScript {
     lines: Vec<String>,
     variables: Variables,
     /// The account or region that started the latest export.
     export_caller: Option<OtherCaller>,
 }
 
-impl Script {
+impl ShellScript {
     pub fn line(&mut self, text: &str) {
         self.lines.push(text.trim_end().to_owned());
     }

@@ -16,7 +16,7 @@ use lookback_cases::words;
 
 use super::{Judged, JudgedCase};
 pub(super) use order::size;
-use order::{Lead, Turns};
+use order::{Lead, TurnsByRow};
 
 /// The failing cases whose most important difference is the same.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
@@ -136,7 +136,7 @@ pub(super) fn group_by<'a>(
             Reverse((it.gained, it.cases.len())),
         )
     });
-    let mut turns = Turns::default();
+    let mut turns = TurnsByRow::default();
     let mut causes = Vec::from_iter(groups.into_iter().map(|(_, it)| {
         let turn = (it.tier == Tier::Data).then(|| turns.take(it.lead));
         (turn, it)

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use lookback_cases::case::dimension::Dimension;
 use lookback_cases::case::{Case, load};
-use lookback_cases::corpus::index::{Index, Summary};
+use lookback_cases::corpus::index::{CaseIndex, CaseSummary};
 use lookback_cases::corpus::{Corpus, CorpusError, Source};
 use lookback_cases::expectations::Policy;
 use lookback_cases::expectations::standing::Rules;
@@ -17,11 +17,11 @@ use super::{Judged, RunInfo, TargetReport};
 
 const CASE: &str = "backup-delete/answers-with-the-description-and-deleted";
 
-fn summary(case: &Case) -> Summary {
+fn summary(case: &Case) -> CaseSummary {
     let level = Level::of(case).filter(|it| it.verdict(case, None).is_some());
     let own = column_of(case).filter(|_| case.kind().is_data_case());
     let columns = columns().filter(|it| own == Some(*it) || shares(case, *it));
-    Summary {
+    CaseSummary {
         id: case.id.clone(),
         level: level.map(|it| it.name.to_owned()),
         paths: columns
@@ -34,14 +34,14 @@ fn summary(case: &Case) -> Summary {
 #[test]
 fn every_file_is_valid_and_its_entry_is_true() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../corpus");
-    let (mut index, mut lines) = (Index::built_in(), Vec::new());
+    let (mut index, mut lines) = (CaseIndex::built_in(), Vec::new());
     let (mut wrong, mut missing) = (Vec::new(), Vec::new());
     for (path, text) in Source::Folder(folder.clone()).files("cases").unwrap() {
         let id = path.trim_start_matches("cases/").trim_end_matches(".json");
         let cases = load::parse_all(id, &path, &text).unwrap();
         let summaries = Vec::from_iter(cases.iter().map(summary));
         let json = serde_json::to_string(&summaries).unwrap();
-        lines.push(format!("{:?}: {json}", Index::key(&path, &text)));
+        lines.push(format!("{:?}: {json}", CaseIndex::key(&path, &text)));
         match index.take(&path, &text) {
             Some(entry) if entry == summaries => {}
             Some(_) => wrong.push(path),
@@ -50,7 +50,7 @@ fn every_file_is_valid_and_its_entry_is_true() {
     }
     if std::env::var_os("LOOKBACK_UPDATE_DOCS").is_some() {
         let text = format!("{{\n{}\n}}\n", lines.join(",\n"));
-        return std::fs::write(folder.join(Index::PATH), text).unwrap();
+        return std::fs::write(folder.join(CaseIndex::PATH), text).unwrap();
     }
     // A missing entry only costs time, so a new case needs none at once.
     assert!(

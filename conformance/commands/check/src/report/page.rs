@@ -23,7 +23,7 @@ use super::{Judged, Outcome, causes};
 
 /// What has decided the outcome of a run, besides its cases.
 #[derive(Clone, Copy)]
-pub enum Gate<'a> {
+pub enum PageGate<'a> {
     None,
     Expectations,
     Baseline(&'a Comparison),
@@ -35,10 +35,10 @@ pub fn render(
     corpus: &Corpus,
     before: Option<&Judged>,
     outcome: &Outcome,
-    gate: Gate<'_>,
+    gate: PageGate<'_>,
 ) -> String {
     // A gate's page is about the change, and the known failures would be nearly all of its weight.
-    let of_change = matches!(gate, Gate::Baseline(_)).then(|| {
+    let of_change = matches!(gate, PageGate::Baseline(_)).then(|| {
         let mut report = report.clone();
         report.cases.retain(|it| it.standing != Standing::Expected);
         report
@@ -49,9 +49,9 @@ pub fn render(
         a.skip href="#cases" { "Skip to the cases" }
         main {
             @match gate {
-                Gate::None => {}
-                Gate::Expectations => { (head::against_expectations(outcome)) }
-                Gate::Baseline(comparison) => { (comparison.section()) }
+                PageGate::None => {}
+                PageGate::Expectations => { (head::against_expectations(outcome)) }
+                PageGate::Baseline(comparison) => { (comparison.section()) }
             }
             (head::header(report, &Row::of_judged(corpus, report), outcome, before, changes.as_deref(), gate))
             (head::levels(&report.levels))

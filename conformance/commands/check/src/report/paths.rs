@@ -30,7 +30,7 @@ use super::causes::most_important;
 use super::table::title;
 use super::{Judged, Report};
 pub use counts::table_of_counts;
-use shows::{Ending, Shows, against_path, live_defect, of_live_table, of_path};
+use shows::{CaseEnding, Shows, against_path, live_defect, of_live_table, of_path};
 
 /// The opening and closing markers around the generated table in a Markdown file.
 pub const MARKS: (&str, &str) = ("<!-- paths:begin -->\n", "<!-- paths:end -->");
@@ -40,7 +40,7 @@ const REASON_CHARS_MAX: usize = 240;
 
 /// What the cases show together.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Answer {
+enum PathAnswer {
     RightData,
     /// The live table was right in the cases of the paths, but none of its own has run.
     RightForPaths,
@@ -71,7 +71,7 @@ pub struct Row {
 pub(super) struct Cell {
     /// The name of the path, or `live table`.
     pub name: &'static str,
-    answer: Answer,
+    answer: PathAnswer,
     /// The number of cases behind a wrong answer.
     wrong_count: usize,
     /// How many of those got no items at all.
@@ -123,7 +123,7 @@ fn of_column(
     corpus: &Corpus,
     case: &Case,
     column: Option<RecoveryPath>,
-    ending: &Ending<'_>,
+    ending: &CaseEnding<'_>,
 ) -> Shows {
     match of_path(corpus, case, column, ending) {
         Shows::NotCompared | Shows::NotOffered if case.has_shared_table() => Shows::NotRun,
@@ -144,7 +144,7 @@ impl PathQuestion for TableOfPaths<'_> {
     }
 
     fn shows_wrong_data(&self, case: &Case, run: &CaseResult) -> bool {
-        let ending = Ending::of_run(run.verdict, "", run.failure.as_ref());
+        let ending = CaseEnding::of_run(run.verdict, "", run.failure.as_ref());
         let shown = column_of(case).map(|column| of_path(self.0, case, column, &ending));
         matches!(shown, Some(Shows::WrongData | Shows::NoData))
     }
@@ -158,7 +158,11 @@ impl Row {
         let mut row = Self::new(title, corpus, |case| {
             let run = runs.get(&case.id)?;
             let reason = run.reason.as_deref().unwrap_or_default();
-            Some(Ending::of_run(run.verdict, reason, run.failure.as_ref()))
+            Some(CaseEnding::of_run(
+                run.verdict,
+                reason,
+                run.failure.as_ref(),
+            ))
         });
         let mut defects = BTreeMap::new();
         for case in corpus
@@ -191,7 +195,7 @@ impl Row {
     pub fn of_expectations(corpus: &Corpus, file: &Expectations) -> Self {
         let mut row = Self::new(title(&file.target, &file.versions), corpus, |case| {
             let listed = file.expectations.get(&case.id);
-            (!file.lacks_verdict_of(&case.id)).then(|| Ending {
+            (!file.lacks_verdict_of(&case.id)).then(|| CaseEnding {
                 verdict: listed.map_or(Verdict::Pass, |it| it.verdict),
                 reason: listed.map_or("", |it| &it.reason),
                 differences: file.differences.get(&case.id).cloned(),
@@ -258,7 +262,7 @@ impl Row {
     fn new<'a>(
         title: String,
         corpus: &Corpus,
-        ending: impl Fn(&Case) -> Option<Ending<'a>>,
+        ending: impl Fn(&Case) -> Option<CaseEnding<'a>>,
     ) -> Self {
         let cases = corpus.cases.iter().filter(|it| compares_items(it));
         let cases = Vec::from_iter(cases.map(|case| (case, column_of(case), ending(case))));
@@ -291,7 +295,7 @@ impl Row {
             let unloaded = corpus.unloaded.iter().flat_map(|it| &it.paths);
             let unloaded = Vec::from_iter(unloaded.filter(|it| it.0 == column).map(|it| it.1));
             let mut cell = path_cell(column, &shown, !unloaded.is_empty());
-            if let Some(path) = column.filter(|_| cell.answer == Answer::RightData) {
+            if let Some(path) = column.filter(|_| cell.answer == PathAnswer::RightData) {
                 let has_ended_early = |case: &Case| {
                     !case.has_shared_table() && ending(case).is_some_and(|it| it.is_early())
                 };
@@ -300,13 +304,18 @@ impl Row {
             // Cases of incremental exports are skipped without a simulated clock. Both kinds of export use the same operation,
             // so a service without full exports has no incremental ones either.
             match (column, cell.answer) {
-                (Some(RecoveryPath::Export), Answer::NotOffered) => are_exports_offered = false,
-                (Some(RecoveryPath::Incremental), Answer::NotJudged) if !are_exports_offered => {
-                    cell.answer = Answer::NotOffered;
+                (Some(RecoveryPath::Export), PathAnswer::NotOffered) => are_exports_offered = false,
+                (Some(RecoveryPath::Incremental), PathAnswer::NotJudged)
+                    if !are_exports_offered =>
+                {
+                    cell.answer = PathAnswer::NotOffered;
                 }
                 _ => {}
             }
-            if matches!(cell.answer, Answer::NotJudged | Answer::NotProved(_)) {
+            if matches!(
+                cell.answer,
+                PathAnswer::NotJudged | PathAnswer::NotProved(_)
+            ) {
                 let mut open = shown.clone();
                 open.retain(|(case, shows)| {
                     let has_failed = || ending(case).is_some_and(|it| it.verdict == Verdict::Fail);
@@ -330,14 +339,14 @@ impl Row {
 }
 
 impl Cell {
-    fn new(name: &'static str, answer: Answer, shown: &[Shows]) -> Self {
+    fn new(name: &'static str, answer: PathAnswer, shown: &[Shows]) -> Self {
         let count = |wanted: &[Shows]| shown.iter().filter(|it| wanted.contains(it)).count();
         let wrong = [Shows::WrongData, Shows::NoData, Shows::WrongResponse];
         Self {
             name,
             answer,
             wrong_count: match answer {
-                Answer::WrongResponses => count(&[Shows::WrongResponse]),
+                PathAnswer::WrongResponses => count(&[Shows::WrongResponse]),
                 _ => count(&[Shows::WrongData, Shows::NoData]),
             },
             no_data_count: count(&[Shows::NoData]),
@@ -355,16 +364,16 @@ impl Cell {
     }
 
     pub fn has_wrong_data(&self) -> bool {
-        self.answer == Answer::WrongData
+        self.answer == PathAnswer::WrongData
     }
 
     fn word(&self) -> &'static str {
         match self.answer {
-            Answer::RightData | Answer::RightForPaths => "right data",
-            Answer::WrongData => "wrong data",
-            Answer::WrongResponses => "wrong responses",
-            Answer::NotOffered => "not offered",
-            Answer::NotJudged | Answer::NotProved(_) => "not judged",
+            PathAnswer::RightData | PathAnswer::RightForPaths => "right data",
+            PathAnswer::WrongData => "wrong data",
+            PathAnswer::WrongResponses => "wrong responses",
+            PathAnswer::NotOffered => "not offered",
+            PathAnswer::NotJudged | PathAnswer::NotProved(_) => "not judged",
         }
     }
 
@@ -377,8 +386,10 @@ impl Cell {
     fn in_words_of(&self, compared: &str) -> String {
         let counts = format!("{} of {compared}", self.wrong_count);
         match (self.answer, self.wrong_count) {
-            (Answer::NotProved(missing), _) => format!("{}: no case has {missing}", self.word()),
-            (Answer::RightForPaths, _) => {
+            (PathAnswer::NotProved(missing), _) => {
+                format!("{}: no case has {missing}", self.word())
+            }
+            (PathAnswer::RightForPaths, _) => {
                 format!("{} in what the recovery cases write and read", self.word())
             }
             _ if !self.unjudged.is_empty() => {
@@ -394,8 +405,8 @@ impl Cell {
     /// Its class in a page.
     pub fn style(&self) -> &'static str {
         match self.answer {
-            Answer::RightData | Answer::RightForPaths if self.unjudged.is_empty() => "good",
-            Answer::WrongData | Answer::WrongResponses => "bad",
+            PathAnswer::RightData | PathAnswer::RightForPaths if self.unjudged.is_empty() => "good",
+            PathAnswer::WrongData | PathAnswer::WrongResponses => "bad",
             _ => "quiet",
         }
     }
@@ -403,18 +414,18 @@ impl Cell {
 
 fn live_cell(shown: &[Shows], has_own_case: bool) -> Cell {
     let right = match has_own_case {
-        true => Answer::RightData,
-        false => Answer::RightForPaths,
+        true => PathAnswer::RightData,
+        false => PathAnswer::RightForPaths,
     };
     let answers = [
-        (Shows::WrongData, Answer::WrongData),
-        (Shows::WrongResponse, Answer::WrongResponses),
+        (Shows::WrongData, PathAnswer::WrongData),
+        (Shows::WrongResponse, PathAnswer::WrongResponses),
         (Shows::RightData, right),
     ];
     let answer = answers.into_iter().find(|(it, _)| shown.contains(it));
     Cell::new(
         LIVE_TABLE,
-        answer.map_or(Answer::NotJudged, |it| it.1),
+        answer.map_or(PathAnswer::NotJudged, |it| it.1),
         shown,
     )
 }
@@ -433,17 +444,17 @@ fn path_cell(
         cases.any(|(case, it)| *it == wanted && case.kind().is_data_case() == has_data_case)
     };
     let answer = if shown.contains(&Shows::WrongData) || shown.contains(&Shows::NoData) {
-        Answer::WrongData
+        PathAnswer::WrongData
     } else if shown.contains(&Shows::Unjudged) {
-        Answer::NotJudged
+        PathAnswer::NotJudged
     } else if deciding_case_shows(Shows::RightData) && !deciding_case_shows(Shows::NotCompared) {
         let right = cases.iter().filter(|(_, it)| *it == Shows::RightData);
         proof::missing(column, right.map(|(case, _)| *case))
-            .map_or(Answer::RightData, Answer::NotProved)
+            .map_or(PathAnswer::RightData, PathAnswer::NotProved)
     } else if shown.contains(&Shows::NotOffered) && !shown.contains(&Shows::RightData) {
-        Answer::NotOffered
+        PathAnswer::NotOffered
     } else {
-        Answer::NotJudged
+        PathAnswer::NotJudged
     };
     Cell::new(column_name(column), answer, &shown)
 }
@@ -468,8 +479,8 @@ pub fn markdown(rows: &[Row]) -> String {
     let current = rows.iter().filter(|row| !row.is_retired);
     let marked_up = |cell: &Cell| match cell.answer {
         // A service without SYSTEM backups may list another backup instead, so a few cases do get wrong items.
-        Answer::WrongData if 2 * cell.no_data_count > cell.wrong_count => "**no data**",
-        Answer::WrongData => "**wrong data**",
+        PathAnswer::WrongData if 2 * cell.no_data_count > cell.wrong_count => "**no data**",
+        PathAnswer::WrongData => "**wrong data**",
         _ if !cell.unjudged.is_empty() => "right data, in part",
         _ => cell.word(),
     };

@@ -98,7 +98,7 @@ impl Row {
 
 /// What one case shows of its promise. Of several, the first variant here decides.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Shown {
+enum PromiseSign {
     Broken(Reason),
     NotOffered(String),
     Stopped(String),
@@ -108,7 +108,7 @@ enum Shown {
     Kept,
 }
 
-impl Shown {
+impl PromiseSign {
     fn rank(&self) -> u8 {
         match self {
             Self::Broken(_) => 0,
@@ -139,12 +139,12 @@ fn row(corpus: &Corpus, report: &Judged, promise: &'static Promise) -> Row {
     for sampled in &promise.sample {
         match shown(corpus, report, promise, sampled) {
             shown if sampled.is_optional && shown.has_not_run() => left_out.push(&*sampled.about),
-            Shown::Broken(mut how)
+            PromiseSign::Broken(mut how)
                 if let Some(when) = &sampled.when
-                    && counted.iter().all(|(_, it)| *it == Shown::Kept) =>
+                    && counted.iter().all(|(_, it)| *it == PromiseSign::Kept) =>
             {
                 how.words = format!("{when}, {}", how.words);
-                counted.push((sampled, Shown::Broken(how)));
+                counted.push((sampled, PromiseSign::Broken(how)));
             }
             shown => counted.push((sampled, shown)),
         }
@@ -165,22 +165,26 @@ fn row(corpus: &Corpus, report: &Judged, promise: &'static Promise) -> Row {
     };
     // A short case may only count its wrong items, where the ordinary history says what they have in common.
     let cause = counted.iter().find_map(|(sampled, shown)| match shown {
-        Shown::Broken(how) if !how.is_count && sampled.when.is_none() => Some(how.words.clone()),
+        PromiseSign::Broken(how) if !how.is_count && sampled.when.is_none() => {
+            Some(how.words.clone())
+        }
         _ => None,
     });
-    let has_kept_part = counted.iter().any(|(_, shown)| *shown == Shown::Kept);
+    let has_kept_part = counted.iter().any(|(_, shown)| *shown == PromiseSign::Kept);
     let deciding = counted.into_iter().min_by_key(|(_, shown)| shown.rank());
     let (answer, reason, case) = match deciding {
-        Some((it, Shown::Broken(how))) => {
+        Some((it, PromiseSign::Broken(how))) => {
             let words = cause.filter(|_| how.is_count).unwrap_or(how.words);
             (Answer::Broken, Some(words), Some(&*it.case))
         }
-        Some((it, Shown::Stopped(why))) => (Answer::NotJudged, Some(why), Some(&*it.case)),
-        Some((_, Shown::LeftOut(why) | Shown::Hurried(why))) => {
+        Some((it, PromiseSign::Stopped(why))) => (Answer::NotJudged, Some(why), Some(&*it.case)),
+        Some((_, PromiseSign::LeftOut(why) | PromiseSign::Hurried(why))) => {
             (Answer::NotJudged, Some(why), None)
         }
-        Some((_, Shown::NotOffered(why))) => (Answer::NotOffered, Some(why), None),
-        Some((_, Shown::Kept)) => (Answer::Kept, choices(true).pop().map(str::to_owned), None),
+        Some((_, PromiseSign::NotOffered(why))) => (Answer::NotOffered, Some(why), None),
+        Some((_, PromiseSign::Kept)) => {
+            (Answer::Kept, choices(true).pop().map(str::to_owned), None)
+        }
         None => (Answer::NotJudged, None, None),
     };
     if answer != Answer::Kept {
@@ -215,10 +219,10 @@ pub fn doubt_rates(rows: &mut [Row]) {
     }
 }
 
-fn shown(corpus: &Corpus, report: &Judged, promise: &Promise, sampled: &Sampled) -> Shown {
+fn shown(corpus: &Corpus, report: &Judged, promise: &Promise, sampled: &Sampled) -> PromiseSign {
     let case = corpus.cases.iter().find(|it| it.id == sampled.case);
     let Some((run, case)) = run_of(report, sampled).zip(case) else {
-        return Shown::LeftOut(format!("nothing has tested {}", sampled.about));
+        return PromiseSign::LeftOut(format!("nothing has tested {}", sampled.about));
     };
     let findings = run.findings();
     let breaches = breach::of(promise, case, &findings);
@@ -230,22 +234,26 @@ fn shown(corpus: &Corpus, report: &Judged, promise: &Promise, sampled: &Sampled)
     if let Some(breach) = breaches.iter().find(is_new) {
         let how = breach::reason(promise, sampled, case, breach);
         return match run.is_weak() {
-            true => Shown::Stopped(format!("{}, which may be allowed", how.words)),
-            false => Shown::Broken(how),
+            true => PromiseSign::Stopped(format!("{}, which may be allowed", how.words)),
+            false => PromiseSign::Broken(how),
         };
     }
     if !breaches.is_empty() {
-        return Shown::Stopped("its test meets the defect of the first row".to_owned());
+        return PromiseSign::Stopped("its test meets the defect of the first row".to_owned());
     }
     let ending = run.failure.as_ref().and_then(Findings::ending);
     match ending.unwrap_or((run.verdict, run.reason.as_deref().unwrap_or_default())) {
-        (Verdict::Pass, _) => Shown::Kept,
+        (Verdict::Pass, _) => PromiseSign::Kept,
         // The case has made every check that applies to the choice of this service.
-        (Verdict::Unspecified, _) => Shown::Kept,
-        (Verdict::Unsupported, _) if sampled.asks.is_some() => Shown::LeftOut(String::new()),
-        (Verdict::Fail, _) if findings.iter().all(|it| breach::is_harmless(it)) => Shown::Kept,
-        (Verdict::Fail, _) => Shown::Stopped(other_defect(run, &findings)),
-        (Verdict::Pending, _) => Shown::LeftOut("a later run with --resume finishes it".to_owned()),
+        (Verdict::Unspecified, _) => PromiseSign::Kept,
+        (Verdict::Unsupported, _) if sampled.asks.is_some() => PromiseSign::LeftOut(String::new()),
+        (Verdict::Fail, _) if findings.iter().all(|it| breach::is_harmless(it)) => {
+            PromiseSign::Kept
+        }
+        (Verdict::Fail, _) => PromiseSign::Stopped(other_defect(run, &findings)),
+        (Verdict::Pending, _) => {
+            PromiseSign::LeftOut("a later run with --resume finishes it".to_owned())
+        }
         (verdict, reason) => without_verdict(case, verdict, reason, report.target.name == "aws"),
     }
 }
@@ -260,12 +268,14 @@ fn other_defect(run: &JudgedCase, findings: &[&Finding]) -> String {
     }
 }
 
-fn without_verdict(case: &Case, verdict: Verdict, reason: &str, is_aws: bool) -> Shown {
-    let left_out = |why: &str| Shown::LeftOut(why.to_owned());
+fn without_verdict(case: &Case, verdict: Verdict, reason: &str, is_aws: bool) -> PromiseSign {
+    let left_out = |why: &str| PromiseSign::LeftOut(why.to_owned());
     match (Absence::parse(reason), ReasonKind::parse(reason)) {
-        _ if verdict == Verdict::Indeterminate => Shown::Stopped(words::plain_names(reason)),
-        (Some(Absence::Declared), _) => Shown::NotOffered("declared by --lacks".to_owned()),
-        (Some(Absence::Refused(operation)), _) => Shown::NotOffered(format!("no {operation}")),
+        _ if verdict == Verdict::Indeterminate => PromiseSign::Stopped(words::plain_names(reason)),
+        (Some(Absence::Declared), _) => PromiseSign::NotOffered("declared by --lacks".to_owned()),
+        (Some(Absence::Refused(operation)), _) => {
+            PromiseSign::NotOffered(format!("no {operation}"))
+        }
         (Some(Absence::Buckets), _) | (_, ReasonKind::Missing(Prerequisite::S3)) => {
             left_out("needs S3 (--s3-endpoint)")
         }
@@ -273,7 +283,7 @@ fn without_verdict(case: &Case, verdict: Verdict, reason: &str, is_aws: bool) ->
             if case.waits_s() <= REAL_WAIT_S_MAX && !case.needs.contains(&Need::MovableClock) =>
         {
             let wait_s = case.waits_s().ceil();
-            Shown::Hurried(format!(
+            PromiseSign::Hurried(format!(
                 "needs --max-wait {wait_s}, or a clock that can be moved"
             ))
         }
@@ -282,7 +292,7 @@ fn without_verdict(case: &Case, verdict: Verdict, reason: &str, is_aws: bool) ->
             false => "needs a clock that can be moved",
         }),
         (_, ReasonKind::Missing(_)) => left_out(reason),
-        _ => Shown::Stopped(words::plain_names(reason)),
+        _ => PromiseSign::Stopped(words::plain_names(reason)),
     }
 }
 

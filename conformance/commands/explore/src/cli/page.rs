@@ -3,12 +3,12 @@
 use lookback_command::counted;
 use maud::html;
 
-use super::saved::Told;
+use super::saved::ToldFailures;
 use crate::judge::exploration::Exploration;
 
 /// Renders a self-contained page. `recovery_table` is the table of backups, restores and exports, as the terminal shows it. `told` has the
 /// failures, already put into words.
-pub(super) fn render(run: &Exploration, recovery_table: &str, told: &Told) -> String {
+pub(super) fn render(run: &Exploration, recovery_table: &str, told: &ToldFailures) -> String {
     let (class, headline) = match (run.exit_status(), told.stories.len()) {
         (0, _) => ("good", "No new failure was found".to_owned()),
         // The run has not passed, but has no failure to show, for example because the service became unreachable.

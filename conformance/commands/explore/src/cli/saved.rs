@@ -14,11 +14,11 @@ use lookback_reproduce::Reproduction;
 
 use super::args::ExploreArgs;
 use crate::judge::exploration::Exploration;
-use crate::save::{Event, Saver};
+use crate::save::{SaveEvent, Saver};
 
 /// A class of differences that fails the run.
 #[derive(Default)]
-struct Failure {
+struct FailingCause {
     /// The symptom that identifies it, such as "point in time: missing items".
     cause: String,
     /// Whether it only occurs with an injected fault, such as a restart.
@@ -29,18 +29,18 @@ struct Failure {
     clause: String,
     /// The file of its saved case.
     case: Option<PathBuf>,
-    test: Option<Test>,
+    test: Option<SavedTest>,
 }
 
 /// What a failure has shrunk to, and its pytest file.
-struct Test {
+struct SavedTest {
     shrunk: Reproduction,
     path: PathBuf,
 }
 
 /// The position of a failure in the report. The fields are compared from the top, and `false` comes first.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct Rank {
+struct FailureRank {
     is_probable_duplicate: bool,
     /// A user who has asked for faults looks for the failures that they cause.
     occurs_without_fault: bool,
@@ -51,7 +51,7 @@ struct Rank {
 /// All failures of a run.
 #[derive(Default)]
 pub struct Failures {
-    all: Vec<Failure>,
+    all: Vec<FailingCause>,
     /// The saved cases of differences that do not fail the run, because it is in doubt what DynamoDB itself does.
     unconfirmed_cases: Vec<PathBuf>,
 }
@@ -62,37 +62,37 @@ impl Failures {
     pub fn of(run: &Exploration) -> Self {
         let mut failures = Self::default();
         for finding in run.recovery.new_findings() {
-            failures.all.push(Failure {
+            failures.all.push(FailingCause {
                 needs_fault: finding.fault.is_some(),
                 clause: finding.rule().unwrap_or_default().to_owned(),
                 case: finding.replayed.as_ref().map(|it| PathBuf::from(&it.file)),
-                ..Failure::new(finding.cause.clone(), finding.story())
+                ..FailingCause::new(finding.cause.clone(), finding.story())
             });
         }
         for report in run.items.new_causes() {
             let rule = report.cause.rule(report.first_request());
-            failures.all.push(Failure {
+            failures.all.push(FailingCause {
                 clause: rule.unwrap_or_default().to_owned(),
-                ..Failure::new(report.cause.to_string(), report.story())
+                ..FailingCause::new(report.cause.to_string(), report.story())
             });
         }
         failures
     }
 
     /// Records the outcome of shrinking and saving one cause.
-    pub fn note(&mut self, event: Event<'_>) {
+    pub fn note(&mut self, event: SaveEvent<'_>) {
         let (cause, path) = match event {
-            Event::NotReproduced { cause, .. } => (cause.to_string(), None),
-            Event::Saved { cause, path, .. }
-            | Event::Merged { cause, path }
-            | Event::Twin { cause, path, .. }
-            | Event::Other { cause, path }
-            | Event::NotShrunk { cause, path, .. } => (cause.to_owned(), Some(path.to_owned())),
+            SaveEvent::NotReproduced { cause, .. } => (cause.to_string(), None),
+            SaveEvent::Saved { cause, path, .. }
+            | SaveEvent::Merged { cause, path }
+            | SaveEvent::Twin { cause, path, .. }
+            | SaveEvent::Other { cause, path }
+            | SaveEvent::NotShrunk { cause, path, .. } => (cause.to_owned(), Some(path.to_owned())),
         };
         // `Other` is a cause that first showed while another was shrunk, so it is not in the list yet.
-        if let Event::Other { .. } = event {
+        if let SaveEvent::Other { .. } = event {
             let story = Story::new(Severity::default(), &cause);
-            self.all.push(Failure::new(cause.clone(), story));
+            self.all.push(FailingCause::new(cause.clone(), story));
         }
         let Some(failure) = self.all.iter_mut().find(|it| it.cause == cause) else {
             // The list has every cause that fails the run, so this one is a difference that is in doubt.
@@ -111,8 +111,8 @@ impl Failures {
         corpus: &Corpus,
         saver: Option<&Saver<'_>>,
         command: &str,
-    ) -> Told {
-        self.all.sort_by_key(Failure::rank);
+    ) -> ToldFailures {
+        self.all.sort_by_key(FailingCause::rank);
         let mut stories: Vec<Story> = Vec::new();
         for mut failure in self.all {
             if let Some(saver) = saver {
@@ -128,18 +128,18 @@ impl Failures {
         if let Some(saver) = saver {
             notes += &left_for_later(args, saver);
         }
-        Told { stories, notes }
+        ToldFailures { stories, notes }
     }
 }
 
 /// The failures of a run, ready to be shown.
-pub struct Told {
+pub struct ToldFailures {
     pub stories: Vec<Story>,
     /// Lines on what was not shrunk or saved.
     pub notes: String,
 }
 
-impl Told {
+impl ToldFailures {
     pub fn text(&self, is_verbose: bool) -> String {
         let stories: String = if is_verbose {
             self.stories
@@ -155,7 +155,7 @@ impl Told {
     }
 }
 
-impl Failure {
+impl FailingCause {
     fn new(cause: String, story: Story) -> Self {
         Self {
             cause,
@@ -165,28 +165,30 @@ impl Failure {
     }
 
     /// Records the pytest file that shrinking has produced, or else why there is none.
-    fn note(&mut self, event: Event<'_>) {
+    fn note(&mut self, event: SaveEvent<'_>) {
         let story = &mut self.story;
         match event {
-            Event::Saved { test, .. } => {
-                self.test = test.map(|(shrunk, path)| Test {
+            SaveEvent::Saved { test, .. } => {
+                self.test = test.map(|(shrunk, path)| SavedTest {
                     shrunk: shrunk.clone(),
                     path: path.to_owned(),
                 });
             }
-            Event::Merged { path: original, .. } | Event::Twin { twin: original, .. } => {
+            SaveEvent::Merged { path: original, .. } | SaveEvent::Twin { twin: original, .. } => {
                 story.note = format!(" (probably the defect of {})", original.display());
                 // The terminal then lists only the title and the note.
                 story.is_repetition = true;
             }
-            Event::NotShrunk { why, .. } => story.fact("no test", why),
-            Event::NotReproduced { .. } => story.fact("flaky", "its program did not show it again"),
-            Event::Other { .. } => story.fact("seen", "while another failure was shrunk"),
+            SaveEvent::NotShrunk { why, .. } => story.fact("no test", why),
+            SaveEvent::NotReproduced { .. } => {
+                story.fact("flaky", "its program did not show it again")
+            }
+            SaveEvent::Other { .. } => story.fact("seen", "while another failure was shrunk"),
         }
     }
 
-    fn rank(&self) -> Rank {
-        Rank {
+    fn rank(&self) -> FailureRank {
+        FailureRank {
             is_probable_duplicate: self.story.is_repetition,
             occurs_without_fault: !self.needs_fault,
             severity: self.story.severity,

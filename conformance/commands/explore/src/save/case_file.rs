@@ -13,12 +13,12 @@ use serde_json::{Value, json};
 
 /// A case file, with its content when this run last read or wrote it.
 #[derive(Clone, Debug)]
-pub(crate) struct CaseFile {
+pub(crate) struct SavedFile {
     pub path: PathBuf,
     pub content: Value,
 }
 
-impl CaseFile {
+impl SavedFile {
     /// Returns `None` if the file is missing, unreadable or not valid JSON.
     pub fn read(path: PathBuf) -> Option<Self> {
         if !path.is_file() {

@@ -20,7 +20,7 @@ use lookback_command::CommandError;
 use lookback_reproduce::files::Folder;
 use lookback_reproduce::{Defect, Failure, Reproduction};
 
-use super::case_file::{CaseFile, files_in, is_as_saved};
+use super::case_file::{SavedFile, files_in, is_as_saved};
 use super::entry::{Entry, Paths};
 
 /// How a shrunk finding was saved.
@@ -141,7 +141,7 @@ impl Drafts {
     }
 
     /// A saved, shrunk case that makes the same calls as `shrunk`.
-    fn file_with_calls_of(&self, shrunk: &Reproduction) -> Option<CaseFile> {
+    fn file_with_calls_of(&self, shrunk: &Reproduction) -> Option<SavedFile> {
         for entry in self.entries().values() {
             if let Some(file) = &entry.file
                 && file.has_calls_of(shrunk)
@@ -152,7 +152,7 @@ impl Drafts {
         // Another run may have saved the same calls since this one has read the folder.
         files_in(&self.folder.path, "json")
             .into_iter()
-            .filter_map(CaseFile::read)
+            .filter_map(SavedFile::read)
             .find(|file| file.has_calls_of(shrunk))
     }
 
@@ -160,7 +160,7 @@ impl Drafts {
     fn merge(
         &self,
         mut entry: Entry,
-        existing: CaseFile,
+        existing: SavedFile,
         shrunk: &Reproduction,
         corpus: &Corpus,
     ) -> Result<Stored, CommandError> {
@@ -189,7 +189,7 @@ impl Drafts {
     fn adopt(
         &self,
         mut entry: Entry,
-        existing: CaseFile,
+        existing: SavedFile,
         shrunk: &Reproduction,
         corpus: &Corpus,
     ) -> Result<Stored, CommandError> {
@@ -226,7 +226,7 @@ impl Drafts {
         }
         self.note(Entry {
             defect: Defect::of_case(case, &failure),
-            file: Some(CaseFile {
+            file: Some(SavedFile {
                 path,
                 content: case.source.clone(),
             }),

@@ -19,7 +19,7 @@ use lookback_reproduce::files::{self, Folder};
 use lookback_reproduce::{Defect, Failure, Reproduction, case_text};
 use serde_json::{Value, json};
 
-use super::case_file::{CaseFile, case_crc, files_in, remove};
+use super::case_file::{SavedFile, case_crc, files_in, remove};
 use super::failure_id::failure_id;
 
 /// A failing program, with all that is needed to save it.
@@ -37,7 +37,7 @@ pub(crate) struct Entry {
     /// Equal for two entries that seem to show the same defect. It is known once the program has been shrunk or replayed.
     pub defect: Option<Defect>,
     /// Where the case is, once it is saved.
-    pub file: Option<CaseFile>,
+    pub file: Option<SavedFile>,
     /// Whether its file existed before this run, saved by an earlier run or by a user.
     pub is_from_earlier_run: bool,
 }
@@ -193,7 +193,7 @@ impl Entry {
         content.set(FOUND, json!(self.found));
 
         let text = case_text(&content);
-        let path = match self.file.take().filter(CaseFile::is_untouched) {
+        let path = match self.file.take().filter(SavedFile::is_untouched) {
             Some(earlier) => {
                 if earlier.content != content {
                     lookback_command::write(&earlier.path, &text)?;
@@ -202,7 +202,7 @@ impl Entry {
             }
             None => files::write_new(&folder.path.join(format!("{}.json", self.name)), &text)?,
         };
-        self.file = Some(CaseFile {
+        self.file = Some(SavedFile {
             path: path.clone(),
             content,
         });

@@ -11,7 +11,7 @@ use crate::judge::items::difference::Cause;
 /// What became of one finding.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
-pub enum Event<'a> {
+pub enum SaveEvent<'a> {
     /// Its program was shrunk and saved as a case.
     #[non_exhaustive]
     Saved {
@@ -55,7 +55,7 @@ pub enum Event<'a> {
     },
 }
 
-impl<'a> Event<'a> {
+impl<'a> SaveEvent<'a> {
     /// The event for a finding after shrinking. `shrunk` is the result of that, and `stored` says how it was saved. `is_regression` says
     /// whether later runs replay its case.
     pub(super) fn of_stored(

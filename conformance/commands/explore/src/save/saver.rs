@@ -21,14 +21,14 @@ use lookback_cases::corpus::Source;
 use lookback_cases::finding::RecoveryPath;
 use lookback_command::CommandError;
 
-use super::{Drafts, Entry, Event, Options, Progress, clauses, origin};
+use super::{Drafts, Entry, Options, Progress, SaveEvent, clauses, origin};
 use crate::judge::exploration::Exploration;
 use crate::judge::items::Pair;
 use crate::run::{Explorer, core_count};
 use crate::settings::Plan;
-use selection::{Candidate, Selection};
-use shrinking::{Shrinker, Shrinking};
-use writing::Writer;
+use selection::{SaveQueue, UnshrunkFinding};
+use shrinking::{FindingShrinker, Shrinking};
+use writing::CaseWriter;
 
 /// Shrinks and saves the selected findings of a run.
 #[non_exhaustive]
@@ -37,7 +37,7 @@ pub struct Saver<'a> {
     run: &'a Exploration,
     source: Source,
     drafts: Arc<Drafts>,
-    selection: Selection<'a>,
+    selection: SaveQueue<'a>,
     /// How many of the selected findings have been shrunk so far, for the progress display.
     pub done: AtomicU64,
     progress: Progress,
@@ -46,7 +46,7 @@ pub struct Saver<'a> {
 /// A finding to save.
 #[derive(Clone, Copy)]
 struct Task<'a> {
-    candidate: Candidate<'a>,
+    candidate: UnshrunkFinding<'a>,
     /// If not set, the finding is not shrunk, and only gets a pytest file for its unshrunk case.
     is_selected: bool,
 }
@@ -63,9 +63,9 @@ struct Cost {
 }
 
 impl Cost {
-    fn of(candidate: Candidate<'_>) -> Self {
+    fn of(candidate: UnshrunkFinding<'_>) -> Self {
         match candidate {
-            Candidate::Recovery(finding) => {
+            UnshrunkFinding::Recovery(finding) => {
                 let step = finding
                     .failure
                     .as_ref()
@@ -76,7 +76,7 @@ impl Cost {
                 }
             }
             // Item programs have no estimate. They get the highest cost, so that no recovery candidate of their rank costs more.
-            Candidate::Items(_) => Self {
+            UnshrunkFinding::Items(_) => Self {
                 may_wait_long: true,
                 failing_step: usize::MAX,
             },
@@ -106,7 +106,7 @@ impl<'a> Saver<'a> {
             options,
             run,
             source: source.clone(),
-            selection: Selection::of(run, options, &drafts),
+            selection: SaveQueue::of(run, options, &drafts),
             drafts,
             done: AtomicU64::new(0),
             progress: Progress::default(),
@@ -199,7 +199,7 @@ impl<'a> Saver<'a> {
         tasks
     }
 
-    fn has_test(&self, candidate: Candidate<'_>) -> bool {
+    fn has_test(&self, candidate: UnshrunkFinding<'_>) -> bool {
         let entries = self.drafts.entries();
         entries.get(&candidate.cause()).is_some_and(Entry::has_test)
     }
@@ -215,7 +215,7 @@ impl<'a> Saver<'a> {
         pair: &Pair,
         plan: &Plan,
         stop: &AtomicBool,
-        observe: impl Fn(Event<'_>),
+        observe: impl Fn(SaveEvent<'_>),
     ) -> Result<(), CommandError> {
         let tasks = self.tasks();
         if tasks.is_empty() {
@@ -223,7 +223,7 @@ impl<'a> Saver<'a> {
         }
         let is_late = &self.options.time_limit(explorer.confirmation_time());
         let corpus = &clauses(&self.source)?;
-        let shrinker = &Shrinker {
+        let shrinker = &FindingShrinker {
             explorer,
             pair,
             plan,
@@ -232,7 +232,7 @@ impl<'a> Saver<'a> {
             progress: &self.progress,
             stops: &|| stop.load(Ordering::Relaxed) || is_late(),
         };
-        let writer = Writer {
+        let writer = CaseWriter {
             run: self.run,
             options: self.options,
             drafts: &self.drafts,
@@ -271,7 +271,7 @@ impl<'a> Saver<'a> {
     async fn shrink(
         &self,
         task: Task<'a>,
-        shrinker: &Shrinker<'_>,
+        shrinker: &FindingShrinker<'_>,
         stop: &AtomicBool,
     ) -> Option<(Task<'a>, Shrinking<'a>)> {
         if stop.load(Ordering::Relaxed) {

@@ -19,7 +19,7 @@ use lookback_cases::stored::outline::by_step;
 use lookback_cases::{story, words};
 use lookback_command::CommandError;
 use lookback_gate::folder::Contents;
-use lookback_reproduce::replay::{Outcome, Replayed};
+use lookback_reproduce::replay::{ReplayOutcome, Replayed};
 use lookback_reproduce::{Failure, files};
 use lookback_traffic::recovery::RECOVERY_CLAUSES;
 
@@ -220,15 +220,15 @@ impl Explorer {
                     summary.only_observed += 1;
                     continue;
                 }
-                (None, Verdict::Pass) => Outcome::Passes,
+                (None, Verdict::Pass) => ReplayOutcome::Passes,
                 (None, _) => {
                     summary.not_compared.push(detail);
-                    Outcome::NotJudged
+                    ReplayOutcome::NotJudged
                 }
             };
             // The list of saved cases names a cause only if it is not the one that the case was saved for.
             let cause = match &run.failure {
-                Some(findings) if outcome == Outcome::FailsDifferently => {
+                Some(findings) if outcome == ReplayOutcome::FailsDifferently => {
                     findings.first().map(words::cause)
                 }
                 _ => None,
@@ -274,7 +274,7 @@ impl Explorer {
         detail: String,
         summary: &mut Summary,
         drafts: Option<&Drafts>,
-    ) -> Outcome {
+    ) -> ReplayOutcome {
         summary.count_saved_failure(findings);
         let recurrence = Recurrence::of(case, findings);
         let finding = recurrence.report_entry(case, findings, detail);
@@ -287,9 +287,9 @@ impl Explorer {
                 if let Some(found) = case.found() {
                     summary.saved_causes.extend(found.causes);
                 }
-                Outcome::StillFails
+                ReplayOutcome::StillFails
             }
-            Recurrence::Different | Recurrence::Unrelated => Outcome::FailsDifferently,
+            Recurrence::Different | Recurrence::Unrelated => ReplayOutcome::FailsDifferently,
         };
         summary.saved_causes.insert(finding.cause.clone());
         summary.add(finding, &self.settings.gate);

@@ -82,7 +82,7 @@ pub(crate) async fn failing_case(
 ) -> Option<(Case, Failure)> {
     let difference = &shrunk.difference;
     let cause = &difference.cause;
-    let Steps { setup, checks } = Steps::of(shrunk, gaps).await?;
+    let CaseSteps { setup, checks } = CaseSteps::of(shrunk, gaps).await?;
     let first_check = setup.len();
     let steps = Value::from([setup, checks].concat());
     let found = Found {
@@ -128,14 +128,14 @@ fn clause_of(difference: &Difference) -> Option<&'static str> {
 }
 
 /// The steps of a case.
-struct Steps {
+struct CaseSteps {
     /// The steps before the difference.
     setup: Vec<Value>,
     /// The steps that assert the model's response.
     checks: Vec<Value>,
 }
 
-impl Steps {
+impl CaseSteps {
     /// Runs the program on the model, to learn what each step has to expect.
     async fn of(shrunk: &Shrunk, gaps: Gaps) -> Option<Self> {
         // A wrongly stored item shows only when it is read after the last step. Any other difference shows in that step itself.

@@ -13,7 +13,7 @@ use crate::finding::RecoveryPath;
 
 /// A case without its steps.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Summary {
+pub struct CaseSummary {
     pub id: String,
     /// The level that cannot be reached without it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -28,9 +28,9 @@ pub struct Summary {
 
 /// The summaries of the cases of each file, by a checksum of its name and text.
 #[derive(Debug, Default, Deserialize)]
-pub struct Index(BTreeMap<String, Vec<Summary>>);
+pub struct CaseIndex(BTreeMap<String, Vec<CaseSummary>>);
 
-impl Index {
+impl CaseIndex {
     /// Its file in the corpus.
     pub const PATH: &str = "index/cases.json";
 
@@ -41,7 +41,7 @@ impl Index {
     }
 
     /// Takes out the entry of the file with this path in the corpus, if it was made from this text.
-    pub fn take(&mut self, path: &str, text: &str) -> Option<Vec<Summary>> {
+    pub fn take(&mut self, path: &str, text: &str) -> Option<Vec<CaseSummary>> {
         self.0.remove(&Self::key(path, text))
     }
 

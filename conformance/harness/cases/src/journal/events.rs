@@ -24,7 +24,7 @@ use crate::case::fault::Fault;
 use crate::finding::{Finding, Got, StepId, StepKind, Tier, Wanted, reads_items};
 use crate::json::{Json, elements};
 use crate::program::Program;
-use crate::story::{Calls, Earlier, EarlierCause, Last, Told, Write, Written};
+use crate::story::{Earlier, EarlierCause, Last, StoryCalls, StoryItem, StoryWrite, Told};
 
 /// Only this many findings of a case get events.
 const FINDINGS_MAX: usize = 12;
@@ -80,7 +80,7 @@ fn told_of(
         input.unset("ExclusiveStartKey");
     }
 
-    let mut calls = Calls {
+    let mut calls = StoryCalls {
         earlier: Vec::new(),
         last: last_call(timeline, finding, failing, &input, split.as_ref()),
         requested_keys: requested_keys(&input),
@@ -102,7 +102,7 @@ fn told_of(
 /// Adds to `calls` every write among the `changes`, marked as relevant or not, and the other changes that are relevant. Without a
 /// `relevance`, all are relevant.
 fn add_earlier_calls(
-    calls: &mut Calls,
+    calls: &mut StoryCalls,
     timeline: &Timeline<'_>,
     changes: &[&Entry<'_>],
     relevance: Option<&Relevance>,
@@ -110,7 +110,7 @@ fn add_earlier_calls(
     for change in changes {
         let is_relevant = relevance.is_none_or(|relevance| relevance.includes(change));
         if let Some(written) = written_by(change) {
-            calls.earlier.push(Earlier::Write(Write {
+            calls.earlier.push(Earlier::Write(StoryWrite {
                 at_s: change.at_s,
                 is_relevant,
                 written,
@@ -205,12 +205,12 @@ fn recovery_points_s(timeline: &Timeline<'_>, input: &Value) -> Vec<u64> {
 }
 
 /// The request or the uploaded file by which a change has written items; `None` if it has written none.
-fn written_by(change: &Entry<'_>) -> Option<Written> {
+fn written_by(change: &Entry<'_>) -> Option<StoryItem> {
     if let Some(file) = change.upload {
-        return Some(Written::File(Arc::clone(file)));
+        return Some(StoryItem::File(Arc::clone(file)));
     }
     let request = change.request.filter(|_| change.is_write())?;
-    Some(Written::Request {
+    Some(StoryItem::Request {
         request: Arc::clone(request),
         remarks: remarks_on_earlier_call(change),
     })

@@ -1,7 +1,7 @@
 //! The raw requests and responses that the journal keeps when a run is recorded, and their serialised form in a recording.
 //!
 //! A *recording* is a file of the exchanges with a service, from which a run can be played back without that service. The runner and
-//! the module `recording` make a [`Sent`] and a [`Received`] of each exchange, and playback turns the latter into a response again.
+//! the module `recording` make a [`RecordedRequest`] and a [`Received`] of each exchange, and playback turns the latter into a response again.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ use serde_json::json;
 /// before sharing it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(untagged)]
-pub(crate) enum Body {
+pub(crate) enum RecordedBody {
     Text(String),
     Binary {
         #[serde(
@@ -37,7 +37,7 @@ fn from_base64<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<u8>, D:
         .map_err(serde::de::Error::custom)
 }
 
-impl From<Vec<u8>> for Body {
+impl From<Vec<u8>> for RecordedBody {
     fn from(bytes: Vec<u8>) -> Self {
         match String::from_utf8(bytes) {
             Ok(text) => Self::Text(text),
@@ -48,7 +48,7 @@ impl From<Vec<u8>> for Body {
     }
 }
 
-impl Body {
+impl RecordedBody {
     pub fn bytes(&self) -> &[u8] {
         match self {
             Self::Text(text) => text.as_bytes(),
@@ -60,7 +60,7 @@ impl Body {
 /// A recorded request, as it was before signing.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Sent {
+pub(crate) struct RecordedRequest {
     /// A DynamoDB operation, or one of S3 with the prefix `s3:`.
     pub operation: String,
     /// The account and region whose credentials sign it.
@@ -68,10 +68,10 @@ pub(crate) struct Sent {
     /// For S3, the bucket and the key. For DynamoDB, the HTTP method, path and headers as JSON, if the case overrides any.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub address: String,
-    pub body: Body,
+    pub body: RecordedBody,
 }
 
-/// The value of [`Sent::address`] for a DynamoDB request: its HTTP method, path, `X-Amz-Target` and headers as JSON, if the case has
+/// The value of [`RecordedRequest::address`] for a DynamoDB request: its HTTP method, path, `X-Amz-Target` and headers as JSON, if the case has
 /// overridden any of them. Empty for an ordinary request.
 fn address_overrides(request: &Request) -> String {
     let has_usual_target =
@@ -90,7 +90,7 @@ fn address_overrides(request: &Request) -> String {
     overrides.to_string()
 }
 
-impl Sent {
+impl RecordedRequest {
     pub fn of(request: &Request) -> Self {
         Self {
             operation: request.operation.clone(),
@@ -118,7 +118,7 @@ impl Sent {
 pub(crate) struct Received {
     pub status: u16,
     pub headers: Vec<(String, String)>,
-    pub body: Body,
+    pub body: RecordedBody,
     pub latency_ms: u64,
 }
 

@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use crate::case::generated::history::rounds::{
-    self, Key, LARGE_COUNT, LAST_ROUND, Write, is_large, items_after, key_of, typed_values,
+    self, HistoryKey, HistoryWrite, LARGE_COUNT, LAST_ROUND, is_large, items_after, key_of,
+    typed_values,
 };
 use crate::equality::are_equal;
 use crate::finding::Mismatch;
@@ -26,7 +27,7 @@ pub(crate) fn common_cause(expected: &[Value], wrongs: &[&Wrong]) -> Option<Stri
             .eq(small)
     };
     let round = (0..=LAST_ROUND).find(is_expected)?;
-    let keys: Vec<Key> = wrongs
+    let keys: Vec<HistoryKey> = wrongs
         .iter()
         .map(|it| key_of(&it.key))
         .collect::<Option<_>>()?;
@@ -51,12 +52,13 @@ pub(crate) fn common_cause(expected: &[Value], wrongs: &[&Wrong]) -> Option<Stri
     if is_cut || large_count == keys.len() {
         return Some(format!("items of a table of over 1 MB are {fate}"));
     }
-    let last_writes: Vec<&Write> = keys.iter().filter_map(|it| last_write(it, round)).collect();
+    let last_writes: Vec<&HistoryWrite> =
+        keys.iter().filter_map(|it| last_write(it, round)).collect();
     let are_all_written = last_writes.len() == keys.len();
     if are_all_written && last_writes.iter().all(|it| it.error.is_some()) {
         return Some("rejected writes are in it".to_owned());
     }
-    let is_as_after = |rounds: std::ops::Range<usize>, key: &Key, wrong: &Wrong| {
+    let is_as_after = |rounds: std::ops::Range<usize>, key: &HistoryKey, wrong: &Wrong| {
         let mut states = rounds.filter_map(items_after);
         states.any(|items| are_equal(items.get(key), wrong.found.items().first()))
     };
@@ -69,7 +71,7 @@ pub(crate) fn common_cause(expected: &[Value], wrongs: &[&Wrong]) -> Option<Stri
         return Some("deleted items return".to_owned());
     }
     let operations = BTreeSet::from_iter(last_writes.iter().map(|it| it.operation));
-    let is_early = |(key, wrong): (&Key, &&Wrong)| {
+    let is_early = |(key, wrong): (&HistoryKey, &&Wrong)| {
         wrong.mismatch == Mismatch::Missing || is_as_after(0..round, key, wrong)
     };
     match Vec::from_iter(operations)[..] {
@@ -84,9 +86,9 @@ pub(crate) fn common_cause(expected: &[Value], wrongs: &[&Wrong]) -> Option<Stri
 }
 
 /// The one or two types of value that all these items hold. Lists and maps have the other types inside them.
-fn kinds_of_value(keys: &[Key]) -> Option<String> {
+fn kinds_of_value(keys: &[HistoryKey]) -> Option<String> {
     let all = typed_values().map(|(name, _)| name);
-    let is_typed = |key: &Key| key.0 == "all types" || all.contains(&key.0.as_str());
+    let is_typed = |key: &HistoryKey| key.0 == "all types" || all.contains(&key.0.as_str());
     if !keys.iter().all(is_typed) {
         return None;
     }
@@ -105,7 +107,7 @@ fn kinds_of_value(keys: &[Key]) -> Option<String> {
 }
 
 /// The last request that has named an item, up to the end of a round.
-fn last_write(key: &Key, round: usize) -> Option<&'static Write> {
+fn last_write(key: &HistoryKey, round: usize) -> Option<&'static HistoryWrite> {
     let writes = rounds::all().get(..=round)?.iter().flatten();
     writes.rev().find(|it| it.keys.contains(key))
 }

@@ -17,7 +17,7 @@ use serde_json::Value;
 
 use super::events::{CONTROL_STEP, Event, last_attempt_events};
 use crate::case::Case;
-use crate::journal::wire::{Received, Sent};
+use crate::journal::wire::{Received, RecordedRequest};
 use crate::recording::JournalWriter;
 use crate::run::{CaseResult, Options, Verdict, run_alone};
 
@@ -122,7 +122,7 @@ impl CaseAnalysis {
 }
 
 /// The last DynamoDB exchange of each step and operation.
-fn last_answers(events: &[Event]) -> BTreeMap<(&str, &str), (&Sent, &Received)> {
+fn last_answers(events: &[Event]) -> BTreeMap<(&str, &str), (&RecordedRequest, &Received)> {
     let (mut answers, mut step) = (BTreeMap::new(), "");
     for event in last_attempt_events(events) {
         match event {
@@ -183,7 +183,7 @@ fn format_masked(values: Option<&BTreeSet<String>>) -> String {
 }
 
 /// One line for each difference between the service's and the model's response to a request.
-fn differences(request: &Sent, service: &Received, model: &Received) -> Vec<String> {
+fn differences(request: &RecordedRequest, service: &Received, model: &Received) -> Vec<String> {
     let line = |path: &str, service: &str, model: &str| {
         format!(
             "{}{path}: the service returns {}, the model {}",

@@ -4,7 +4,7 @@ use lookback_client::s3::S3Error;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::journal::wire::{Received, Sent};
+use crate::journal::wire::{Received, RecordedRequest};
 use crate::journal::{Fact, Journal, Sender};
 
 /// The name of the step whose requests are no part of the case.
@@ -21,7 +21,7 @@ pub(crate) enum Event {
     /// The name and value of something that the runner read from a clock, or from the state that cases share.
     Input(String, Value),
     Exchange {
-        request: Sent,
+        request: RecordedRequest,
         answer: Result<Received, S3Error>,
     },
     /// The deletion of the case's resources begins. The following exchanges do not affect the verdict.

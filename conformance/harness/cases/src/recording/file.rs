@@ -65,7 +65,7 @@ pub(crate) struct Header {
 /// One run of a case. A later entry for the same case replaces an earlier one.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Entry {
+pub(crate) struct RecordedCase {
     pub case: String,
     pub verdict: Verdict,
     /// Set if the target was found broken afterwards, which invalidates these responses. Holds the reason.
@@ -134,7 +134,7 @@ impl Recorder {
         is_target_broken: bool,
         journal: JournalWriter,
     ) {
-        let mut entry = Entry {
+        let mut entry = RecordedCase {
             case: program.id.clone(),
             verdict: run.verdict,
             invalid_reason: run.reason.clone().filter(|_| is_target_broken),
@@ -266,7 +266,7 @@ impl Recording {
     }
 
     /// The case that the entry just read carries.
-    pub(crate) fn case_of(&self, entry: &Entry) -> Result<Option<Case>, CommandError> {
+    pub(crate) fn case_of(&self, entry: &RecordedCase) -> Result<Option<Case>, CommandError> {
         let source = entry
             .source
             .as_ref()
@@ -274,7 +274,7 @@ impl Recording {
         source.transpose().map_err(|why| self.lines.error(why))
     }
 
-    pub(crate) fn next_entry(&mut self) -> Result<Option<Entry>, CommandError> {
+    pub(crate) fn next_entry(&mut self) -> Result<Option<RecordedCase>, CommandError> {
         let line = self.lines.next(LINE)?;
         match lookback_files::json::parse(&line) {
             Ok(entry) => Ok(Some(entry)),

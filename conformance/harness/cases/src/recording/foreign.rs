@@ -9,7 +9,7 @@ use lookback_client::adapt_headers;
 use serde_json::Value;
 
 use super::events::Event;
-use crate::journal::wire::Body;
+use crate::journal::wire::RecordedBody;
 use crate::json::Json;
 
 /// The fields whose values are names of tables.
@@ -100,17 +100,17 @@ impl Placeholders<'_> {
     }
 }
 
-fn parsed(body: &Body) -> Option<Value> {
+fn parsed(body: &RecordedBody) -> Option<Value> {
     serde_json::from_slice(body.bytes()).ok()
 }
 
 /// Changes a JSON body. Its bytes stay unless its value changes.
-fn edit(body: &mut Body, change: impl FnOnce(&mut Value)) {
+fn edit(body: &mut RecordedBody, change: impl FnOnce(&mut Value)) {
     if let Some(old) = parsed(body) {
         let mut new = old.clone();
         change(&mut new);
         if new != old {
-            *body = Body::Text(new.to_string());
+            *body = RecordedBody::Text(new.to_string());
         }
     }
 }

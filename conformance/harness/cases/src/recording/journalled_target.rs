@@ -9,7 +9,7 @@ use lookback_client::{Caller, Description, RawAnswer, Request, Target, Unreachab
 use serde::de::DeserializeOwned;
 use serde_json::json;
 
-use crate::journal::wire::{Received, Sent};
+use crate::journal::wire::{Received, RecordedRequest};
 use crate::journal::{Call, Fact, Sender};
 use crate::recording::JournalWriter;
 
@@ -36,7 +36,7 @@ impl JournalledTarget<'_> {
     /// Awaits `live`, which sends `request`, and notes both. A replay instead returns the recorded response.
     async fn exchange(
         &self,
-        request: Sent,
+        request: RecordedRequest,
         live: impl Future<Output = Result<Received, S3Error>>,
     ) -> Result<Received, S3Error> {
         if let Some(mut playback) = self.journal.playback() {
@@ -112,7 +112,7 @@ impl lookback_client::wrapper::Wrapper for JournalledTarget<'_> {
     fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
         let live = async move { Ok(Received::of(self.inner.call(request).await?)) };
         Box::pin(async move {
-            match self.exchange(Sent::of(request), live).await {
+            match self.exchange(RecordedRequest::of(request), live).await {
                 Ok(it) => Ok(it.into_raw()),
                 Err(S3Error::Unreachable(error)) => Err(error),
                 Err(other) => Err(Unreachable::Broken(other.to_string())),
@@ -159,7 +159,7 @@ impl lookback_client::wrapper::Wrapper for JournalledTarget<'_> {
                 Ok(S3Reply::Listed(listed.collect()))
             }),
         };
-        let sent = Sent {
+        let sent = RecordedRequest {
             operation: format!("s3:{operation}"),
             caller: Caller::Own,
             address: format!("{}/{}", request.bucket, request.key),

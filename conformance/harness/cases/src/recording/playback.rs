@@ -8,7 +8,7 @@ use serde::de::DeserializeOwned;
 
 use super::events::Event;
 use super::redact::without_accounts;
-use crate::journal::wire::{Body, Received, Sent};
+use crate::journal::wire::{Received, RecordedBody, RecordedRequest};
 
 #[derive(Debug)]
 pub(crate) struct Playback {
@@ -38,7 +38,7 @@ impl Playback {
     }
 
     /// The next recorded response, provided that its request matches.
-    pub fn answer(&mut self, sent: &Sent) -> Result<Received, S3Error> {
+    pub fn answer(&mut self, sent: &RecordedRequest) -> Result<Received, S3Error> {
         while let Some(event) = self.events.pop_front() {
             match event {
                 Event::Exchange { request, answer } if is_same(&request, sent) => return answer,
@@ -59,11 +59,11 @@ impl Playback {
     }
 }
 
-fn is_same(old: &Sent, new: &Sent) -> bool {
+fn is_same(old: &RecordedRequest, new: &RecordedRequest) -> bool {
     let has_same_body = old.body == new.body
         || match (&old.body, &new.body) {
             // The new request may contain a literal account number that was redacted in the recording.
-            (Body::Text(left), Body::Text(right)) => {
+            (RecordedBody::Text(left), RecordedBody::Text(right)) => {
                 !old.carries_items() && without_accounts(left) == without_accounts(right)
             }
             _ => false,

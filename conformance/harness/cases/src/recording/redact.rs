@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use super::events::Event;
-use crate::journal::wire::{Body, Received, Sent};
+use crate::journal::wire::{Received, RecordedBody, RecordedRequest};
 use crate::json::Json;
 
 use lookback_formats::Md5;
@@ -157,7 +157,7 @@ impl Redactor {
                 // ARNs inside items are test data.
                 Event::Exchange { request, answer }
                     if let Ok(answer) = answer
-                        && let Body::Text(text) = &answer.body
+                        && let RecordedBody::Text(text) = &answer.body
                         && !request.carries_items() =>
                 {
                     self.register_accounts(text, case_text)
@@ -175,8 +175,8 @@ impl Redactor {
             match event {
                 Event::Exchange { request, answer } => {
                     request.address = self.mask_accounts(&request.address);
-                    if let Body::Text(text) = &request.body {
-                        request.body = Body::Text(self.mask_accounts(text));
+                    if let RecordedBody::Text(text) = &request.body {
+                        request.body = RecordedBody::Text(self.mask_accounts(text));
                     }
                     match answer {
                         Ok(answer) => {
@@ -200,7 +200,7 @@ impl Redactor {
     /// which is read after its manifest, can be adjusted to match.
     fn redact_answer(
         &mut self,
-        request: &Sent,
+        request: &RecordedRequest,
         answer: &mut Received,
         case_text: &str,
         checksums: &mut Vec<(Md5, Md5)>,
@@ -215,7 +215,7 @@ impl Redactor {
                 self.mask_accounts(value)
             };
         }
-        let Body::Text(old) = &answer.body else {
+        let RecordedBody::Text(old) = &answer.body else {
             return;
         };
         let mut new = if answer.status != 200 || old.contains("\"FailureMessage\"") {
@@ -236,7 +236,7 @@ impl Redactor {
         }
         if new != *old {
             adapt_headers(&mut answer.headers, old.as_bytes(), new.as_bytes());
-            answer.body = Body::Text(new);
+            answer.body = RecordedBody::Text(new);
         }
     }
 }

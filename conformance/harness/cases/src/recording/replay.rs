@@ -15,7 +15,7 @@ use crate::aws::guard::unfinished_result;
 use crate::case::Case;
 use crate::pattern::difference::shortened;
 use crate::recording::JournalWriter;
-use crate::recording::file::{Entry, Header, Recording};
+use crate::recording::file::{Header, RecordedCase, Recording};
 use crate::recording::journalled_target::{JournalledTarget, Offline};
 use crate::run::{CaseResult, Options, Shared, UnsupportedCapabilities, Verdict, run_alone};
 use crate::stored::recording::recorded_result;
@@ -179,7 +179,7 @@ impl Recording {
 impl Header {
     /// Runs one case against its recorded responses, with the settings of the recorded run. The error says why the recording
     /// cannot give the case a verdict.
-    async fn replay_case(&self, case: &Case, entry: &Entry) -> Result<CaseResult, String> {
+    async fn replay_case(&self, case: &Case, entry: &RecordedCase) -> Result<CaseResult, String> {
         // The service was found to be broken after this case ran, so the recorded responses prove nothing.
         if let Some(why) = &entry.invalid_reason {
             return Err(why.clone());

@@ -5,16 +5,16 @@ use std::collections::VecDeque;
 use serde_json::Value;
 
 use crate::finding::reads_items;
-use crate::journal::wire::Sent;
+use crate::journal::wire::RecordedRequest;
 use crate::recording::JournalWriter;
 use crate::recording::events::Event;
-use crate::recording::file::{Entry, Header};
+use crate::recording::file::{Header, RecordedCase};
 use crate::transcript::Omissions;
 use crate::verdict::{CaseResult, Verdict};
 
 /// The result of an entry that cannot be replayed, if another release has recorded it. Its case or the runner then sent other
 /// requests, and the verdict of that release stands.
-pub(crate) fn recorded_result(header: &Header, entry: &Entry) -> Option<CaseResult> {
+pub(crate) fn recorded_result(header: &Header, entry: &RecordedCase) -> Option<CaseResult> {
     let has_verdict = entry.invalid_reason.is_none()
         && !matches!(entry.verdict, Verdict::Indeterminate | Verdict::Pending);
     let reason = format!("as lookback {} has recorded it", header.lookback);
@@ -94,7 +94,7 @@ fn without_waits_for_neighbours(mut events: Vec<Event>) -> Vec<Event> {
 /// In release 0.3.0, a control was a Scan that followed a flag, or followed the requests of the step whose items were wrong.
 fn without_late_controls(events: Vec<Event>) -> VecDeque<Event> {
     let (mut kept, mut pending) = (VecDeque::new(), Vec::new());
-    let (mut step, mut first) = (String::new(), None::<Sent>);
+    let (mut step, mut first) = (String::new(), None::<RecordedRequest>);
     let (mut is_flagged, mut follows_control) = (false, false);
     for event in events {
         let Event::Exchange { request, answer } = &event else {
@@ -138,12 +138,12 @@ fn without_late_controls(events: Vec<Event>) -> VecDeque<Event> {
 }
 
 /// Whether a request is about a twin, or reads another table or index than the `first` request of its step does.
-fn is_of_other_table(request: &Sent, first: &Sent) -> bool {
-    let table = |it: &Sent| match field(it.body.bytes(), "RequestItems") {
+fn is_of_other_table(request: &RecordedRequest, first: &RecordedRequest) -> bool {
+    let table = |it: &RecordedRequest| match field(it.body.bytes(), "RequestItems") {
         Value::Object(tables) => Value::from(tables.keys().next().cloned()),
         _ => field(it.body.bytes(), "TableName"),
     };
-    let has_index = |it: &Sent| !field(it.body.bytes(), "IndexName").is_null();
+    let has_index = |it: &RecordedRequest| !field(it.body.bytes(), "IndexName").is_null();
     let is_other = || table(request) != table(first) || (has_index(first) && !has_index(request));
     let compares = reads_items(&first.operation) || first.operation == "DescribeExport";
     let body = String::from_utf8_lossy(request.body.bytes());

@@ -1,5 +1,5 @@
-//! Chooses the *events* of a story, the lines that show what led to a failure. `journal::events` collects the [`Calls`], and `Told` asks
-//! [`Calls::events`] for the lines about one wrong item.
+//! Chooses the *events* of a story, the lines that show what led to a failure. `journal::events` collects the [`StoryCalls`], and `Told` asks
+//! [`StoryCalls::events`] for the lines about one wrong item.
 //!
 //! A few writes are all shown. Of many, only those of the wrong item are, and without such an item they are counted. A long series of
 //! similar events keeps its first and its last ones.
@@ -28,7 +28,7 @@ const SERIES_MAX: usize = 6;
 const SERIES_END_LENGTH: usize = 3;
 
 /// The calls up to the one that has shown a failure.
-pub(crate) struct Calls {
+pub(crate) struct StoryCalls {
     pub earlier: Vec<Earlier>,
     pub last: Last,
     /// The keys that the last call asks for. If the finding names no wrong item, the writes of these keys are shown.
@@ -44,18 +44,18 @@ pub(crate) struct Calls {
 pub(crate) enum Earlier {
     /// Anything but a write. It is always shown.
     Call(Event),
-    Write(Write),
+    Write(StoryWrite),
 }
 
 /// A request that writes items, or the upload of a file that may be imported.
-pub(crate) struct Write {
+pub(crate) struct StoryWrite {
     pub at_s: f64,
     /// Whether the last call depends on its table or its file. An item from elsewhere may still turn up where it should not.
     pub is_relevant: bool,
-    pub written: Written,
+    pub written: StoryItem,
 }
 
-pub(crate) enum Written {
+pub(crate) enum StoryItem {
     Request {
         request: Arc<Request>,
         /// Its caller, its fault and its error, each in parentheses and followed by a space.
@@ -75,9 +75,9 @@ pub(crate) enum Last {
     },
 }
 
-/// Which writes a story shows. *Relevant* means [`Write::is_relevant`], and the *keys* are those of the items that the story is about.
+/// Which writes a story shows. *Relevant* means [`StoryWrite::is_relevant`], and the *keys* are those of the items that the story is about.
 #[derive(Clone, Copy, PartialEq)]
-enum Shown {
+enum ShownWrites {
     /// All relevant writes, because there are few.
     Relevant,
     /// Only the relevant writes that have one of the keys.
@@ -106,8 +106,8 @@ struct Chosen {
     event: Event,
 }
 
-impl Calls {
-    fn writes(&self) -> impl Iterator<Item = &Write> {
+impl StoryCalls {
+    fn writes(&self) -> impl Iterator<Item = &StoryWrite> {
         self.earlier.iter().filter_map(|earlier| match earlier {
             Earlier::Write(write) => Some(write),
             Earlier::Call(_) => None,
@@ -117,8 +117,8 @@ impl Calls {
     /// The size of the requests and files that it keeps alive.
     pub fn size_bytes(&self) -> usize {
         let of_writes = self.writes().map(|write| match &write.written {
-            Written::Request { request, .. } => request.body.len(),
-            Written::File(file) => file.bytes.len(),
+            StoryItem::Request { request, .. } => request.body.len(),
+            StoryItem::File(file) => file.bytes.len(),
         });
         let of_export = match &self.last {
             Last::ReadOfExport {
@@ -146,10 +146,10 @@ impl Calls {
         events
     }
 
-    fn writes_to_show(&self, keys: &[Value]) -> Shown {
-        let (relevant, others): (Vec<&Write>, Vec<&Write>) =
+    fn writes_to_show(&self, keys: &[Value]) -> ShownWrites {
+        let (relevant, others): (Vec<&StoryWrite>, Vec<&StoryWrite>) =
             self.writes().partition(|write| write.is_relevant);
-        let has_keys = |writes: &[&Write]| {
+        let has_keys = |writes: &[&StoryWrite]| {
             writes
                 .iter()
                 .any(|write| !write.events_of_keys(keys).is_empty())
@@ -161,34 +161,34 @@ impl Calls {
         };
         if has_keys(&relevant) {
             return if relevant.len() <= few {
-                Shown::Relevant
+                ShownWrites::Relevant
             } else {
-                Shown::RelevantOfKeys
+                ShownWrites::RelevantOfKeys
             };
         }
         if has_keys(&others) {
-            Shown::OthersOfKeys
+            ShownWrites::OthersOfKeys
         } else if relevant.len() <= few {
-            Shown::Relevant
+            ShownWrites::Relevant
         } else {
-            Shown::OnlyCounts
+            ShownWrites::OnlyCounts
         }
     }
 
     /// The events before the last call, not yet abridged.
-    fn earlier_events(&self, shown: Shown, keys: &[Value]) -> Vec<Chosen> {
+    fn earlier_events(&self, shown: ShownWrites, keys: &[Value]) -> Vec<Chosen> {
         let mut chosen = Vec::new();
         // The writes since the previous call that will be summed up in one event.
-        let mut counted: Vec<&Write> = Vec::new();
+        let mut counted: Vec<&StoryWrite> = Vec::new();
         // A story shows either relevant writes or the others, and never both.
-        let shows_relevant = shown != Shown::OthersOfKeys;
+        let shows_relevant = shown != ShownWrites::OthersOfKeys;
         for earlier in &self.earlier {
             match earlier {
                 Earlier::Write(write) if write.is_relevant != shows_relevant => {}
-                Earlier::Write(write) if shown == Shown::OnlyCounts => counted.push(write),
+                Earlier::Write(write) if shown == ShownWrites::OnlyCounts => counted.push(write),
                 Earlier::Write(write) => {
                     let mut events = write.events_of_keys(keys);
-                    if events.is_empty() && shown == Shown::Relevant {
+                    if events.is_empty() && shown == ShownWrites::Relevant {
                         events = write.events();
                     }
                     chosen.extend(self.in_series_of_writes(events));
@@ -225,10 +225,10 @@ impl Calls {
 }
 
 /// Sums up consecutive writes in one event, such as `(40 writes of items)`. A single write is shown as it is.
-fn summary_of(writes: &[&Write]) -> Vec<Event> {
+fn summary_of(writes: &[&StoryWrite]) -> Vec<Event> {
     let are_files = writes
         .iter()
-        .all(|write| matches!(write.written, Written::File(_)));
+        .all(|write| matches!(write.written, StoryItem::File(_)));
     let nouns = if are_files {
         "files are put into S3"
     } else {
@@ -272,11 +272,11 @@ fn abridged(chosen: &[Chosen]) -> Vec<Event> {
     events
 }
 
-impl Write {
+impl StoryWrite {
     fn events(&self) -> Vec<Event> {
         match &self.written {
-            Written::File(file) => file.upload(self.at_s),
-            Written::Request { request, remarks } => {
+            StoryItem::File(file) => file.upload(self.at_s),
+            StoryItem::Request { request, remarks } => {
                 vec![self.event(request, remarks, &body_of(request))]
             }
         }
@@ -285,9 +285,9 @@ impl Write {
     /// The events for those entries or lines of this write that have one of the keys. Empty if it has none.
     fn events_of_keys(&self, keys: &[Value]) -> Vec<Event> {
         let (request, remarks) = match &self.written {
-            Written::File(_) if keys.is_empty() => return Vec::new(),
-            Written::File(file) => return file.uploads_of_keys(self.at_s, keys),
-            Written::Request { request, remarks } => (request, remarks),
+            StoryItem::File(_) if keys.is_empty() => return Vec::new(),
+            StoryItem::File(file) => return file.uploads_of_keys(self.at_s, keys),
+            StoryItem::Request { request, remarks } => (request, remarks),
         };
         if !keys.iter().any(|key| may_have_key(&request.body, key)) {
             return Vec::new();

@@ -7,7 +7,7 @@
 use lookback_reporting::story::Event;
 use serde_json::Value;
 
-use super::calls::Calls;
+use super::calls::StoryCalls;
 use super::keys;
 use crate::finding::Finding;
 
@@ -22,7 +22,7 @@ pub struct Told {
 
 enum Kept {
     /// From these, the story of any wrong item can be told.
-    Calls(Calls),
+    Calls(StoryCalls),
     /// The calls were larger than [`KEPT_BYTES_MAX`], so the events were chosen at once.
     Events {
         /// The key of the item that was the finding's example at that time.
@@ -48,7 +48,7 @@ pub(crate) enum EarlierCause {
 }
 
 impl Told {
-    pub(crate) fn new(calls: Calls, cause: Option<EarlierCause>, finding: &Finding) -> Self {
+    pub(crate) fn new(calls: StoryCalls, cause: Option<EarlierCause>, finding: &Finding) -> Self {
         let kept = if calls.size_bytes() <= KEPT_BYTES_MAX {
             Kept::Calls(calls)
         } else {

@@ -73,14 +73,14 @@ impl Machine {
 }
 
 /// The read of one setting.
-struct Read {
+struct SettingRead {
     operation: Api,
     clause: &'static str,
     /// What the response has to match. An object matches by the fields that it lists, and keys such as `$contains` are operators.
     pattern: Value,
 }
 
-impl Read {
+impl SettingRead {
     /// The read of one field of DescribeTable.
     fn of_table(clause: &'static str, field: &str, pattern: Value) -> Self {
         Self {
@@ -91,7 +91,7 @@ impl Read {
     }
 }
 
-fn reads_of_settings(table: &Table) -> Vec<Read> {
+fn reads_of_settings(table: &Table) -> Vec<SettingRead> {
     let mut reads = Vec::new();
     for (field, value) in table.requested.fields("") {
         reads.extend(read_of_field(field, value));
@@ -110,34 +110,36 @@ fn reads_of_settings(table: &Table) -> Vec<Read> {
 }
 
 /// The read that verifies a field of CreateTable or UpdateTable. `None` if that field is not verified through DescribeTable.
-fn read_of_field(field: &str, value: &Value) -> Option<Read> {
+fn read_of_field(field: &str, value: &Value) -> Option<SettingRead> {
     let read = match field {
-        "KeySchema" => Read::of_table("TABLE-001", field, value.clone()),
-        "AttributeDefinitions" => Read::of_table("TABLE-001", field, json!({ "$contains": value })),
+        "KeySchema" => SettingRead::of_table("TABLE-001", field, value.clone()),
+        "AttributeDefinitions" => {
+            SettingRead::of_table("TABLE-001", field, json!({ "$contains": value }))
+        }
         "ProvisionedThroughput" | "OnDemandThroughput" => {
-            Read::of_table("TABLE-005", field, value.clone())
+            SettingRead::of_table("TABLE-005", field, value.clone())
         }
         "BillingMode" => {
             let on_demand = json!({ "BillingMode": "PAY_PER_REQUEST" });
             let pattern = matches_only_if(value != "PROVISIONED", on_demand);
-            Read::of_table("TABLE-006", "BillingModeSummary", pattern)
+            SettingRead::of_table("TABLE-006", "BillingModeSummary", pattern)
         }
         "StreamSpecification" => {
             let enabled = merged(value.clone(), json!({ "StreamEnabled": true }));
             let pattern = matches_only_if(value.at("StreamEnabled") == true, enabled);
-            Read::of_table("TABLE-024", field, pattern)
+            SettingRead::of_table("TABLE-024", field, pattern)
         }
         "SSESpecification" => {
             let managed_key = json!({ "Status": "ENABLED", "SSEType": "KMS" });
             let pattern = matches_only_if(value.at("Enabled") == true, managed_key);
-            Read::of_table("TABLE-025", "SSEDescription", pattern)
+            SettingRead::of_table("TABLE-025", "SSEDescription", pattern)
         }
         "TableClass" => {
             let infrequent = json!({ "TableClass": INFREQUENT_ACCESS });
             let pattern = matches_only_if(value == INFREQUENT_ACCESS, infrequent);
-            Read::of_table("TABLE-020", "TableClassSummary", pattern)
+            SettingRead::of_table("TABLE-020", "TableClassSummary", pattern)
         }
-        "DeletionProtectionEnabled" => Read::of_table(
+        "DeletionProtectionEnabled" => SettingRead::of_table(
             "TABLE-015",
             field,
             matches_only_if(value == true, json!(true)),
@@ -158,7 +160,7 @@ fn matches_only_if(is_on: bool, pattern: Value) -> Value {
 }
 
 /// One read for the keys and the projection of an index, and one for its capacity if it has any.
-fn reads_of_index(definition: &Definition, index: &Index) -> Vec<Read> {
+fn reads_of_index(definition: &Definition, index: &Index) -> Vec<SettingRead> {
     let (clause, field) = if index.is_local {
         ("TABLE-008", "LocalSecondaryIndexes")
     } else {
@@ -169,16 +171,20 @@ fn reads_of_index(definition: &Definition, index: &Index) -> Vec<Read> {
     if let Some(names) = described.pointer_mut("/Projection/NonKeyAttributes") {
         *names = json!({ "$unordered": names });
     }
-    let mut reads = vec![Read::of_table(clause, field, has_index(described))];
+    let mut reads = vec![SettingRead::of_table(clause, field, has_index(described))];
     if let Some(mut capacity) = definition.index_capacity(index) {
         capacity.set("IndexName", index.name);
-        reads.push(Read::of_table("TABLE-005", field, has_index(capacity)));
+        reads.push(SettingRead::of_table(
+            "TABLE-005",
+            field,
+            has_index(capacity),
+        ));
     }
     reads
 }
 
 /// One read for each global index that the table lacks, if it may have had one and deleted it.
-fn reads_of_absent_indexes(table: &Table) -> Vec<Read> {
+fn reads_of_absent_indexes(table: &Table) -> Vec<SettingRead> {
     if table.reshaped_s.is_none() || !table.shape.is_complete {
         return Vec::new();
     }
@@ -186,7 +192,7 @@ fn reads_of_absent_indexes(table: &Table) -> Vec<Read> {
     for name in GLOBAL_INDEXES {
         if table.definition().indexes.iter().all(|it| it.name != name) {
             let lacks_index = json!({ "$not": { "$contains": [{ "IndexName": name }] } });
-            reads.push(Read::of_table(
+            reads.push(SettingRead::of_table(
                 "TABLE-011",
                 "GlobalSecondaryIndexes",
                 lacks_index,
@@ -196,7 +202,7 @@ fn reads_of_absent_indexes(table: &Table) -> Vec<Read> {
     reads
 }
 
-fn read_of_tags(table: &Table) -> Option<Read> {
+fn read_of_tags(table: &Table) -> Option<SettingRead> {
     let tags = table.requested.get("Tags")?;
     // A service may leave out an empty list. The pattern `{}` matches any tag.
     let pattern = if tags.list("").is_empty() {
@@ -204,34 +210,34 @@ fn read_of_tags(table: &Table) -> Option<Read> {
     } else {
         json!({ "$unordered": tags })
     };
-    Some(Read {
+    Some(SettingRead {
         operation: Api::ListTagsOfResource,
         clause: "TAG-001",
         pattern: json!({ "Tags": pattern }),
     })
 }
 
-fn read_of_time_to_live(table: &Table) -> Option<Read> {
+fn read_of_time_to_live(table: &Table) -> Option<SettingRead> {
     let requested = table.requested.get("TimeToLiveSpecification")?;
     let description = if requested.at("Enabled") == true {
         json!({ "AttributeName": requested.at("AttributeName") })
     } else {
         json!({ "TimeToLiveStatus": "DISABLED" })
     };
-    Some(Read {
+    Some(SettingRead {
         operation: Api::DescribeTimeToLive,
         clause: "TTL-001",
         pattern: json!({ "TimeToLiveDescription": description }),
     })
 }
 
-fn read_of_recovery(table: &Table) -> Option<Read> {
+fn read_of_recovery(table: &Table) -> Option<SettingRead> {
     let requested = table.requested.get("PointInTimeRecoverySpecification")?;
     let description = without_nulls(json!({
         "PointInTimeRecoveryStatus": if table.window.is_some() { "ENABLED" } else { "DISABLED" },
         "RecoveryPeriodInDays": requested.get("RecoveryPeriodInDays"),
     }));
-    Some(Read {
+    Some(SettingRead {
         operation: Api::DescribeContinuousBackups,
         clause: "PITR-CFG-015",
         pattern: json!({

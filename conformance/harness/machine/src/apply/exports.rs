@@ -6,9 +6,9 @@ use lookback_cases::case::ExportStep;
 use lookback_cases::program::{Action, Call};
 use serde_json::{Value, json};
 
-use super::Comparison;
+use super::ItemsCheck;
 use super::retries::Token;
-use crate::contents::Expected;
+use crate::contents::ExpectedRead;
 use crate::object::Format;
 use crate::operation::{Export, Number, Period, Scope, Writers};
 use crate::state::exports::Exported;
@@ -136,7 +136,7 @@ impl Machine {
         self.push_comparison(comparison);
     }
 
-    fn comparison_of_export(&self, number: Number) -> Comparison {
+    fn comparison_of_export(&self, number: Number) -> ItemsCheck {
         let export = self.state.export(number);
         let mut step = read_export_files(number);
         let may_be_empty = if let Some(records) = &export.records {
@@ -152,7 +152,7 @@ impl Machine {
             expect_items(&mut step, contents.expected());
             contents.has_no_certain_item()
         };
-        Comparison {
+        ItemsCheck {
             step: Action::Export(step),
             may_be_empty,
         }
@@ -172,10 +172,10 @@ fn incremental_specification(export: Export, period: Period) -> Value {
     }))
 }
 
-fn expect_items(step: &mut ExportStep, expected: Expected) {
+fn expect_items(step: &mut ExportStep, expected: ExpectedRead) {
     match expected {
-        Expected::Exactly(items) => step.are = Some(items.into()),
-        Expected::Partly { contain, lack } => {
+        ExpectedRead::Exactly(items) => step.are = Some(items.into()),
+        ExpectedRead::Partly { contain, lack } => {
             step.contain = Some(contain.into());
             step.lack = Some(lack.into());
         }

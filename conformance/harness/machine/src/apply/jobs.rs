@@ -2,7 +2,7 @@
 //!
 //! A job stays in `state.jobs` until an operation calls `await_jobs`. Until then, it runs concurrently with later writes and jobs.
 
-use crate::contents::Contents;
+use crate::contents::TableContents;
 use crate::operation::{Name, Number};
 use crate::state::jobs::{Job, NewTable};
 use crate::state::tables::Shape;
@@ -87,7 +87,7 @@ impl Machine {
 
     /// Waits for a new table and compares its items. If it has a `name`, adds it to the state for later operations. Otherwise it exists
     /// only for this comparison.
-    fn await_and_compare_table(&mut self, table: NewTable, contents: Contents) {
+    fn await_and_compare_table(&mut self, table: NewTable, contents: TableContents) {
         let definition = &table.shape.definition;
         self.await_table(&table.full_name, "ACTIVE", JOB_S_MAX);
         self.read_unwritten_table(&table.full_name, definition, &contents);

@@ -25,7 +25,7 @@ const LIMIT_PERCENT: u32 = 75;
 const BOUND_PERCENT: u32 = 50;
 
 /// How an operation returns its pages.
-pub(super) struct Listing {
+pub(super) struct Paging {
     operation: Api,
     /// The field that identifies an entry.
     arn_field: &'static str,
@@ -37,7 +37,7 @@ pub(super) struct Listing {
     cursor_field: &'static str,
 }
 
-pub(super) const BACKUPS: Listing = Listing {
+pub(super) const BACKUPS: Paging = Paging {
     operation: Api::ListBackups,
     arn_field: "BackupArn",
     entries: "/BackupSummaries",
@@ -45,7 +45,7 @@ pub(super) const BACKUPS: Listing = Listing {
     cursor_field: "ExclusiveStartBackupArn",
 };
 
-const EXPORTS: Listing = Listing {
+const EXPORTS: Paging = Paging {
     operation: Api::ListExports,
     arn_field: "ExportArn",
     entries: "/ExportSummaries",
@@ -53,7 +53,7 @@ const EXPORTS: Listing = Listing {
     cursor_field: "NextToken",
 };
 
-const IMPORTS: Listing = Listing {
+const IMPORTS: Paging = Paging {
     operation: Api::ListImports,
     arn_field: "ImportArn",
     entries: "/ImportSummaryList",
@@ -234,7 +234,7 @@ impl Machine {
     }
 
     /// Follows a listing to its end, and compares the entries of all its pages.
-    pub(super) fn list(&mut self, listing: &Listing, input: Value, arns: &Arns) {
+    pub(super) fn list(&mut self, listing: &Paging, input: Value, arns: &Arns) {
         let entry = |arn: &String| json!({ listing.arn_field: arn });
         let included: Vec<Value> = arns.included.iter().map(entry).collect();
         let mut pattern = json!({ "$contains": included });

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use crate::attribute::Attribute;
 use crate::canonical::canonical;
-use crate::contents::Contents;
+use crate::contents::TableContents;
 use crate::definition::{Definition, Index, Projection};
 use crate::random::Random;
 use crate::selection::{Expressions, Selection, resolved};
@@ -34,7 +34,7 @@ impl Machine {
         table: &str,
         definition: &Definition,
         index: &Index,
-        entries: &Contents,
+        entries: &TableContents,
     ) {
         let mut chooser = Chooser {
             rng: SeededRng::new(self.seed, self.next_number() as u64),
@@ -64,7 +64,7 @@ impl Machine {
 }
 
 /// A Query or a Scan, and the items that it goes through.
-struct Read<'a> {
+struct PagedRead<'a> {
     operation: Api,
     selection: Selection,
     has_projection: bool,
@@ -76,7 +76,7 @@ struct Read<'a> {
     is_ordered: bool,
 }
 
-impl Read<'_> {
+impl PagedRead<'_> {
     /// The paths of the fields that a service could ignore, and still return the expected items.
     fn idle_fields(&self) -> Vec<String> {
         let mut idle = self.selection.idle_expressions(&self.items);
@@ -121,7 +121,12 @@ impl Chooser {
         !self.is_copy && self.rng.one_in(count)
     }
 
-    fn read<'a>(&mut self, definition: &Definition, index: &Index, items: &[&'a Item]) -> Read<'a> {
+    fn read<'a>(
+        &mut self,
+        definition: &Definition,
+        index: &Index,
+        items: &[&'a Item],
+    ) -> PagedRead<'a> {
         // A drawn expression may name any attribute, so the index has to project all.
         let projects_all = index.projection == Projection::All;
         let expressions = Expressions {
@@ -134,7 +139,7 @@ impl Chooser {
         let is_scan = self.varies_one_in(5);
         let mut try_count = 0;
         loop {
-            let mut read = Read {
+            let mut read = PagedRead {
                 operation: Api::Scan,
                 selection: Selection::any(&mut self.rng, expressions, &keys),
                 has_projection: expressions.has_projection,
@@ -153,13 +158,13 @@ impl Chooser {
     }
 
     /// Turns a Scan into a Query of one of its partitions.
-    fn narrow_to_query<'a>(&mut self, scan: Read<'a>, index: &Index) -> Read<'a> {
+    fn narrow_to_query<'a>(&mut self, scan: PagedRead<'a>, index: &Index) -> PagedRead<'a> {
         let key_name = index.keys.first().known("the key of an index").name;
         let sort_key = index.keys.get(1).copied();
         let partition = self.large_partition(&scan.items, key_name, sort_key);
         let member = partition.items.first().known("a partition");
         let key_value = member.get(key_name).known("a partition");
-        let mut query = Read {
+        let mut query = PagedRead {
             operation: Api::Query,
             selection: scan.selection.in_partition(key_name, key_value),
             items: partition.items,
@@ -197,7 +202,7 @@ impl Chooser {
     }
 
     /// Adds a condition that compares the sort key with that of one of the Query's items, and keeps the items that meet it.
-    fn compare_sort_key(&mut self, query: &mut Read<'_>, sort_key: Attribute) {
+    fn compare_sort_key(&mut self, query: &mut PagedRead<'_>, sort_key: Attribute) {
         let count = query.items.len();
         let position = self.rng.position_below(count);
         let item = query.items.get(position).known("an item of the partition");
@@ -219,7 +224,7 @@ impl Chooser {
     }
 
     /// The fields of the request that have no expression. Those that it leaves out are null.
-    fn options(&mut self, index: &Index, read: &Read<'_>) -> Value {
+    fn options(&mut self, index: &Index, read: &PagedRead<'_>) -> Value {
         let valid_select = if read.has_projection {
             "SPECIFIC_ATTRIBUTES"
         } else if index.projection == Projection::All && self.rng.one_in(2) {
@@ -264,9 +269,9 @@ impl<'a> Partition<'a> {
                 is_ordered: false,
             };
         };
-        let rank_of = |item: &Item| item.get(sort_key.name).and_then(Rank::of);
+        let rank_of = |item: &Item| item.get(sort_key.name).and_then(SortValue::of);
         items.sort_by_cached_key(|item| rank_of(item));
-        let ranks: Vec<Rank> = items.iter().filter_map(|item| rank_of(item)).collect();
+        let ranks: Vec<SortValue> = items.iter().filter_map(|item| rank_of(item)).collect();
         let are_all_known = ranks.len() == items.len();
         let are_distinct = ranks.is_sorted_by(|one, next| one < next);
         Self {
@@ -283,12 +288,12 @@ impl<'a> Partition<'a> {
 
 /// Sorts like the value of a sort key: numbers by their size, and strings by their bytes (ITEM-020).
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-enum Rank {
+enum SortValue {
     Bytes(Vec<u8>),
     Number(Number),
 }
 
-impl Rank {
+impl SortValue {
     /// `None` if the value depends on a response.
     fn of(value: &Value) -> Option<Self> {
         match resolved(value)? {

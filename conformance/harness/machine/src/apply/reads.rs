@@ -1,7 +1,7 @@
 //! Appends the steps that compare the items of a table and of its indexes with the expected ones. Used for live tables, and by `jobs` for
 //! *copies*, the tables that restores and imports create.
 //!
-//! The expected [`Contents`] are *certain* if a correct service can hold only one version of each item.
+//! The expected [`TableContents`] are *certain* if a correct service can hold only one version of each item.
 
 use lookback_cases::case::ITSELF;
 use lookback_cases::program::Action;
@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use super::queries::QUERIED_MAX;
 use crate::attribute::Scalar;
 use crate::canonical::{canonical, number};
-use crate::contents::{Contents, Expected};
+use crate::contents::{ExpectedRead, TableContents};
 use crate::definition::{Definition, Index};
 use crate::history::Interval;
 use crate::operation::Name;
@@ -22,7 +22,7 @@ use crate::{Api, Item, Known, Machine, Path};
 const QUERY_INTERVAL: usize = 3;
 
 /// A step that compares items with the expected ones.
-pub(crate) struct Comparison {
+pub(crate) struct ItemsCheck {
     pub step: Action,
     /// Whether a correct service may return no item at all.
     pub may_be_empty: bool,
@@ -68,14 +68,14 @@ impl Machine {
         &mut self,
         table: &str,
         definition: &Definition,
-        contents: &Contents,
+        contents: &TableContents,
     ) {
         self.read_table(table, definition, contents, IndexReads::ScanAndQuery);
     }
 
     /// Appends the step that decides whether a recovery returned the right items, and labels it so. The steps after it only read the
     /// same items in other ways, so they are labelled as rereads, whose failure does not mean that the recovery has lost anything.
-    pub fn push_comparison(&mut self, comparison: Comparison) {
+    pub fn push_comparison(&mut self, comparison: ItemsCheck) {
         let position = self.program.steps.len();
         // A live table is not recovered, so its Scan does not count as a comparison of recovered items.
         self.origin.compares_items = self.origin.is_needed_for_recovery;
@@ -92,17 +92,17 @@ impl Machine {
         &mut self,
         table: &str,
         definition: &Definition,
-        contents: &Contents,
+        contents: &TableContents,
         index_reads: IndexReads,
     ) {
         let mut expected = contents.expected();
         // Imported items with one key replace each other, and are never merged (IMPORT-014).
         if self.origin.path == Some(Path::Import)
-            && let Expected::Partly { lack, .. } = &mut expected
+            && let ExpectedRead::Partly { lack, .. } = &mut expected
         {
             lack.extend(contents.mixtures().into_iter().map(Value::from));
         }
-        self.push_comparison(Comparison {
+        self.push_comparison(ItemsCheck {
             step: scan(table, None, expected),
             may_be_empty: contents.has_no_certain_item(),
         });
@@ -115,7 +115,7 @@ impl Machine {
         &mut self,
         table: &str,
         definition: &Definition,
-        contents: &Contents,
+        contents: &TableContents,
         index_reads: IndexReads,
     ) {
         // Only the steps about a restored or imported table have a recovery path.
@@ -136,7 +136,7 @@ impl Machine {
             let entries = contents.view(|item| definition.index_entry(index, item));
             let expected = if is_copy && !contents.is_certain() {
                 // The copy's exact items are unknown, so assert that its index agrees with the copy itself.
-                Expected::Exactly(vec![json!({ ITSELF: true })])
+                ExpectedRead::Exactly(vec![json!({ ITSELF: true })])
             } else {
                 entries.expected()
             };
@@ -151,7 +151,7 @@ impl Machine {
 
     /// Reads one item by its key, because a Scan would also find an item that is stored under a wrong key. Successive calls rotate
     /// through the items.
-    fn read_by_key(&mut self, table: &str, definition: &Definition, contents: &Contents) {
+    fn read_by_key(&mut self, table: &str, definition: &Definition, contents: &TableContents) {
         let turn = self.next_number();
         let items: Vec<&Item> = contents.certain_items().collect();
         if items.is_empty() {
@@ -210,7 +210,7 @@ fn partition_of<'a>(member: &Item, items: &[&'a Item], definition: &Definition) 
 }
 
 /// Whether an item has a value that the key of an index cannot have. An index that is created later leaves such an item out.
-fn has_invalid_key_for(index: &Index, contents: &Contents) -> bool {
+fn has_invalid_key_for(index: &Index, contents: &TableContents) -> bool {
     let mut items = contents.possible_items();
     items.any(|item| !index.keys.iter().all(|key| key.admits(item)))
 }

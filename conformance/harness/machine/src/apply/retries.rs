@@ -11,7 +11,7 @@ use serde_json::json;
 use super::NO_CLAUSE;
 use crate::object::Format;
 use crate::operation::{Export, Number};
-use crate::state::tokens::{Sent, SentExport, SentImport, SentKind, TokenStatus};
+use crate::state::tokens::{RepeatableRequest, SentExport, SentImport, SentKind, TokenStatus};
 use crate::step::{body, call, call_on_table, error, full_name, merged, no_such_table, variable};
 use crate::write::{ItemAction, Write};
 use crate::{Api, Feature, Known, Machine};
@@ -52,7 +52,7 @@ impl Machine {
         }
         // If the token has expired and is used again, the new request replaces the old one.
         self.state.tokens.retain(|_, sent| sent.token != token.text);
-        let sent = Sent {
+        let sent = RepeatableRequest {
             token: token.text,
             request: Call::new(&request.call, request.input.clone()),
             kind,
@@ -63,7 +63,7 @@ impl Machine {
     }
 
     /// Notes that a token is about to be sent again, and returns its first request.
-    fn mark_as_resent(&mut self, token: Number) -> Sent {
+    fn mark_as_resent(&mut self, token: Number) -> RepeatableRequest {
         let sent = self.state.tokens.get_mut(&token).known("a token");
         sent.last_sent = self.state.now;
         sent.clone()

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::NOT_READY_ERRORS;
 use crate::attribute::{Scalar, with_attributes};
-use crate::contents::Contents;
+use crate::contents::TableContents;
 use crate::definition::Definition;
 use crate::history::Interval;
 use crate::operation::{Name, Writers};
@@ -33,7 +33,7 @@ impl Machine {
     }
 
     /// Makes an ACTIVE table available to later operations, and keeps its ARN for them.
-    pub fn add_table(&mut self, name: Name, shape: Shape, contents: Contents) {
+    pub fn add_table(&mut self, name: Name, shape: Shape, contents: TableContents) {
         let arn = variable_name("arn", self.state.tables.len());
         let describe = call_on_table(Api::DescribeTable, &full_name(name));
         self.label_next_steps("new table", "TABLE-001");
@@ -52,7 +52,7 @@ impl Machine {
         self.label_next_steps("new table", "TABLE-001");
         self.send(call(Api::CreateTable, input.clone()));
         self.await_table(&full_name(name), "ACTIVE", CHANGE_S_MAX);
-        self.add_table(name, Shape::of(definition), Contents::default());
+        self.add_table(name, Shape::of(definition), TableContents::default());
         self.note_settings(name, input);
         if self.state.existing(name).is_protected() {
             // DynamoDB throttles a change of the protection that follows at once.

@@ -24,7 +24,7 @@ const RACE_PADDING: &str = "${repeat:.:5000}";
 
 /// Whether a valid write has to take effect.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Effect {
+enum WriteEffect {
     Certain,
     /// Its table is being deleted. It may be rejected, and the SYSTEM backup may lack it even if it is not.
     Possible,
@@ -45,18 +45,18 @@ impl Machine {
             let token = self.new_token();
             self.write_with_token(write, token);
         } else {
-            self.send_write(write, self.request_of(write, None), Effect::Certain);
+            self.send_write(write, self.request_of(write, None), WriteEffect::Certain);
         }
     }
 
     pub fn write_with_token(&mut self, write: &Write, token: Token) {
         let request = self.request_of(write, Some(&token.text));
         self.remember_request(token, &request, SentKind::Transaction(write.clone()));
-        self.send_write(write, request, Effect::Certain);
+        self.send_write(write, request, WriteEffect::Certain);
     }
 
     /// Sends the request of a write, and records its items in the histories of their tables.
-    fn send_write(&mut self, write: &Write, mut request: Call, effect: Effect) {
+    fn send_write(&mut self, write: &Write, mut request: Call, effect: WriteEffect) {
         if write.fails_its_condition() {
             self.send_rejected(request, "live table", "ITEM-014");
             return;
@@ -66,7 +66,7 @@ impl Machine {
             .predict_write(write)
             .known("the result of a write");
         // An observed call accepts any response.
-        request.observe = effect == Effect::Possible;
+        request.observe = effect == WriteEffect::Possible;
         self.label_next_steps("live table", "ITEM-024");
         // This compares with the histories, so it comes before the results are recorded.
         let is_certain_change = results.iter().any(|it| self.state.is_certain_change(it));
@@ -76,7 +76,7 @@ impl Machine {
         let now_s = self.state.now.s_min;
         for mut written in results {
             let history = &mut self.state.existing_mut(written.table).history;
-            if effect == Effect::Possible {
+            if effect == WriteEffect::Possible {
                 let if_not_applied = history.latest(&written.key);
                 written.candidates.extend_from_slice(if_not_applied);
             }
@@ -137,7 +137,7 @@ impl Machine {
     /// Sends a write to a table that is being deleted, so that it may or may not take effect. Skips all but [`Route::Single`] writes.
     fn write_during_deletion(&mut self, write: &Write) {
         if write.route == Route::Single {
-            self.send_write(write, self.request_of(write, None), Effect::Possible);
+            self.send_write(write, self.request_of(write, None), WriteEffect::Possible);
         }
     }
 

@@ -15,7 +15,7 @@ mod times;
 
 use lookback_traffic::rng::SeededRng;
 use stages::{ProgramSize, Stages};
-use table::{ExpiringTable, Role, TableSpec};
+use table::{ExpiringTable, Role, TableWithoutTtl};
 pub(super) use times::lookalikes;
 use times::{DUE, LONG_WAIT_S};
 
@@ -28,8 +28,8 @@ use crate::state::expiry::{EXPIRES, HARD_EXPIRY_NAMES};
 use crate::time::{BAND_S, HOUR_S};
 use crate::{Feature, Known};
 
-const fn spec(name: Name, role: Role, key_types: &'static [Scalar]) -> TableSpec {
-    TableSpec {
+const fn spec(name: Name, role: Role, key_types: &'static [Scalar]) -> TableWithoutTtl {
+    TableWithoutTtl {
         name,
         role,
         key_types,
@@ -37,14 +37,14 @@ const fn spec(name: Name, role: Role, key_types: &'static [Scalar]) -> TableSpec
 }
 
 /// The first table of every such program. It shows whether the service deletes expired items at all.
-const PLAIN: TableSpec = spec("plain", Role::Plain, &[S]);
+const PLAIN: TableWithoutTtl = spec("plain", Role::Plain, &[S]);
 /// The table with every kind of TTL value, and every change of one.
-const ITEMS: TableSpec = spec("items", Role::Items, &[S]);
+const ITEMS: TableWithoutTtl = spec("items", Role::Items, &[S]);
 /// The tables that differ in their keys, indexes and settings.
 ///
 /// The order matters: the tables take their TTL attributes from `HARD_EXPIRY_NAMES` in turn, and the first eight, in which items expire,
 /// cover all those names. The name "very-large" sorts last, so that the runner polls that table least often.
-const TABLES: [TableSpec; 12] = [
+const TABLES: [TableWithoutTtl; 12] = [
     spec("sort-key", Role::Plain, &[S, N]),
     spec("number-key", Role::Plain, &[N]),
     spec("binary-keys", Role::Plain, &[B, B]),
@@ -59,7 +59,7 @@ const TABLES: [TableSpec; 12] = [
     spec("recreated", Role::Recreated, &[S]),
 ];
 /// The tables that only random runs have.
-const ONLY_IN_BURST: [TableSpec; 5] = [
+const ONLY_IN_BURST: [TableWithoutTtl; 5] = [
     spec("off", Role::Off, &[S]),
     spec("updated", Role::Updated, &[S]),
     spec("restored", Role::Restored, &[S]),
@@ -82,7 +82,7 @@ pub(crate) fn fixed_scenarios() -> [(&'static str, Vec<Operation>); 2] {
     ]
 }
 
-fn fixed_scenario(specs: &[TableSpec], attributes: &[&'static str]) -> Vec<Operation> {
+fn fixed_scenario(specs: &[TableWithoutTtl], attributes: &[&'static str]) -> Vec<Operation> {
     let size = ProgramSize {
         has_transactions: true,
         bulk_count: BULK_COUNT,
@@ -116,7 +116,7 @@ impl Draw {
         let attributes = self.rng.shuffled(HARD_EXPIRY_NAMES.to_vec());
         let key_types: [&[Scalar]; 4] = [&[S], &[S, N], &[N, B], &[B, S]];
         let mut specs = TABLES.to_vec();
-        specs.push(TableSpec {
+        specs.push(TableWithoutTtl {
             key_types: self.rng.one_of(&key_types),
             ..ITEMS
         });
@@ -146,7 +146,7 @@ impl Draw {
 }
 
 /// The plain table, and one table of each spec. The latter cycle through `attributes` for the name of their TTL attribute.
-fn tables_of(specs: &[TableSpec], attributes: &[&'static str]) -> Vec<ExpiringTable> {
+fn tables_of(specs: &[TableWithoutTtl], attributes: &[&'static str]) -> Vec<ExpiringTable> {
     let mut tables = vec![ExpiringTable::new(PLAIN, EXPIRES)];
     for (&spec, attribute) in specs.iter().zip(attributes.iter().cycle()) {
         tables.push(ExpiringTable::new(spec, attribute));

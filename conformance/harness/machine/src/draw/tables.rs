@@ -6,7 +6,7 @@ use lookback_cases::case::step::OtherCaller;
 
 use super::{Draw, Generator};
 use crate::attribute::{Attribute, numbered_key};
-use crate::contents::Entry;
+use crate::contents::KeyEntry;
 use crate::operation::Operation::{self, Configure, DeleteTable};
 use crate::operation::{Name, Setting};
 use crate::random::Random;
@@ -59,7 +59,7 @@ impl Draw {
     }
 
     /// Every key that a table has had, with the items that it may hold now. Empty if the table does not exist.
-    pub fn entries_of(&self, name: Name) -> Vec<Entry> {
+    pub fn entries_of(&self, name: Name) -> Vec<KeyEntry> {
         match self.state().table(name) {
             Some(table) => table.history.present().entries,
             None => Vec::new(),
@@ -105,7 +105,7 @@ impl Draw {
         let gets_usual_keys = entries.is_empty() && self.percent_chance(90);
         if !gets_usual_keys {
             let uncertain = entries.iter().filter(|entry| !entry.is_certain());
-            return Some(uncertain.map(Entry::owned_key).collect());
+            return Some(uncertain.map(KeyEntry::owned_key).collect());
         }
         let mut keys = self.world.keys(&schema).to_vec();
         if !self.world.has_small_data {

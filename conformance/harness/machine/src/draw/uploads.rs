@@ -1,15 +1,15 @@
 //! Generates the S3 objects that imports read: their names, encodings and items. `imports`, `retries` and the bursts call it.
 //!
-//! A random object has a name such as `in0/ab/x.json`. It consists of a [`Folder`], whose objects share one encoding and one key schema, one
+//! A random object has a name such as `in0/ab/x.json`. It consists of a [`UploadFolder`], whose objects share one encoding and one key schema, one
 //! of [`PREFIXES`], and one of [`OBJECT_NAMES`].
 
 use lookback_cases::case::files::Compress;
 
 use super::Draw;
 use super::imports::ImportSource;
-use super::world::Folder;
+use super::world::UploadFolder;
 use crate::attribute::{Attribute, Scalar, numbered_key, with_attributes};
-use crate::object::{Encoding, Format, Layout, Object};
+use crate::object::{Encoding, FileLayout, Format, Object};
 use crate::operation::{Files, Operation};
 use crate::random::Random;
 use crate::{Feature, Item};
@@ -50,7 +50,7 @@ impl Draw {
     /// Uploads a few objects into a new or a used folder, and returns what to import.
     pub(super) fn upload(&mut self) -> Option<ImportSource> {
         let folder_number = self.choose_folder();
-        let Folder { encoding, schema } = self.world.folders.get(folder_number)?.clone();
+        let UploadFolder { encoding, schema } = self.world.folders.get(folder_number)?.clone();
         let prefix = self.prefix_in(folder_number);
         let keys = self.uploaded_keys(&schema);
         let object_count = self.rng.between(1, 3) as usize;
@@ -105,7 +105,7 @@ impl Draw {
         }
         let schema = self.any_schema();
         let encoding = self.any_encoding(&schema);
-        self.world.folders.push(Folder { encoding, schema });
+        self.world.folders.push(UploadFolder { encoding, schema });
         count
     }
 
@@ -164,7 +164,7 @@ impl Draw {
             _ => Feature::GzipMembers,
         };
         let mut object = Object::new(name, encoding, items);
-        object.layout = Layout {
+        object.layout = FileLayout {
             reverses_columns: self.percent_chance(50),
             ends_rows_with_crlf: self.percent_chance(30),
             omits_last_line_feed: self.percent_chance(15),

@@ -22,7 +22,7 @@ const LONG_COUNT: u64 = 12;
 const DEEP_PAIR_COUNT: usize = 15;
 
 #[derive(Clone, Copy)]
-enum Form {
+enum ValueForm {
     Bool,
     /// An empty string or binary value if the program has hard values, and otherwise null.
     EmptyOrNull,
@@ -35,14 +35,18 @@ enum Form {
 }
 
 /// The forms that a value can have at any depth, each with its weight.
-const FLAT_FORMS: [(Form, u64); 4] = [
-    (Form::Bool, 1),
-    (Form::EmptyOrNull, 1),
-    (Form::Set, 2),
-    (Form::Scalar, 5),
+const FLAT_FORMS: [(ValueForm, u64); 4] = [
+    (ValueForm::Bool, 1),
+    (ValueForm::EmptyOrNull, 1),
+    (ValueForm::Set, 2),
+    (ValueForm::Scalar, 5),
 ];
 /// The further forms of a value that is nested less deeply than [`DEPTH_MAX`].
-const NESTED_FORMS: [(Form, u64); 3] = [(Form::ListOrDeep, 1), (Form::List, 1), (Form::Map, 2)];
+const NESTED_FORMS: [(ValueForm, u64); 3] = [
+    (ValueForm::ListOrDeep, 1),
+    (ValueForm::List, 1),
+    (ValueForm::Map, 2),
+];
 
 impl Draw {
     /// True with a probability of `percent` if the program has hard values, and otherwise never.
@@ -107,17 +111,17 @@ impl Draw {
             forms.extend(NESTED_FORMS);
         }
         match self.weighted_choice(&forms) {
-            Form::Bool => json!({ "BOOL": self.percent_chance(50) }),
-            Form::EmptyOrNull if may_be_empty => kind.value(""),
-            Form::EmptyOrNull => json!({ "NULL": true }),
+            ValueForm::Bool => json!({ "BOOL": self.percent_chance(50) }),
+            ValueForm::EmptyOrNull if may_be_empty => kind.value(""),
+            ValueForm::EmptyOrNull => json!({ "NULL": true }),
             // A set cannot be empty.
-            Form::Set => self.any_set(kind, length + 1),
-            Form::Scalar => self.any_scalar(kind),
-            Form::ListOrDeep if is_top_level && self.percent_chance_if_hard(8) => {
+            ValueForm::Set => self.any_set(kind, length + 1),
+            ValueForm::Scalar => self.any_scalar(kind),
+            ValueForm::ListOrDeep if is_top_level && self.percent_chance_if_hard(8) => {
                 self.deep_value(kind)
             }
-            Form::ListOrDeep | Form::List => self.any_list(length, depth),
-            Form::Map => self.any_map(length, depth),
+            ValueForm::ListOrDeep | ValueForm::List => self.any_list(length, depth),
+            ValueForm::Map => self.any_map(length, depth),
         }
     }
 

@@ -58,7 +58,7 @@ pub(super) struct World {
     pub expiry_name: &'static str,
     pub other_expiry_name: &'static str,
     /// The folders of its uploads so far.
-    pub folders: Vec<Folder>,
+    pub folders: Vec<UploadFolder>,
     /// The chance that a table has each of its possible indexes.
     pub index_percent: u32,
     /// Whether it avoids large amounts of data.
@@ -73,7 +73,7 @@ pub(super) struct World {
 
 /// What all uploaded objects in one S3 folder have in common.
 #[derive(Clone)]
-pub(super) struct Folder {
+pub(super) struct UploadFolder {
     pub encoding: Encoding,
     pub schema: Vec<Attribute>,
 }

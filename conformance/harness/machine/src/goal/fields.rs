@@ -153,24 +153,24 @@ pub(super) fn features_of(path: &str) -> impl Iterator<Item = Feature> {
 
 /// The goals of all fields that an operation can have.
 pub(super) fn possible(operation: Api) -> Vec<Goal> {
-    goals(operation, Source::Model)
+    goals(operation, FieldOwner::Model)
 }
 
 /// The goals of the fields that one request has. A field with its default counts only for the goal of that value.
 pub(super) fn sent(operation: Api, input: &Value) -> Vec<Goal> {
-    goals(operation, Source::Request(input))
+    goals(operation, FieldOwner::Request(input))
 }
 
 /// Whose fields are collected.
 #[derive(Clone, Copy)]
-enum Source<'a> {
+enum FieldOwner<'a> {
     /// All that the API model allows.
     Model,
     /// Those that this part of a request has.
     Request(&'a Value),
 }
 
-fn goals(operation: Api, source: Source<'_>) -> Vec<Goal> {
+fn goals(operation: Api, source: FieldOwner<'_>) -> Vec<Goal> {
     // The random tests of item operations, in `lookback_traffic`, cover the fields of writes.
     if Access::of(operation.name()).writes_items() {
         return Vec::new();
@@ -184,7 +184,7 @@ fn goals(operation: Api, source: Source<'_>) -> Vec<Goal> {
 }
 
 /// Appends to `paths` the optional fields and enumeration values inside the field at `path`, whose type is `shape`.
-fn collect_paths(path: &str, shape: &Shape, source: Source<'_>, paths: &mut Vec<String>) {
+fn collect_paths(path: &str, shape: &Shape, source: FieldOwner<'_>, paths: &mut Vec<String>) {
     match &shape.kind {
         Kind::Structure(members) => {
             for member in members {
@@ -220,7 +220,7 @@ fn collect_paths(path: &str, shape: &Shape, source: Source<'_>, paths: &mut Vec<
     }
 }
 
-impl Source<'_> {
+impl FieldOwner<'_> {
     /// The source for a field of this structure. `None` if the request lacks the field.
     fn member(self, name: &str) -> Option<Self> {
         match self {

@@ -26,19 +26,19 @@ const SAME_SECOND_S: i64 = 1;
 #[derive(Clone, Copy)]
 struct Instant {
     number: Number,
-    place: Place,
+    place: InstantPlace,
 }
 
 /// Two instants with the same place show the table in the same state.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Place {
+struct InstantPlace {
     /// How many writes are certainly before the instant.
     certain_writes: usize,
     /// How many may be before it.
     possible_writes: usize,
 }
 
-impl Place {
+impl InstantPlace {
     /// Whether no write is so near that it may or may not be recovered.
     fn is_quiet(self) -> bool {
         self.certain_writes == self.possible_writes
@@ -80,7 +80,7 @@ impl State {
         for number in 0..self.instants.len() {
             if let Some(time) = self.time_in_window(name, number) {
                 let history = &self.existing(name).history;
-                let place = Place {
+                let place = InstantPlace {
                     certain_writes: history.write_count(time.s_min - tolerance_s),
                     possible_writes: history.write_count(time.s_min + tolerance_s - 1),
                 };

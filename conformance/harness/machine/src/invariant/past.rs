@@ -10,7 +10,7 @@ use lookback_cases::program::Action;
 use lookback_traffic::rng::SeededRng;
 use serde_json::json;
 
-use crate::apply::Comparison;
+use crate::apply::ItemsCheck;
 use crate::operation::{Export, Name, Number, Operation, Scope, Source};
 use crate::random::Random;
 use crate::step::{define, read_export_files, variable};
@@ -153,7 +153,7 @@ impl Machine {
             changes: Some(variable("joined", whole).into()),
             ..read_export_files(whole)
         };
-        self.push_comparison(Comparison {
+        self.push_comparison(ItemsCheck {
             step: Action::Export(read_of_whole),
             may_be_empty: false,
         });

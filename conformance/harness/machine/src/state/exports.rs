@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::State;
 use super::tables::Snapshot;
 use crate::canonical::is_same_item;
-use crate::contents::Contents;
+use crate::contents::TableContents;
 use crate::definition::Definition;
 use crate::history::{Interval, Record};
 use crate::operation::{Export, Name, Number, Period, Scope};
@@ -162,7 +162,7 @@ impl State {
     }
 
     /// The items of a full export, after its filter.
-    pub fn exported_items(&self, export: &Exported) -> Contents {
+    pub fn exported_items(&self, export: &Exported) -> TableContents {
         let definition = self.table_of(export.snapshot).definition();
         let selection = export.request.selection(definition);
         let contents = self.contents(export.snapshot);

@@ -9,14 +9,14 @@ use super::State;
 use crate::Item;
 use crate::attribute::Scalar;
 use crate::canonical::key_id;
-use crate::contents::{Contents, Entry};
+use crate::contents::{KeyEntry, TableContents};
 use crate::definition::Definition;
 use crate::object::{Format, Object};
 use crate::operation::{Files, Import, Location, Number};
 
 /// The expected result of an import.
 pub(crate) struct Imported {
-    pub contents: Contents,
+    pub contents: TableContents,
     /// Whether the files have only valid items, so that the import has to complete.
     pub is_valid: bool,
 }
@@ -38,7 +38,7 @@ impl State {
                 is_valid = false;
                 continue;
             };
-            let entry = entries.entry(key_id(&key)).or_insert_with(|| Entry {
+            let entry = entries.entry(key_id(&key)).or_insert_with(|| KeyEntry {
                 key: Rc::new(key),
                 candidates: Vec::new(),
             });
@@ -48,7 +48,7 @@ impl State {
         if entries.is_empty() {
             return None;
         }
-        let contents = Contents {
+        let contents = TableContents {
             entries: entries.into_values().collect(),
         };
         Some(Imported { contents, is_valid })

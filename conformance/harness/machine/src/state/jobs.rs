@@ -5,7 +5,7 @@ use lookback_cases::program::Call;
 use super::State;
 use super::tables::{Shape, Snapshot};
 use crate::Origin;
-use crate::contents::Contents;
+use crate::contents::TableContents;
 use crate::operation::{Name, Number};
 
 #[derive(Clone)]
@@ -18,7 +18,7 @@ pub(crate) enum Job {
     },
     Import {
         table: NewTable,
-        contents: Contents,
+        contents: TableContents,
         /// The steps that wait for its end, and check how it has ended.
         polls: Vec<Call>,
     },

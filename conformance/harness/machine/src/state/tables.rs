@@ -11,7 +11,7 @@ use super::State;
 use super::window::Window;
 use crate::Known;
 use crate::attribute::Attribute;
-use crate::contents::Contents;
+use crate::contents::TableContents;
 use crate::definition::Definition;
 use crate::history::{History, Interval};
 use crate::operation::Name;
@@ -145,12 +145,12 @@ impl State {
         }
     }
 
-    pub fn contents(&self, snapshot: Snapshot) -> Contents {
+    pub fn contents(&self, snapshot: Snapshot) -> TableContents {
         self.table_of(snapshot).history.during(snapshot.interval)
     }
 
     /// Adds a table that begins with these contents.
-    pub fn add_table(&mut self, name: Name, shape: Shape, contents: Contents) {
+    pub fn add_table(&mut self, name: Name, shape: Shape, contents: TableContents) {
         let is_copy = !contents.entries.is_empty();
         let mut history = History::default();
         for entry in contents.entries {

@@ -14,7 +14,7 @@ const JOB_TOKEN_S: i64 = 8 * HOUR_S;
 
 /// A request that can be repeated.
 #[derive(Clone)]
-pub(crate) struct Sent {
+pub(crate) struct RepeatableRequest {
     pub token: String,
     /// The request alone, without assertions on its response and without variable bindings.
     pub request: Call,
@@ -64,7 +64,7 @@ pub(crate) enum TokenStatus {
 }
 
 impl State {
-    pub fn token_status(&self, sent: &Sent) -> TokenStatus {
+    pub fn token_status(&self, sent: &RepeatableRequest) -> TokenStatus {
         let lifetime_s = match sent.kind {
             SentKind::Transaction(_) => TRANSACTION_TOKEN_S,
             SentKind::Export(_) | SentKind::Import(_) => JOB_TOKEN_S,

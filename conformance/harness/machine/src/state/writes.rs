@@ -9,24 +9,29 @@ use super::State;
 use crate::Item;
 use crate::attribute::Scalar;
 use crate::canonical::{is_same_item, key_id};
-use crate::contents::Candidates;
+use crate::contents::PossibleItems;
 use crate::operation::Name;
 use crate::write::{Edit, ItemAction, LARGE, RACED, Route, Write};
 
 /// What a key may hold after a write.
-pub(crate) struct Written {
+pub(crate) struct WriteResult {
     pub table: Name,
     pub key: Item,
-    pub candidates: Candidates,
+    pub candidates: PossibleItems,
 }
 
 impl State {
     /// The result of one change. `None` unless it is valid, whichever candidate its key holds now.
-    pub fn predict_change(&self, route: Route, name: Name, action: &ItemAction) -> Option<Written> {
+    pub fn predict_change(
+        &self,
+        route: Route,
+        name: Name,
+        action: &ItemAction,
+    ) -> Option<WriteResult> {
         let table = self.table(name)?;
         let key = table.definition().key(action.item())?;
         let is_put = matches!(action, ItemAction::Put(_));
-        let mut candidates = Candidates::new();
+        let mut candidates = PossibleItems::new();
         for old in table.history.latest(&key) {
             // In PartiQL, INSERT needs a free key, and the other statements need an item.
             let is_valid_statement = if is_put { old.is_none() } else { old.is_some() };
@@ -42,7 +47,7 @@ impl State {
             candidates.push(new.map(Rc::new));
         }
         candidates.dedup();
-        Some(Written {
+        Some(WriteResult {
             table: name,
             key,
             candidates,
@@ -50,7 +55,7 @@ impl State {
     }
 
     /// The result for each item that a request writes. `None` unless all its changes are valid, and have different keys.
-    pub fn predict_write(&self, write: &Write) -> Option<Vec<Written>> {
+    pub fn predict_write(&self, write: &Write) -> Option<Vec<WriteResult>> {
         let mut results = Vec::new();
         let mut keys = BTreeSet::new();
         for change in &write.changes {
@@ -67,7 +72,7 @@ impl State {
     }
 
     /// Whether a result that has not been recorded yet differs from every version that its key may hold now.
-    pub fn is_certain_change(&self, written: &Written) -> bool {
+    pub fn is_certain_change(&self, written: &WriteResult) -> bool {
         let old_versions = self.existing(written.table).history.latest(&written.key);
         for old in old_versions {
             for new in &written.candidates {

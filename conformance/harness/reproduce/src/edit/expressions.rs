@@ -23,7 +23,7 @@ const OTHER_KEYWORDS: [&str; 7] = ["AND", "OR", "NOT", "BETWEEN", "IN", "SIZE", 
 
 /// A part of an expression, with the separator before it.
 #[derive(Clone, Default)]
-struct Part {
+struct ExpressionPart {
     separator: String,
     text: String,
 }
@@ -69,8 +69,8 @@ fn is_one_of(words: &[&str], token: &str) -> bool {
 
 /// Splits a text at the separators outside parentheses. The first part has no separator, and is empty if the text begins with one. So
 /// `SET a = :a, b = :b` has three parts: an empty one, `a = :a` after `SET`, and `b = :b` after the comma.
-fn split(text: &str, separators: &[&str]) -> Vec<Part> {
-    let mut parts = vec![Part::default()];
+fn split(text: &str, separators: &[&str]) -> Vec<ExpressionPart> {
+    let mut parts = vec![ExpressionPart::default()];
     let mut depth = 0;
     for token in tokens(text) {
         match token.as_str() {
@@ -79,7 +79,7 @@ fn split(text: &str, separators: &[&str]) -> Vec<Part> {
             _ => {}
         }
         if depth == 0 && is_one_of(separators, &token) {
-            parts.push(Part {
+            parts.push(ExpressionPart {
                 separator: token,
                 text: String::new(),
             });
@@ -91,7 +91,7 @@ fn split(text: &str, separators: &[&str]) -> Vec<Part> {
 }
 
 /// The expression that is left without one of its parts. Without its first action, `SET a = :a, b = :b` becomes `SET b = :b`.
-fn without_part(mut parts: Vec<Part>, index: usize) -> String {
+fn without_part(mut parts: Vec<ExpressionPart>, index: usize) -> String {
     let removed = parts.remove(index);
     // The next part takes the place of the removed one, unless it begins a clause of its own.
     if let Some(next) = parts.get_mut(index)

@@ -1,7 +1,7 @@
 //! Guesses which small part of a failing sequence reproduces the failure. `shrink::first` tries these guesses before the shrinking
 //! passes, because a right one saves most of the runs.
 //!
-//! For example, a restored table lacks one of 200 items. The first guess writes only that item (the [subject](crate::subject::Subject))
+//! For example, a restored table lacks one of 200 items. The first guess writes only that item (the [subject](crate::subject::TrackedItem))
 //! and one *control*: an item that the service returned correctly, and that is kept for comparison.
 
 use serde_json::Value;

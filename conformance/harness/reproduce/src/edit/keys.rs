@@ -16,7 +16,7 @@ use crate::sequence::Sequence;
 use crate::step::{self, Step};
 
 /// The values of an item's key attributes, in the order of their schema.
-type Key = Vec<Value>;
+type KeyValues = Vec<Value>;
 
 /// The change of a table's key to a single attribute.
 struct NewKey {
@@ -30,7 +30,7 @@ struct NewKey {
 enum NewValues {
     Unchanged,
     /// These old keys become the strings `a`, `b` and so on, in this order.
-    LettersFor(Vec<Key>),
+    LettersFor(Vec<KeyValues>),
 }
 
 /// The edits for each table. The first gives it a single string key with the values `a`, `b` and so on. If its key has two attributes,
@@ -64,12 +64,12 @@ pub fn simpler_keys(sequence: &Sequence) -> Vec<Edit> {
 }
 
 /// The values that an item has for the key attributes `names`. `None` if it lacks one of them.
-fn key_of(names: &[String], item: &Item) -> Option<Key> {
+fn key_of(names: &[String], item: &Item) -> Option<KeyValues> {
     names.iter().map(|name| item.get(name).cloned()).collect()
 }
 
 /// The distinct keys in order of first use. `None` if there are more of them than [`LETTERS`].
-fn few_distinct_keys(names: &[String], items: &[Item]) -> Option<Vec<Key>> {
+fn few_distinct_keys(names: &[String], items: &[Item]) -> Option<Vec<KeyValues>> {
     let mut keys = Vec::new();
     for key in items.iter().filter_map(|item| key_of(names, item)) {
         if !keys.contains(&key) {

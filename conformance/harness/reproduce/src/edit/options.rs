@@ -8,7 +8,7 @@ use super::requests::request_pointers;
 use super::{Edit, both, edit, edit_step, expressions, remove_part, replace_step};
 use crate::json::{Json, child};
 use crate::sequence::Sequence;
-use crate::step::{self, Action, Lists, Step};
+use crate::step::{self, Action, ItemLists, Step};
 
 /// The optional request fields that can be removed without making the correct response unspecified. Their order is that of the edits,
 /// so sorting them would change what a case shrinks to.
@@ -133,7 +133,7 @@ fn with_simpler_request(sequence: &Sequence, position: usize, step: &Step) -> Ve
 
 /// One edit for each item that a step expects to be present (`contain`) or absent (`lack`).
 fn without_partial_items(position: usize, step: &Step) -> Vec<Edit> {
-    let Lists { contain, lack, .. } = step.lists();
+    let ItemLists { contain, lack, .. } = step.lists();
     let mut edits = Vec::new();
     for index in 0..contain.unwrap_or_default().len() {
         edits.push(edit_lists(position, move |lists| {
@@ -150,7 +150,7 @@ fn without_partial_items(position: usize, step: &Step) -> Vec<Edit> {
 
 fn edit_lists(
     position: usize,
-    change: impl Fn(&mut Lists<Vec<Value>>) + Send + Sync + 'static,
+    change: impl Fn(&mut ItemLists<Vec<Value>>) + Send + Sync + 'static,
 ) -> Edit {
     edit_step(position, move |step| {
         let mut lists = step.take_lists();

@@ -23,7 +23,7 @@ use serde_json::{Value, json};
 use super::Speller;
 use crate::json::{Json, escaped, map_strings, template};
 use crate::source;
-use crate::step::{self, Action, Lists, Step};
+use crate::step::{self, Action, ItemLists, Step};
 
 /// The placeholder for the table's name while data is generated. `Speller::literal` replaces it.
 const TABLE: &str = "the table of this request";
@@ -202,7 +202,7 @@ impl Speller<'_> {
         if let Some(name) = reference.text("having") {
             contents.retain_having(name);
         }
-        let mut lists = Lists::default();
+        let mut lists = ItemLists::default();
         if let Some(start) = dataset(reference.at("since")) {
             let mut records = self.records_since(&start, &schema, &contents);
             if reference.at("new_image_only") == true {
@@ -255,7 +255,7 @@ impl Speller<'_> {
         oldest: &Dataset,
         schema: &Schema,
         contents: &Contents,
-    ) -> Lists<Vec<Value>> {
+    ) -> ItemLists<Vec<Value>> {
         let rewritten = contents.written_since(oldest.round_count());
         let rewritten_keys = BTreeSet::from_iter(rewritten.map(|(key, _)| key));
         let mut present = Vec::new();
@@ -270,10 +270,10 @@ impl Speller<'_> {
                 None => deleted.push(self.item(&schema.key_item(key))),
             }
         }
-        Lists {
+        ItemLists {
             contain: Some(present),
             lack: Some(deleted),
-            ..Lists::default()
+            ..ItemLists::default()
         }
     }
 }

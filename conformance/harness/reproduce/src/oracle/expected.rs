@@ -2,7 +2,7 @@
 //! a PutItem is removed, the final Scan must no longer expect that item. The module `question` puts the step that [`read_of`] returns in
 //! place of the check, and after a run on the reference model passes its result to [`update`].
 //!
-//! A check states its items in one of two ways. A comparison of a table or an export has [lists](step::Lists), which are replaced. A call
+//! A check states its items in one of two ways. A comparison of a table or an export has [lists](step::ItemLists), which are replaced. A call
 //! has a pattern for its response, which is *refilled*: `{"Item": {"$item": old}}` becomes `{"Item": {"$item": new}}`. docs/cases.md
 //! defines the operators of patterns, such as `$item`. A pattern may also have the string [`FROM_MODEL`], which stands for whatever the
 //! model returns in that place.

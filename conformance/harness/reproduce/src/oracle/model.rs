@@ -33,7 +33,7 @@ const ERA_S: u64 = 1_000_003;
 static PREFIX: OnceLock<String> = OnceLock::new();
 
 /// What a program has done on the model.
-pub struct Run {
+pub struct ModelRun {
     pub result: CaseResult,
     /// Whether an import has ended as FAILED.
     pub has_failed_job: bool,
@@ -86,7 +86,7 @@ impl Wrapper for Adapter {
 lookback_client::target_from_wrapper!(Adapter);
 
 /// Runs a program on a model whose `choices` decide what DynamoDB leaves open. Each `era` has its own resource names and start time.
-pub async fn run(program: Program, choices: Choices, era: u64) -> Result<Run, OracleError> {
+pub async fn run(program: Program, choices: Choices, era: u64) -> Result<ModelRun, OracleError> {
     // The model never yields, so in the caller's task it would hold up signals and the progress display.
     let task = tokio::spawn(run_in_this_task(program, choices, era));
     task.await.map_err(OracleError::by)?
@@ -96,7 +96,7 @@ async fn run_in_this_task(
     program: Program,
     choices: Choices,
     era: u64,
-) -> Result<Run, OracleError> {
+) -> Result<ModelRun, OracleError> {
     let settings = Settings {
         choices,
         ..Settings::default()
@@ -131,7 +131,7 @@ async fn run_in_this_task(
     if let Some(server) = server {
         server.shutdown().await;
     }
-    Ok(Run {
+    Ok(ModelRun {
         result: result.map_err(OracleError::by)?,
         has_failed_job: adapter.has_failed_job.load(Ordering::Relaxed),
     })

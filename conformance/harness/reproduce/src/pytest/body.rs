@@ -10,7 +10,7 @@ use lookback_cases::finding::Finding;
 use serde_json::{Value, json};
 
 use super::values::quoted;
-use super::writer::Writer;
+use super::writer::TestWriter;
 use super::{faults, guard, layout, steps};
 use crate::json::{Strings, has_string};
 use crate::sequence::Sequence;
@@ -21,7 +21,7 @@ use crate::step::{self, Marks, Step, TABLE_PREFIX};
 const NAMED_TABLES_MAX: usize = 4;
 
 /// The statements of a test function, and what they need of `helpers.py`.
-pub struct Body {
+pub struct TestBody {
     pub text: String,
     /// Python assignments, such as `ITEMS_BEFORE_RESTART = 200`, that give constants of the helpers the values that this test needs.
     pub constants: Vec<String>,
@@ -31,8 +31,8 @@ pub struct Body {
 }
 
 /// The body of the test for a sequence. `finding` says how the check has failed on the service, if it has.
-pub fn body(sequence: &Sequence, finding: Option<&Finding>) -> Body {
-    let mut writer = Writer::new(sequence, finding);
+pub fn body(sequence: &Sequence, finding: Option<&Finding>) -> TestBody {
+    let mut writer = TestWriter::new(sequence, finding);
     let mut bare_steps = Vec::from_iter(sequence.iter().map(bare_step));
     steps::poll_instead_of_sleeping(sequence, &mut bare_steps);
     // A *guard* makes the test verify that a resource is not someone else's before it changes it. If a request cannot be guarded, the test
@@ -62,7 +62,7 @@ pub fn body(sequence: &Sequence, finding: Option<&Finding>) -> Body {
     ];
     let mut words = words_of(sequence);
     words.extend(writer.words);
-    Body {
+    TestBody {
         text: writer.text,
         constants,
         words,
@@ -106,7 +106,7 @@ fn add_words(text: &str, words: &mut BTreeSet<String>) {
     }
 }
 
-impl Writer<'_> {
+impl TestWriter<'_> {
     /// Skips the test on a service without PartiQL, or without a command to restart it, if it needs those.
     fn require_features(&mut self) {
         // If this error is the very failure that the test shows, the test has to fail on it, and not be skipped.

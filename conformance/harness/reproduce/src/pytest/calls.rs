@@ -17,10 +17,10 @@ use lookback_protocol::wire::Operation::{
     ListExports, ListImports,
 };
 
-use super::conditions::{Absence, Part};
+use super::conditions::{IfAbsent, ResponsePart};
 use super::delays::is_retry;
-use super::values::{Encoding, quoted};
-use super::writer::Writer;
+use super::values::{PythonEncoding, quoted};
+use super::writer::TestWriter;
 use crate::json::{Json, any_string, only_field, operator};
 use crate::step::{IMPORT_STATUS, Step};
 
@@ -42,27 +42,27 @@ const STALE_READS: [Operation; 4] = [
 ];
 
 /// A kind of job for whose end `helpers.py` can wait.
-struct Job {
+struct AwaitedJob {
     describe: Operation,
     arn_field: &'static str,
     status_pointer: &'static str,
     helper: &'static str,
 }
 
-const JOBS: [Job; 3] = [
-    Job {
+const JOBS: [AwaitedJob; 3] = [
+    AwaitedJob {
         describe: DescribeBackup,
         arn_field: "BackupArn",
         status_pointer: "/BackupDescription/BackupDetails/BackupStatus",
         helper: "wait_for_backup",
     },
-    Job {
+    AwaitedJob {
         describe: DescribeExport,
         arn_field: "ExportArn",
         status_pointer: "/ExportDescription/ExportStatus",
         helper: "wait_for_export",
     },
-    Job {
+    AwaitedJob {
         describe: DescribeImport,
         arn_field: "ImportArn",
         status_pointer: IMPORT_STATUS,
@@ -71,7 +71,7 @@ const JOBS: [Job; 3] = [
 ];
 
 /// The job whose end a step polls for.
-fn awaited_job(step: &Step) -> Option<&'static Job> {
+fn awaited_job(step: &Step) -> Option<&'static AwaitedJob> {
     let job = JOBS.iter().find(|job| step.calls(job.describe))?;
     let awaited_status = step.expected_body().at(job.status_pointer);
     if !step.polls() || awaited_status.is_null() {
@@ -121,7 +121,7 @@ fn within_recovery(step: &Step, expectation: &Expectation) -> Option<(Step, Expe
     Some((step, build::body(body.clone())))
 }
 
-impl Writer<'_> {
+impl TestWriter<'_> {
     /// Writes a request with its assertions, and with the loop that repeats it if it needs one. It takes the first of three forms that
     /// fits. The order matters, because a check that polls a job may fit all of them.
     ///
@@ -163,12 +163,12 @@ impl Writer<'_> {
         });
     }
 
-    fn write_wait_for_job(&mut self, step: &Step, job: &Job) {
+    fn write_wait_for_job(&mut self, step: &Step, job: &AwaitedJob) {
         let arn = self.boto3().value(step.input().at(job.arn_field));
         let request = format!("{}({}, {arn})", job.helper, self.client(step));
         // If the failure is that the job never ends, the test should not wait for its full timeout.
         self.give_up_early_if_stuck(step);
-        self.write_result(step, &request, step.expectation(), Encoding::Boto3);
+        self.write_result(step, &request, step.expectation(), PythonEncoding::Boto3);
     }
 
     /// The Python expression for the timeout of a poll at which the test is meant to fail.
@@ -217,11 +217,11 @@ impl Writer<'_> {
             // A failed assertion reads better than an exception.
             self.line(&format!("response = {response_or_error}"));
             self.line("assert \"Error\" not in response, response[\"Error\"]");
-            let response = Part::named("response", Absence::Raises);
+            let response = ResponsePart::named("response", IfAbsent::Raises);
             self.assert_or_skip(step, &self.boto3().of_body(&response, expectation));
         } else {
             let request = self.request(step);
-            self.write_result(step, &request, Some(expectation), Encoding::Boto3);
+            self.write_result(step, &request, Some(expectation), PythonEncoding::Boto3);
         }
     }
 
@@ -231,7 +231,7 @@ impl Writer<'_> {
         step: &Step,
         request: &str,
         expectation: Option<&Expectation>,
-        encoding: Encoding,
+        encoding: PythonEncoding,
     ) {
         let success = Expectation::default();
         let expectation = expectation.unwrap_or(&success);
@@ -259,10 +259,10 @@ impl Writer<'_> {
         step: &Step,
         request: &str,
         expectation: &Expectation,
-        encoding: Encoding,
+        encoding: PythonEncoding,
     ) {
         // `Absence` says whether a condition may raise an exception if a field of the result is missing.
-        let subject = Part::named(name, Absence::in_step(step));
+        let subject = ResponsePart::named(name, IfAbsent::in_step(step));
         let conditions = self.names.python(encoding).of_body(&subject, expectation);
         let binding_count = self.used_bindings(step).len();
         if conditions.is_empty() && binding_count == 0 {

@@ -14,7 +14,7 @@ use super::layout::code_of;
 use super::values::Python;
 use crate::json::segments;
 
-pub use part::{Absence, Part};
+pub use part::{IfAbsent, ResponsePart};
 
 /// Each comparison operator with its negation. The first match wins, so ` is not ` must precede ` is `.
 const OPPOSITES: [(&str, &str); 6] = [
@@ -127,7 +127,7 @@ fn of_raw_content(expectation: &Expectation) -> Vec<String> {
 
 impl Python<'_> {
     /// The conditions on the body of a response, including that it fits one of the expectation's alternatives.
-    pub fn of_body(&self, body: &Part, expectation: &Expectation) -> Vec<String> {
+    pub fn of_body(&self, body: &ResponsePart, expectation: &Expectation) -> Vec<String> {
         let mut conditions = self.of_body_without_alternatives(body, expectation);
         if !expectation.any_of.is_empty() {
             let alternatives = expectation.any_of.iter();
@@ -139,7 +139,11 @@ impl Python<'_> {
     }
 
     /// The conditions that a body matches the expectation's pattern, and lacks the parts that have to be absent.
-    fn of_body_without_alternatives(&self, body: &Part, expectation: &Expectation) -> Vec<String> {
+    fn of_body_without_alternatives(
+        &self,
+        body: &ResponsePart,
+        expectation: &Expectation,
+    ) -> Vec<String> {
         let mut conditions = Vec::new();
         if let Some(pattern) = &expectation.body {
             conditions.extend(self.matches(body, pattern));
@@ -151,7 +155,7 @@ impl Python<'_> {
     }
 
     /// The condition that the body has nothing at `pointer`. `None` for the empty pointer.
-    fn is_absent(&self, body: &Part, pointer: &str) -> Option<String> {
+    fn is_absent(&self, body: &ResponsePart, pointer: &str) -> Option<String> {
         let mut path = segments(pointer);
         let last = path.pop()?;
         let mut parent = body.non_raising();
@@ -194,7 +198,7 @@ impl Python<'_> {
     }
 
     /// The conditions on the `reply` of the helper `send`. `absence` says whether they may raise an exception if a field is missing.
-    pub fn of_reply(&self, expectation: &Expectation, absence: Absence) -> Vec<String> {
+    pub fn of_reply(&self, expectation: &Expectation, absence: IfAbsent) -> Vec<String> {
         self.of_inner_reply(expectation, absence, OuterStatus::Open)
     }
 
@@ -202,7 +206,7 @@ impl Python<'_> {
     fn of_inner_reply(
         &self,
         expectation: &Expectation,
-        absence: Absence,
+        absence: IfAbsent,
         outer: OuterStatus,
     ) -> Vec<String> {
         let mut conditions = Vec::new();
@@ -214,17 +218,17 @@ impl Python<'_> {
         conditions.extend(self.has_error("reply.error", expectation));
         conditions.extend(self.has_message("reply.message", expectation));
         // The alternatives for a reply may differ in more than their bodies, so they are written as whole replies below.
-        let body = Part::named(REPLY_BODY, absence);
+        let body = ResponsePart::named(REPLY_BODY, absence);
         conditions.extend(self.of_body_without_alternatives(&body, expectation));
         if !expectation.headers.is_empty() {
-            let headers = Part::named("reply.headers", absence);
+            let headers = ResponsePart::named("reply.headers", absence);
             conditions.extend(self.matches(&headers, &json!(expectation.headers)));
         }
         conditions.extend(of_raw_content(expectation));
         if !expectation.any_of.is_empty() {
             // An alternative that does not fit must be false and not raise, so that the next one is tried.
             let of_alternative =
-                |it| self.of_inner_reply(it, Absence::IsFalse, status_for_alternatives);
+                |it| self.of_inner_reply(it, IfAbsent::IsFalse, status_for_alternatives);
             conditions.push(any_of(expectation.any_of.iter().map(of_alternative)));
         }
         conditions

@@ -13,7 +13,7 @@ use lookback_protocol::wire::Operation::{
     RestoreTableToPointInTime, TagResource, UntagResource, UpdateContinuousBackups, UpdateTable,
 };
 
-use super::writer::Writer;
+use super::writer::TestWriter;
 use crate::step::Step;
 
 /// The errors by which DynamoDB asks any caller to slow down.
@@ -88,7 +88,7 @@ pub fn is_retry(step: &Step) -> bool {
     step.retried_errors().is_some() && step.wants_only_success()
 }
 
-impl Writer<'_> {
+impl TestWriter<'_> {
     /// Adds the errors that the test's client should retry for this step to `transient_errors`, which applies to every request of the test.
     /// Returns a timeout in seconds if the step needs its own polling loop, because the client must not retry an error or would give up too
     /// soon.

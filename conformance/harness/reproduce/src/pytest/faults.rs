@@ -20,7 +20,7 @@ use serde_json::{Value, json};
 
 use super::requests::Invocation;
 use super::values::{joined, quoted};
-use super::writer::Writer;
+use super::writer::TestWriter;
 use crate::json::{Json, only_field, segments};
 use crate::sequence::Sequence;
 use crate::step::{self, Step, TABLE_PREFIX};
@@ -91,7 +91,7 @@ fn compared_read(restart: &Restart, position: usize) -> Step {
     step::call_by_name(operation, input.clone())
 }
 
-impl<'s> Writer<'s> {
+impl<'s> TestWriter<'s> {
     /// The damage that the step's fault has done. `None` unless the test is meant to fail at this step.
     fn harm_of(&self, step: &Step) -> Option<&'s Harm> {
         self.finding_of(step)?.harm()

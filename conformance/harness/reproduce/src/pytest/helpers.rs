@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use super::body::Body;
+use super::body::TestBody;
 use super::layout::code_of;
 
 /// Two empty lines. They separate the parts of a Python file: first its head with the imports, and then one definition each.
@@ -13,7 +13,7 @@ const PART_SEPARATOR: &str = "\n\n\n";
 const HELPERS_PY: &str = include_str!("helpers.py");
 const FAULTS_PY: &str = include_str!("faults.py");
 /// Starts a comment in a helper, such as `# only with: ExportTableToPointInTime ImportTable`. The statement below that comment is kept
-/// only if one of the listed words is an identifier of the test, or is in [`Body::words`], which has the operations of its steps.
+/// only if one of the listed words is an identifier of the test, or is in [`TestBody::words`], which has the operations of its steps.
 const ONLY_WITH: &str = "# only with: ";
 const QUOTES: &str = "\"\"\"";
 
@@ -138,7 +138,7 @@ fn add_dependencies(names: &mut BTreeSet<String>, definitions: &[String]) {
 }
 
 /// The imports and the definitions that a test needs, directly or through other helpers.
-pub fn used_by(test: &str, body: &Body) -> Used {
+pub fn used_by(test: &str, body: &TestBody) -> Used {
     let mut names = identifiers(test);
     let words = names.union(&body.words).cloned().collect();
     let mut definitions = Vec::from_iter(definitions().map(|it| specialised(it, &words)));

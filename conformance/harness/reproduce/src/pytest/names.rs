@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::values::{Encoding, Python};
+use super::values::{Python, PythonEncoding};
 use super::{helpers, snake_case};
 
 /// Python's own words, and those that the body of a test uses.
@@ -12,14 +12,14 @@ const RESERVED: &str = "abs acknowledged after all and any as assert async attem
     response return run sent sorted str time_s try while with yield";
 
 #[derive(Default)]
-pub struct Names {
+pub struct PythonNames {
     /// The Python names. The key is the name of a case variable, or the name of a table as the case spells it, such as `${case}-t`.
     by_key: BTreeMap<String, String>,
     /// The case variables that may be `None`, because they come from a response that may be an error.
     pub optional: BTreeSet<String>,
 }
 
-impl Names {
+impl PythonNames {
     /// Returns the Python name for `key`. On first use, derives an unused name from `preferred`: `BackupArn` gives `backup_arn`, or
     /// `backup_arn_` if that is taken.
     pub fn define(&mut self, key: &str, preferred: &str) -> String {
@@ -48,7 +48,7 @@ impl Names {
     }
 
     /// A translator of values into Python that uses these names.
-    pub fn python(&self, encoding: Encoding) -> Python<'_> {
+    pub fn python(&self, encoding: PythonEncoding) -> Python<'_> {
         Python {
             names: self,
             encoding,

@@ -4,7 +4,7 @@ use lookback_protocol::wire::Operation::{BatchWriteItem, CreateTable, ImportTabl
 use serde_json::Value;
 
 use super::values::{joined, quoted};
-use super::writer::Writer;
+use super::writer::TestWriter;
 use super::{faults, shapes, snake_case};
 use crate::json::Json;
 use crate::step::{self, Action, Step};
@@ -96,7 +96,7 @@ impl Step {
     }
 }
 
-impl Writer<'_> {
+impl TestWriter<'_> {
     /// The fixture with the client of a step's caller.
     pub(super) fn client(&self, step: &Step) -> String {
         match step.caller() {

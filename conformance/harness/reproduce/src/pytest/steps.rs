@@ -1,5 +1,5 @@
 //! Translates the steps of a case into the Python statements of its test. The module `body` calls it. Similar consecutive steps are merged
-//! into one call or a loop. [`Writer::write_step`] hands each kind of step to its own method.
+//! into one call or a loop. [`TestWriter::write_step`] hands each kind of step to its own method.
 //!
 //! A *helper* is a Python function, such as `put_items`, that is copied into the test file. A step *binds* a variable if it stores a part
 //! of its response for later steps. `self.boto3()` translates values into Python, in the form that boto3 takes.
@@ -10,8 +10,8 @@ mod time;
 use serde_json::{Value, json};
 
 use super::loops::{self, Loop};
-use super::values::{Encoding, Python, joined, quoted};
-use super::writer::Writer;
+use super::values::{Python, PythonEncoding, joined, quoted};
+use super::writer::TestWriter;
 use crate::json::{Json, only_field};
 use crate::step::{self, Action, Guard, Overlap, Step};
 
@@ -31,7 +31,7 @@ struct Puts<'s> {
 /// `None` unless the step is a batch that only puts items into one table, and that the helper `put_items` can send.
 ///
 /// Unlike [`Step::is_repeated_batch`], this need not exclude the step with the mark `is_check`. `body` passes that step straight to
-/// [`Writer::write_step`], so it never gets here.
+/// [`TestWriter::write_step`], so it never gets here.
 fn batch_of_puts(step: &Step) -> Option<Puts<'_>> {
     let needs_response = step.wants_error() || step.binds();
     let has_own_caller_or_fault = step.caller().is_some() || step.fault().is_some();
@@ -82,7 +82,7 @@ fn in_dependency_order<'s>(
     ordered
 }
 
-impl Writer<'_> {
+impl TestWriter<'_> {
     /// Writes consecutive steps, and merges as many as possible at each point.
     pub(super) fn write_steps(&mut self, steps: &[Step]) {
         // Loops are found by comparing JSON, so convert each step only once.
@@ -165,7 +165,7 @@ impl Writer<'_> {
         let call = format!("{helper}({functions})");
         // Without an expectation, `write_result` only demands success, and assigns the variables that `first` binds.
         let expectation = None;
-        self.write_result(first, &call, expectation, Encoding::Boto3);
+        self.write_result(first, &call, expectation, PythonEncoding::Boto3);
     }
 
     /// Makes the test's client retry the transient errors of a concurrent step. This writes no statement.
@@ -250,7 +250,7 @@ impl Writer<'_> {
                 let bucket = self.boto3().text(&read.bucket);
                 let key = self.boto3().text(&read.object);
                 let request = format!("describe_object(s3, {bucket}, {key})");
-                self.write_result(step, &request, step.expectation(), Encoding::Boto3);
+                self.write_result(step, &request, step.expectation(), PythonEncoding::Boto3);
             }
             Action::Objects(listing) => {
                 let bucket = self.boto3().text(&listing.objects);
@@ -258,7 +258,7 @@ impl Writer<'_> {
                     .boto3()
                     .text(listing.prefix.as_deref().unwrap_or_default());
                 let request = format!("list_objects(s3, {bucket}, {prefix})");
-                self.write_result(step, &request, step.expectation(), Encoding::Boto3);
+                self.write_result(step, &request, step.expectation(), PythonEncoding::Boto3);
             }
             Action::Restart(restart) => self.write_restart(step, restart),
             Action::Call(call) if call.fault.is_some() => {

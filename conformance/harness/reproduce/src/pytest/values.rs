@@ -11,7 +11,7 @@ use serde_json::{Map, Value};
 
 use super::layout::escaped;
 use super::loops::{self, Counter};
-use super::names::Names;
+use super::names::PythonNames;
 use crate::json::{Json, only_field, operator, repetition};
 use strings::{PART_CHARS_MAX, StringSum};
 
@@ -20,7 +20,7 @@ const LITERAL_BYTES_MAX: usize = PART_CHARS_MAX / 4;
 
 /// How the code that takes or returns a value represents it.
 #[derive(Clone, Copy, PartialEq)]
-pub enum Encoding {
+pub enum PythonEncoding {
     /// Binary values are bytes, and a field that is null is left out.
     Boto3,
     /// The JSON of the protocol, in which binary values are base64.
@@ -31,8 +31,8 @@ pub enum Encoding {
 #[derive(Clone, Copy)]
 pub struct Python<'n> {
     /// The Python names that the test has given to the variables and tables of the case.
-    pub names: &'n Names,
-    pub encoding: Encoding,
+    pub names: &'n PythonNames,
+    pub encoding: PythonEncoding,
     /// The expression for `${now}`.
     pub now: &'n str,
 }
@@ -157,7 +157,7 @@ impl Python<'_> {
 
     /// The expression for any JSON value of a case.
     pub fn value(&self, value: &Value) -> String {
-        if self.encoding == Encoding::Boto3
+        if self.encoding == PythonEncoding::Boto3
             && let Some(binary) = self.binary(value)
         {
             return binary;

@@ -9,10 +9,10 @@ use lookback_cases::finding::{Got, Wanted};
 use lookback_protocol::wire::Operation::ImportTable;
 use serde_json::{Value, json};
 
-use super::conditions::{self, Absence};
+use super::conditions::{self, IfAbsent};
 use super::shapes;
 use super::values::{joined, quoted};
-use super::writer::Writer;
+use super::writer::TestWriter;
 use crate::json::{Json, any_string, operator};
 use crate::step::Step;
 
@@ -60,7 +60,7 @@ fn is_time_parameter(name: &str) -> bool {
     (name.ends_with("Time") && !name.starts_with("Use")) || name.starts_with("TimeRange")
 }
 
-impl Writer<'_> {
+impl TestWriter<'_> {
     /// Whether a step's request has to be sent as raw HTTP.
     pub(super) fn needs_wire(&self, step: &Step) -> bool {
         // boto3 may cut the fraction off a time in a request. That matters only if the test also uses or checks a time in a response.
@@ -93,7 +93,7 @@ impl Writer<'_> {
     pub(super) fn write_raw_call(&mut self, step: &Step, expectation: &Expectation) {
         self.write_send(step);
         if !step.accepts_any_response() {
-            let conditions = self.wire().of_reply(expectation, Absence::in_step(step));
+            let conditions = self.wire().of_reply(expectation, IfAbsent::in_step(step));
             self.assert_or_skip(step, &conditions);
         }
         self.assign_variables(step, "reply.body");
@@ -113,13 +113,13 @@ impl Writer<'_> {
             writer.write_send(step);
             // An early response may lack a field that `until` mentions. The condition then has to be false, and must not raise an
             // exception.
-            let has_ended = writer.wire().of_reply(until, Absence::IsFalse);
+            let has_ended = writer.wire().of_reply(until, IfAbsent::IsFalse);
             writer.line(&format!("if {}:", conditions::all_of(&has_ended)));
             writer.line("    break");
-            writer.assert(&writer.wire().of_reply(always, Absence::Raises));
+            writer.assert(&writer.wire().of_reply(always, IfAbsent::Raises));
         });
         // This fails if the loop has ended by its timeout.
-        self.assert(&self.wire().of_reply(until, Absence::Raises));
+        self.assert(&self.wire().of_reply(until, IfAbsent::Raises));
     }
 
     /// Writes the call of `send`, and assigns its result to `reply` unless the result is unused.

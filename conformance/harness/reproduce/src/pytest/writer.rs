@@ -1,4 +1,4 @@
-//! The [`Writer`], which accumulates the body of a generated test, and the statements that all kinds of step share. The other modules of
+//! The [`TestWriter`], which accumulates the body of a generated test, and the statements that all kinds of step share. The other modules of
 //! `pytest` add methods to it.
 //!
 //! A test is meant to fail at one step, the *check*, which has the mark `is_check`. The writer knows how that step has failed, and
@@ -11,8 +11,8 @@ use lookback_cases::finding::{Finding, Got};
 use super::conditions::negation;
 use super::delays::THROTTLES;
 use super::layout;
-use super::names::Names;
-use super::values::{Encoding, Python, joined, quoted};
+use super::names::PythonNames;
+use super::values::{Python, PythonEncoding, joined, quoted};
 use crate::json::segments;
 use crate::sequence::Sequence;
 use crate::step::{self, Action, Step};
@@ -21,12 +21,12 @@ use crate::timing::PATIENCE_S;
 /// The level of indentation inside the test function.
 const BODY_LEVEL: usize = 1;
 
-pub struct Writer<'s> {
+pub struct TestWriter<'s> {
     pub sequence: &'s Sequence,
     /// What the check has found. `None` for the test of a whole case.
     finding: Option<&'s Finding>,
     /// The Python names of the case's variables.
-    pub names: Names,
+    pub names: PythonNames,
     /// Whether a time in a response is used or checked.
     pub reads_times: bool,
     /// The errors after which the client repeats a request.
@@ -42,13 +42,13 @@ pub struct Writer<'s> {
     pub text: String,
 }
 
-impl<'s> Writer<'s> {
+impl<'s> TestWriter<'s> {
     pub fn new(sequence: &'s Sequence, finding: Option<&'s Finding>) -> Self {
         let reads_times = sequence.any(reads_time);
         let mut writer = Self {
             sequence,
             finding,
-            names: Names::default(),
+            names: PythonNames::default(),
             reads_times,
             transient_errors: BTreeSet::new(),
             words: BTreeSet::new(),
@@ -72,12 +72,12 @@ impl<'s> Writer<'s> {
 
     /// Writes values as boto3 takes and returns them.
     pub fn boto3(&self) -> Python<'_> {
-        self.names.python(Encoding::Boto3)
+        self.names.python(PythonEncoding::Boto3)
     }
 
     /// Writes values as they are on the wire.
     pub fn wire(&self) -> Python<'_> {
-        self.names.python(Encoding::Wire)
+        self.names.python(PythonEncoding::Wire)
     }
 
     /// What a step has found, if it is the one that has failed.

@@ -4,7 +4,7 @@
 //! The search has three nested loops, and ends at the first success:
 //!
 //! 1. It assumes that the failure is reliable, and then that it is flaky.
-//! 2. It tries each [`Ending`]: a step that may show the failure (the *check*), and its position.
+//! 2. It tries each [`FinalCheck`]: a step that may show the failure (the *check*), and its position.
 //! 3. It tries each *guess*: a part of the steps before that check which may be enough, the smallest first.
 //!
 //! For example, a restored table lacks one of 200 items. The ending is the Scan of that table. The first guess writes only the missing
@@ -21,9 +21,9 @@ use super::service::Likeness;
 use super::{Failing, NotReproduced, Service, Shrinker, chance};
 use crate::oracle::{self, Completed, Rejections};
 use crate::sequence::Sequence;
-use crate::start::{self, Ending};
+use crate::start::{self, FinalCheck};
 use crate::step::{self, Step};
-use crate::subject::Subject;
+use crate::subject::TrackedItem;
 use crate::symptom::Failure;
 use crate::{edit, field, tidy};
 
@@ -36,7 +36,7 @@ const SHORT_STEPS_MAX: usize = 40;
 const LONG_GUESS_RUNS: u32 = chance::REPEATS_MAX / 4;
 
 /// The steps of a sequence that may have failed.
-struct Suspects {
+struct SuspectSteps {
     positions: Vec<usize>,
     /// The failure as those steps show it.
     failure: Failure,
@@ -65,7 +65,7 @@ fn with_endings(
     whole: &Sequence,
     suspects: &[usize],
     failure: &Failure,
-) -> (Sequence, Vec<Ending>) {
+) -> (Sequence, Vec<FinalCheck>) {
     let finding = failure.finding();
     // If a field of a response is wrong, `assertion` says what a step has to check to show that. Such a failure has exactly one ending.
     // Its check may need variables that earlier steps store, so `field::ending` also returns `whole` with those added.
@@ -163,7 +163,7 @@ impl<S: Service> Shrinker<'_, S> {
         failure: &Failure,
     ) -> Result<Failing, NotReproduced> {
         (self.limits.progress)(0, whole.steps.len());
-        let Suspects { positions, failure } = self.suspects(whole, failure).await;
+        let SuspectSteps { positions, failure } = self.suspects(whole, failure).await;
         let (whole, endings) = with_endings(whole, &positions, &failure);
         let mut why = NotReproduced::ByModel;
         for assumed in [Assumed::Reliable, Assumed::Flaky] {
@@ -190,7 +190,7 @@ impl<S: Service> Shrinker<'_, S> {
 
     /// The steps of `whole` from which the failure may come. One step of a case, such as a loop, may have become many steps of `whole`. If
     /// so, this runs them on the service to find the one that fails. If that does not succeed, all of them remain suspects.
-    async fn suspects(&self, whole: &Sequence, failure: &Failure) -> Suspects {
+    async fn suspects(&self, whole: &Sequence, failure: &Failure) -> SuspectSteps {
         let positions = start::suspect_positions(whole, failure.finding());
         let is_of_preparation = failure.finding().step.kind == StepKind::Preparation;
         let can_be_located = last_needed_step(failure).is_some() || is_of_preparation;
@@ -200,7 +200,7 @@ impl<S: Service> Shrinker<'_, S> {
         {
             return located;
         }
-        Suspects {
+        SuspectSteps {
             positions,
             failure: failure.clone(),
         }
@@ -212,7 +212,7 @@ impl<S: Service> Shrinker<'_, S> {
         whole: &Sequence,
         positions: &[usize],
         wanted: &Failure,
-    ) -> Option<Suspects> {
+    ) -> Option<SuspectSteps> {
         let mut sequence = with_only_suspects_asserting(whole, positions)?;
         let is_of_suspect =
             |failure: &&Failure| failure.position().is_some_and(|at| positions.contains(&at));
@@ -222,7 +222,7 @@ impl<S: Service> Shrinker<'_, S> {
             let failures = Failure::all_of(&result.failure?);
             let of_suspects = Vec::from_iter(failures.iter().filter(is_of_suspect));
             if let Some(found) = Likeness::Similar.best_match(&of_suspects, wanted) {
-                return Some(Suspects {
+                return Some(SuspectSteps {
                     positions: vec![found.position()?],
                     failure: found.clone(),
                 });
@@ -241,7 +241,7 @@ impl<S: Service> Shrinker<'_, S> {
     /// guess was confirmed, so that shrinking goes on with them. After an error, they may hold the values of a discarded guess.
     async fn first_failing_guess(
         &mut self,
-        ending: &Ending,
+        ending: &FinalCheck,
         whole: &Sequence,
         failure: &Failure,
         assumed: Assumed,
@@ -249,7 +249,7 @@ impl<S: Service> Shrinker<'_, S> {
         let mut sequence = ending.applied_to(whole, failure.finding());
         // The subject is the wrong item. A shorter sequence counts as failing only if that same item is still wrong.
         sequence.subject = match assumed {
-            Assumed::Reliable => Subject::of(&sequence, failure),
+            Assumed::Reliable => TrackedItem::of(&sequence, failure),
             // A flaky failure may affect a different item in each run, so track none.
             Assumed::Flaky => None,
         };

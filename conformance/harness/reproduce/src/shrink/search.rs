@@ -49,7 +49,7 @@ struct Candidate {
 }
 
 /// What has become of a candidate.
-enum Outcome {
+enum CandidateOutcome {
     /// It fails like the best case, and may replace it.
     Better(Box<Failing>),
     /// Its check fails for another reason.
@@ -81,7 +81,7 @@ impl<S: Service> Shrinker<'_, S> {
         SearchEnd::OutOfBudget
     }
 
-    /// Whether shrinking may stop tracking the [subject](crate::subject::Subject), the item that has to stay wrong. While it is tracked,
+    /// Whether shrinking may stop tracking the [subject](crate::subject::TrackedItem), the item that has to stay wrong. While it is tracked,
     /// a correct item, the *control*, is kept beside it, so that "loses one item" does not turn into "loses everything". Once no edit
     /// helps any more, forgetting the subject lets shrinking remove the control too.
     fn may_forget_subject(&self, best: &Failing) -> bool {
@@ -167,15 +167,15 @@ impl<S: Service> Shrinker<'_, S> {
             // A candidate that fails, but is not taken now, may come up again as an edit of a later best case. It is removed from `tried`,
             // so that it gets another run then.
             match outcome {
-                Outcome::Better(failing) if better.is_none() => better = Some(*failing),
-                Outcome::Better(_) => {
+                CandidateOutcome::Better(failing) if better.is_none() => better = Some(*failing),
+                CandidateOutcome::Better(_) => {
                     self.tried.remove(&hash);
                 }
-                Outcome::OtherDefect(other) => {
+                CandidateOutcome::OtherDefect(other) => {
                     self.tried.remove(&hash);
                     self.note_other_defect(*other);
                 }
-                Outcome::Rejected => {}
+                CandidateOutcome::Rejected => {}
             }
         }
         let Some(better) = better else {
@@ -215,9 +215,9 @@ impl<S: Service> Shrinker<'_, S> {
     }
 
     /// Asks the model what a candidate has to return, and then runs it on the service.
-    async fn judge(&self, candidate: Sequence, best: &Failing) -> Outcome {
+    async fn judge(&self, candidate: Sequence, best: &Failing) -> CandidateOutcome {
         let Some(completed) = self.with_expectations(candidate).await else {
-            return Outcome::Rejected;
+            return CandidateOutcome::Rejected;
         };
         let oracle::Completed {
             sequence,
@@ -225,18 +225,18 @@ impl<S: Service> Shrinker<'_, S> {
         } = completed;
         // The case would test something else if the model now gave the check another error, or if a job that succeeded now failed.
         if !rejections.are_no_worse_than(&best.rejections) {
-            return Outcome::Rejected;
+            return CandidateOutcome::Rejected;
         }
         // The oracle may have changed the steps, so repeat the tests of `new_candidate`.
         if sequence == best.sequence || !margins::are_kept(&sequence) {
-            return Outcome::Rejected;
+            return CandidateOutcome::Rejected;
         }
         let seen = self
             .run_until_failing(&sequence, &best.failure, Likeness::Same)
             .await;
         // `earlier` are the failures before the check. A generated test would stop at the first of them, so an edit must not add any.
         if seen.earlier.len() > best.earlier.len() {
-            return Outcome::Rejected;
+            return CandidateOutcome::Rejected;
         }
         let failing = |sequence, failure| {
             Box::new(Failing {
@@ -250,14 +250,14 @@ impl<S: Service> Shrinker<'_, S> {
             if self.expects_only_guarantees(&sequence).await
                 && self.is_as_reliable(&sequence, &same).await
             {
-                return Outcome::Better(failing(sequence, same));
+                return CandidateOutcome::Better(failing(sequence, same));
             }
-            return Outcome::Rejected;
+            return CandidateOutcome::Rejected;
         }
         let mut others = seen.unmatched.into_iter();
         match others.find(|failure| is_other_defect(failure, &sequence, best)) {
-            Some(other) => Outcome::OtherDefect(failing(sequence, other)),
-            None => Outcome::Rejected,
+            Some(other) => CandidateOutcome::OtherDefect(failing(sequence, other)),
+            None => CandidateOutcome::Rejected,
         }
     }
 }

@@ -10,7 +10,7 @@ use super::{Action, Step};
 /// The fields of a step that list items or records, under their names in a case file. `List` is a slice for reading them, and a `Vec` for
 /// changing them.
 #[derive(Default)]
-pub struct Lists<List> {
+pub struct ItemLists<List> {
     /// Exactly the items that have to be there.
     pub are: Option<List>,
     /// Partial items, each with only some attributes. Each has to match an item that is there.
@@ -21,7 +21,7 @@ pub struct Lists<List> {
     pub changes: Option<List>,
 }
 
-impl<List> Lists<List> {
+impl<List> ItemLists<List> {
     /// The lists that are given.
     pub fn all(self) -> impl Iterator<Item = List> {
         let lists = [self.are, self.contain, self.lack, self.changes];
@@ -50,45 +50,45 @@ fn put_back(field: &mut Option<Value>, list: Option<Vec<Value>>) {
 
 impl Step {
     /// Its literal lists. One that is given by a variable is left out.
-    pub fn lists(&self) -> Lists<&[Value]> {
+    pub fn lists(&self) -> ItemLists<&[Value]> {
         match &self.action {
-            Action::Items(step) => Lists {
+            Action::Items(step) => ItemLists {
                 are: step.are.as_deref(),
                 contain: step.contain.as_deref(),
                 lack: step.lack.as_deref(),
                 changes: None,
             },
-            Action::Export(step) => Lists {
+            Action::Export(step) => ItemLists {
                 are: literal_list(&step.are),
                 contain: literal_list(&step.contain),
                 lack: literal_list(&step.lack),
                 changes: literal_list(&step.changes),
             },
-            _ => Lists::default(),
+            _ => ItemLists::default(),
         }
     }
 
     /// Removes its literal lists, and returns them.
-    pub fn take_lists(&mut self) -> Lists<Vec<Value>> {
+    pub fn take_lists(&mut self) -> ItemLists<Vec<Value>> {
         match &mut self.action {
-            Action::Items(step) => Lists {
+            Action::Items(step) => ItemLists {
                 are: step.are.take(),
                 contain: step.contain.take(),
                 lack: step.lack.take(),
                 changes: None,
             },
-            Action::Export(step) => Lists {
+            Action::Export(step) => ItemLists {
                 are: take_list(&mut step.are),
                 contain: take_list(&mut step.contain),
                 lack: take_list(&mut step.lack),
                 changes: take_list(&mut step.changes),
             },
-            _ => Lists::default(),
+            _ => ItemLists::default(),
         }
     }
 
     /// Replaces its literal lists. Does nothing to a kind of step that has none.
-    pub fn set_lists(&mut self, lists: Lists<Vec<Value>>) {
+    pub fn set_lists(&mut self, lists: ItemLists<Vec<Value>>) {
         // Clear the old lists, because `put_back` leaves a field alone if it gets no new one.
         self.take_lists();
         match &mut self.action {

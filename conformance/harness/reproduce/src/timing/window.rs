@@ -26,7 +26,7 @@ const IS_ENABLED: &str = "/PointInTimeRecoverySpecification/PointInTimeRecoveryE
 
 /// How a service's latest restorable time follows its clock.
 #[derive(Clone, Copy, PartialEq)]
-pub enum Window {
+pub enum RestorableLag {
     /// It keeps up with the clock.
     Follows,
     /// It advances, but stays behind the clock.
@@ -39,28 +39,28 @@ pub enum Window {
 struct Probe {
     wait_s: u32,
     /// What the service is known to do if this is the first probe that it passes.
-    shows: Window,
+    shows: RestorableLag,
 }
 
 const PROBES_ON_MOVABLE_CLOCK: &[Probe] = &[
     // A description may be stale for 10 s after a change, so the runner retries a wrong one for that long. This wait outlasts that time.
     Probe {
         wait_s: 11,
-        shows: Window::Follows,
+        shows: RestorableLag::Follows,
     },
     // This wait is above `WINDOW_WAITS_S`, so the runner does not extend it.
     Probe {
         wait_s: 1900,
-        shows: Window::Lags,
+        shows: RestorableLag::Lags,
     },
 ];
 /// On a real clock there is no probe for a lag, which would take minutes.
 const PROBES_ON_REAL_CLOCK: &[Probe] = &[Probe {
     wait_s: 3,
-    shows: Window::Follows,
+    shows: RestorableLag::Follows,
 }];
 
-impl Window {
+impl RestorableLag {
     /// Classifies the service by running probes with increasing waits. The first probe that passes decides. The result is `Stuck` if none
     /// passes, which includes a service that lags on a real clock, and a run that is stopped before the probes.
     pub async fn of(service: &impl Service, limits: Limits<'_>) -> Self {

@@ -18,14 +18,14 @@ const MANY_DIGITS: usize = 16;
 const KILOBYTE: usize = 1024;
 
 /// What is unusual about a value, in a few words.
-enum Description {
+enum Oddity {
     /// It describes the whole value, as in "an empty string" or "a map".
     Whole(String),
     /// It names characters within a string, as in "a comma", so the title still has to say where they are.
     Characters(String),
 }
 
-impl Description {
+impl Oddity {
     /// The words for a phrase that goes on to name a place, as in "a comma in a key".
     fn without_place(&self) -> &str {
         match self {
@@ -54,7 +54,7 @@ fn character_name(letter: char) -> String {
 }
 
 /// What is unusual about a value, if a few words can say it.
-fn description(value: &Value) -> Option<Description> {
+fn description(value: &Value) -> Option<Oddity> {
     // Expand templates such as `${repeat:x:1000}`.
     let value = Bindings::new().value(value).ok()?;
     let (kind, content) = only_field(&value)?;
@@ -62,7 +62,7 @@ fn description(value: &Value) -> Option<Description> {
         "S" => return description_of_string(content),
         "N" => {
             let text = content.as_str().unwrap_or_default();
-            return description_of_number(text).map(Description::Whole);
+            return description_of_number(text).map(Oddity::Whole);
         }
         "B" => "binary value",
         "L" => "list",
@@ -70,7 +70,7 @@ fn description(value: &Value) -> Option<Description> {
         "SS" | "NS" | "BS" => "set",
         other => other,
     };
-    Some(Description::Whole(format!("a {words}")))
+    Some(Oddity::Whole(format!("a {words}")))
 }
 
 /// The characters of a text that are not ASCII letters or digits, without immediate repetitions. `a,b,c d` gives a comma and a space.
@@ -80,23 +80,23 @@ fn special_characters(text: &str) -> Vec<char> {
     special
 }
 
-fn description_of_string(content: &Value) -> Option<Description> {
+fn description_of_string(content: &Value) -> Option<Oddity> {
     // This is the length as JSON, with quotes and escapes, which is close enough for a size in KB.
     let bytes = content.to_string().len();
     if bytes >= KILOBYTE {
         let kilobytes = bytes.div_ceil(KILOBYTE);
-        return Some(Description::Whole(format!("a string of {kilobytes} KB")));
+        return Some(Oddity::Whole(format!("a string of {kilobytes} KB")));
     }
     let text = content.as_str().unwrap_or_default();
     if text.is_empty() {
-        return Some(Description::Whole("an empty string".to_owned()));
+        return Some(Oddity::Whole("an empty string".to_owned()));
     }
     let names = match special_characters(text)[..] {
         [only] => character_name(only),
         [one, other] => format!("{} and {}", character_name(one), character_name(other)),
         _ => return None,
     };
-    Some(Description::Characters(names))
+    Some(Oddity::Characters(names))
 }
 
 fn description_of_number(text: &str) -> Option<String> {

@@ -373,7 +373,7 @@ async fn data_failures_are_listed_first_and_each_failure_has_one_cause() {
             &CORPUS,
             None,
             &Outcome::of(&report),
-            page::Gate::None
+            page::PageGate::None
         )
         .contains("<a href=\"https://docs.aws.amazon.com/")
     );
@@ -411,7 +411,7 @@ async fn service_messages_cannot_inject_control_codes_or_workflow_commands() {
                 &CORPUS,
                 None,
                 &Outcome::of(&report),
-                page::Gate::None,
+                page::PageGate::None,
             ),
             0,
         ),

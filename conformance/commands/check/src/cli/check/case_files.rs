@@ -18,14 +18,14 @@ const SAMPLE_BYTES: u64 = 1 << 20;
 
 /// A file of the user's cases.
 #[derive(Clone, Debug)]
-pub struct CaseFile {
+pub struct OwnCaseFile {
     pub path: PathBuf,
     pub id: String,
     /// The folder that was given, if the file is in a subfolder. Its id then has the path from there, since names repeat.
     pub root: Option<PathBuf>,
 }
 
-impl CaseFile {
+impl OwnCaseFile {
     fn new(path: PathBuf, folder: Option<&Path>) -> Self {
         let below = folder.and_then(|it| path.parent()?.strip_prefix(it).ok());
         let groups = below.into_iter().flatten();
@@ -42,14 +42,14 @@ impl CaseFile {
 ///
 /// # Errors
 /// A folder has no case, or one that cannot be read.
-pub fn find(paths: &[PathBuf]) -> Result<Vec<CaseFile>, CommandError> {
+pub fn find(paths: &[PathBuf]) -> Result<Vec<OwnCaseFile>, CommandError> {
     let mut files = Vec::new();
     for path in paths {
         if path.is_dir() {
             let found = in_folder(path)?.into_iter();
-            files.extend(found.map(|it| CaseFile::new(it, Some(path))));
+            files.extend(found.map(|it| OwnCaseFile::new(it, Some(path))));
         } else {
-            files.push(CaseFile::new(path.clone(), None));
+            files.push(OwnCaseFile::new(path.clone(), None));
         }
     }
     Ok(files)

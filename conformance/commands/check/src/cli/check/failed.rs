@@ -4,7 +4,7 @@ use lookback_cases::expectations::KnownDifferences;
 use lookback_cases::run::Verdict;
 use lookback_cases::words;
 use lookback_command::counted;
-use lookback_reproduce::replay::{Listing, Outcome, Replayed};
+use lookback_reproduce::replay::{Listing, ReplayOutcome, Replayed};
 
 use crate::report::{Judged, JudgedCase};
 
@@ -17,17 +17,17 @@ fn replayed(before: Option<&JudgedCase>, now: &JudgedCase) -> Option<Replayed> {
         .and_then(|it| it.first())
         .map(words::cause);
     let (outcome, cause) = match (before, now.verdict) {
-        (None, Verdict::Fail) => (Outcome::New, cause),
+        (None, Verdict::Fail) => (ReplayOutcome::New, cause),
         (None, _) => return None,
-        (Some(_), Verdict::Pass) => (Outcome::Passes, None),
+        (Some(_), Verdict::Pass) => (ReplayOutcome::Passes, None),
         (Some(before), Verdict::Fail) if before.verdict != Verdict::Fail => {
-            (Outcome::FailsDifferently, cause)
+            (ReplayOutcome::FailsDifferently, cause)
         }
         (Some(before), Verdict::Fail) => match new_cause(before, now) {
-            Some(cause) => (Outcome::FailsDifferently, Some(cause)),
-            None => (Outcome::StillFails, None),
+            Some(cause) => (ReplayOutcome::FailsDifferently, Some(cause)),
+            None => (ReplayOutcome::StillFails, None),
         },
-        (Some(_), _) => (Outcome::NotJudged, None),
+        (Some(_), _) => (ReplayOutcome::NotJudged, None),
     };
     Some(Replayed {
         name: now.id.clone(),
@@ -53,7 +53,10 @@ fn new_cause(before: &JudgedCase, now: &JudgedCase) -> Option<String> {
 pub fn text(before: &Judged, now: &Judged) -> String {
     let earlier = |case: &JudgedCase| before.cases.iter().find(|it| it.id == case.id);
     let cases = &Vec::from_iter(now.cases.iter().filter_map(|it| replayed(earlier(it), it)));
-    let count = cases.iter().filter(|it| it.outcome != Outcome::New).count();
+    let count = cases
+        .iter()
+        .filter(|it| it.outcome != ReplayOutcome::New)
+        .count();
     let heading = &format!("--failed: {} run again", counted(count, "case"));
     format!("{}\n", Listing { heading, cases })
 }

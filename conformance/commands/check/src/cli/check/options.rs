@@ -18,7 +18,7 @@ use lookback_reporting::incidents::IncidentLog;
 use lookback_service::aws::Location;
 use lookback_service::setup::{Named, TargetSetup, model_settings};
 
-use super::case_files::CaseFile;
+use super::case_files::OwnCaseFile;
 use super::output::Output;
 use crate::check::{ExpectationFile, ExpectationFileError, Selection};
 use crate::cli::args::CheckArgs;
@@ -67,7 +67,7 @@ impl CheckArgs {
     pub(super) fn output(
         &self,
         selection: &Selection,
-        case_files: &[CaseFile],
+        case_files: &[OwnCaseFile],
     ) -> Result<Output, CommandError> {
         let baseline = self.baseline.as_deref();
         if let Some(option) = baseline.and_then(option_for_build) {

@@ -29,7 +29,7 @@ pub struct Output {
     /// The report of `--failed`.
     pub failed: Option<Report>,
     /// The user's own case files, which the printed rerun commands must name.
-    pub case_files: Vec<super::case_files::CaseFile>,
+    pub case_files: Vec<super::case_files::OwnCaseFile>,
     /// The level of `--level`.
     pub level: Option<Level>,
     /// Whether that level alone decides the exit status.
@@ -236,9 +236,9 @@ impl Output {
         }
         if let Some(path) = &self.html {
             let gate = match comparison {
-                Some(comparison) => page::Gate::Baseline(comparison),
-                None if self.has_expectations => page::Gate::Expectations,
-                None => page::Gate::None,
+                Some(comparison) => page::PageGate::Baseline(comparison),
+                None if self.has_expectations => page::PageGate::Expectations,
+                None => page::PageGate::None,
             };
             let (report, earlier) = (self.located(report), self.baseline.as_ref());
             write_report(path, &page::render(&report, corpus, earlier, outcome, gate))?;

@@ -31,7 +31,7 @@ const TRIES_MAX: u32 = 1500;
 const DURATION_MAX: Duration = Duration::from_secs(600);
 
 /// A test that this run has written.
-struct Written<'r> {
+struct WrittenTest<'r> {
     calls: Value,
     defect: Option<Defect>,
     /// The id of the case that has failed, and the title of the test.
@@ -42,7 +42,7 @@ struct Written<'r> {
 }
 
 /// Runs the candidates of the shrinker.
-struct Service<'a> {
+struct CandidateRunner<'a> {
     setup: &'a TargetSetup,
     options: &'a Options,
     /// The guarded target of a service that outlives the run.
@@ -51,7 +51,7 @@ struct Service<'a> {
     state: Mutex<(usize, Option<Arc<Instance>>)>,
 }
 
-impl Service<'_> {
+impl CandidateRunner<'_> {
     async fn run(&self, program: Program) -> Option<CaseResult> {
         let (number, target) = {
             let (number, instance) = &mut *self.state.lock().await;
@@ -174,7 +174,7 @@ impl Check<'_> {
         let guarded = owned
             .as_ref()
             .map(|it| it.target.clone() as Arc<dyn Target>);
-        let service = Service {
+        let service = CandidateRunner {
             setup,
             options,
             guarded,
@@ -211,7 +211,7 @@ impl Check<'_> {
         &self,
         folder: &Folder,
         failures: &[(&JudgedCase, Failure)],
-        service: &Service<'_>,
+        service: &CandidateRunner<'_>,
         bar: &Bar,
     ) -> Result<(), CommandError> {
         let (mut written, begun) = (Vec::new(), Instant::now());
@@ -262,7 +262,7 @@ impl Check<'_> {
                         open.extend(
                             others.filter_map(|it| Some((it.case()?, it.failure.clone(), true))),
                         );
-                        let test = Test {
+                        let test = ShrunkTest {
                             judged,
                             case,
                             shrunk: &shrunk,
@@ -283,15 +283,15 @@ impl Check<'_> {
     fn write_test<'r>(
         &self,
         folder: &Folder,
-        &Test {
+        &ShrunkTest {
             judged,
             case,
             shrunk,
             is_other,
             took,
-        }: &Test<'r, '_>,
+        }: &ShrunkTest<'r, '_>,
         failure: &Failure,
-        written: &mut Vec<Written<'r>>,
+        written: &mut Vec<WrittenTest<'r>>,
     ) -> Result<String, CommandError> {
         let (id, calls, defect, scope) = (
             &case.id,
@@ -301,7 +301,7 @@ impl Check<'_> {
         );
         // A title names what a failure needs, so two of one case with the same title differ only in plain values.
         let source = (&judged.id, shrunk.title());
-        let is_twin = |it: &&Written<'_>| {
+        let is_twin = |it: &&WrittenTest<'_>| {
             let defects = it.defect.as_ref().zip(defect.as_ref());
             it.origin == source
                 || !is_other && it.scope == scope && defects.is_some_and(|(it, new)| it.covers(new))
@@ -328,7 +328,7 @@ impl Check<'_> {
         let at = &self.args.at;
         let command =
             files::pytest_command(&path, at.endpoint.as_deref(), at.s3_endpoint.as_deref());
-        written.push(Written {
+        written.push(WrittenTest {
             calls,
             defect,
             origin: source,
@@ -353,7 +353,7 @@ impl Check<'_> {
 }
 
 /// A shrunk failure of a case.
-struct Test<'r, 's> {
+struct ShrunkTest<'r, 's> {
     judged: &'r JudgedCase,
     case: &'s Case,
     shrunk: &'s Reproduction,

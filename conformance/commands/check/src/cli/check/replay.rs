@@ -23,7 +23,7 @@ pub async fn run(
     corpus_source: &Source,
     mut corpus: Corpus,
     selection: &Selection,
-    case_files: &[super::case_files::CaseFile],
+    case_files: &[super::case_files::OwnCaseFile],
 ) -> Result<u8, CommandError> {
     let output = args.output(selection, case_files)?;
     let mut expectation_file = args.expectation_file(corpus_source)?;

@@ -7,7 +7,7 @@ use lookback_command::{program, quote, relative};
 use lookback_reference_server::ChoiceMode;
 use lookback_service::connection::REGION;
 
-use super::case_files::CaseFile;
+use super::case_files::OwnCaseFile;
 use crate::cli::args::CheckArgs;
 use crate::cli::profile::Profile;
 use crate::report::Report;
@@ -99,8 +99,8 @@ pub fn whole_command(args: &CheckArgs) -> String {
 
 /// For cases loaded from the user's files, makes the rerun command pass `--case-file`, which also
 /// selects the case.
-pub fn add_case_file_options(command: &str, case_files: &[CaseFile], report: &mut Report) {
-    for CaseFile { path, id, root } in case_files {
+pub fn add_case_file_options(command: &str, case_files: &[OwnCaseFile], report: &mut Report) {
+    for OwnCaseFile { path, id, root } in case_files {
         // A file in a subfolder has its id only as a part of the folder that was given.
         let file = quote(
             &relative(root.as_ref().unwrap_or(path))

@@ -9,7 +9,7 @@ use lookback_cases::finding::Tier;
 use lookback_cases::run::Verdict;
 use lookback_command::CommandError;
 
-use super::case_files::CaseFile;
+use super::case_files::OwnCaseFile;
 use crate::check::{Promise, Selection, SmokeProfile, add_case_file_as, filter_matches};
 use crate::cli::args::CheckArgs;
 use crate::cli::profile::Profile;
@@ -70,7 +70,7 @@ impl CheckArgs {
     pub(super) fn select(
         &self,
         corpus_source: &Source,
-        case_files: &[CaseFile],
+        case_files: &[OwnCaseFile],
     ) -> Result<(Corpus, Selection), CommandError> {
         let failed_ids = self.failed_ids()?;
         let mut corpus = self.load(corpus_source, &failed_ids)?;

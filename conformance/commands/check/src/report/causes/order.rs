@@ -60,9 +60,9 @@ impl Lead {
 
 /// Counts, for each row of the table of paths, the causes that have had their turn.
 #[derive(Default)]
-pub(super) struct Turns(BTreeMap<Option<RecoveryPath>, usize>);
+pub(super) struct TurnsByRow(BTreeMap<Option<RecoveryPath>, usize>);
 
-impl Turns {
+impl TurnsByRow {
     pub fn take(&mut self, lead: Lead) -> usize {
         let count = self.0.entry(lead.path).or_default();
         *count += 1;

@@ -5,7 +5,7 @@ use lookback_cases::expectations::Standing;
 use lookback_command::counted;
 use maud::{Markup, html};
 
-use super::Gate;
+use super::PageGate;
 use crate::report::causes::{Cause, failure_counts_by_tier};
 use crate::report::changes::{self, CaseChange};
 use crate::report::levels::{Level, LevelReport};
@@ -23,7 +23,7 @@ pub fn header(
     outcome: &Outcome,
     before: Option<&Judged>,
     changes: Option<&[CaseChange]>,
-    gate: Gate<'_>,
+    gate: PageGate<'_>,
 ) -> Markup {
     let (target, figures) = (&report.target, &report.figures);
     let unexpected = report.cases.iter();
@@ -33,7 +33,7 @@ pub fn header(
     let failing = report
         .cases
         .iter()
-        .filter(|it| it.needs_attention() && !matches!(gate, Gate::Baseline(_)));
+        .filter(|it| it.needs_attention() && !matches!(gate, PageGate::Baseline(_)));
     let stories =
         crate::report::terminal::stories::of(&Vec::from_iter(failing), &paths.blocked_ids(report));
     let stories = [stories.failures, stories.without_finding].concat();
@@ -78,7 +78,7 @@ pub fn header(
                        dd { (percent(figures.coverage)) }
                        dd.about { (figures.attempted) " of the " (figures.specified) " selected cases attempted" (baseline_comparison(|it| it.coverage)) }
                    }
-                   div hidden[matches!(gate, Gate::Baseline(_))] {
+                   div hidden[matches!(gate, PageGate::Baseline(_))] {
                        dt { "Since the baseline" }
                        @match changes {
                            Some(changes) => { (change_counts(changes, report)) }

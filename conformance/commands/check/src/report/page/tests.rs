@@ -9,7 +9,7 @@ fn text(report: &Report, before: Option<&Report>) -> String {
         &corpus(),
         before,
         &Outcome::of(report),
-        super::Gate::None,
+        super::PageGate::None,
     )
 }
 

@@ -1,6 +1,6 @@
 //! The table of paths for a run that judges single recoveries instead of cases.
 
-use super::{Answer, Cell, LIVE_TABLE, table};
+use super::{Cell, LIVE_TABLE, PathAnswer, table};
 
 /// Each row has how often the items were right, were wrong, and did not come back; nothing if the path is not offered.
 pub fn table_of_counts(
@@ -11,10 +11,10 @@ pub fn table_of_counts(
         let cell = Cell {
             name,
             answer: match counts {
-                None => Answer::NotOffered,
-                Some((0, 0, 0)) => Answer::NotJudged,
-                Some((_, 0, 0)) => Answer::RightData,
-                Some(_) => Answer::WrongData,
+                None => PathAnswer::NotOffered,
+                Some((0, 0, 0)) => PathAnswer::NotJudged,
+                Some((_, 0, 0)) => PathAnswer::RightData,
+                Some(_) => PathAnswer::WrongData,
             },
             wrong_count: wrong_count + no_data_count,
             no_data_count,
@@ -30,7 +30,7 @@ pub fn table_of_counts(
         };
         let compared = format!("{} {noun}", cell.compared_count);
         match cell.answer {
-            Answer::RightData => (name, format!("{} in {compared}", cell.word())),
+            PathAnswer::RightData => (name, format!("{} in {compared}", cell.word())),
             _ => (name, cell.in_words_of(&compared)),
         }
     }))

@@ -10,7 +10,7 @@ use lookback_cases::verdict::coverage::of_ending;
 use lookback_cases::verdict::reason::ReasonKind;
 use lookback_gate::evidence::{Coverage, EXPECTATIONS, Evidence};
 
-use super::shows::{Ending, Shows, of_path};
+use super::shows::{CaseEnding, Shows, of_path};
 use super::{column_of, shares};
 use crate::report::{Judged, JudgedCase};
 
@@ -51,7 +51,7 @@ pub fn has_only_right_data(corpus: &Corpus, report: &Judged, path: RecoveryPath)
 
 fn shows(corpus: &Corpus, case: &Case, run: &JudgedCase, path: RecoveryPath) -> Shows {
     let reason = run.reason.as_deref().unwrap_or_default();
-    let ending = Ending::of_run(run.verdict, reason, run.failure.as_ref());
+    let ending = CaseEnding::of_run(run.verdict, reason, run.failure.as_ref());
     of_path(corpus, case, Some(path), &ending)
 }
 

@@ -30,7 +30,7 @@ pub(super) enum Shows {
 }
 
 /// How a case has ended.
-pub(super) struct Ending<'a> {
+pub(super) struct CaseEnding<'a> {
     pub verdict: Verdict,
     pub reason: &'a str,
     pub differences: Option<KnownDifferences>,
@@ -38,7 +38,7 @@ pub(super) struct Ending<'a> {
     pub has_evidence_of_blame: bool,
 }
 
-impl<'a> Ending<'a> {
+impl<'a> CaseEnding<'a> {
     pub fn of_run(verdict: Verdict, reason: &'a str, failure: Option<&Findings>) -> Self {
         Self {
             verdict,
@@ -56,7 +56,7 @@ impl<'a> Ending<'a> {
 }
 
 /// What a case shows unless it has failed in a known way.
-fn without_differences(ending: &Ending<'_>) -> Shows {
+fn without_differences(ending: &CaseEnding<'_>) -> Shows {
     match (ending.verdict, ReasonKind::parse(ending.reason)) {
         (Verdict::Pass, _) => Shows::RightData,
         (Verdict::Unsupported, ReasonKind::Missing(_)) => Shows::NotRun,
@@ -66,7 +66,7 @@ fn without_differences(ending: &Ending<'_>) -> Shows {
     }
 }
 
-fn entries<'e>(ending: &'e Ending<'_>) -> Option<Vec<&'e Entry>> {
+fn entries<'e>(ending: &'e CaseEnding<'_>) -> Option<Vec<&'e Entry>> {
     let differences = ending
         .differences
         .as_ref()
@@ -126,7 +126,7 @@ pub(super) fn live_defect(
     }
 }
 
-pub(super) fn of_live_table(corpus: &Corpus, case: &Case, ending: &Ending<'_>) -> Shows {
+pub(super) fn of_live_table(corpus: &Corpus, case: &Case, ending: &CaseEnding<'_>) -> Shows {
     let Some(entries) = entries(ending) else {
         return without_differences(ending);
     };
@@ -145,7 +145,7 @@ pub(super) fn of_path(
     corpus: &Corpus,
     case: &Case,
     column: Option<RecoveryPath>,
-    ending: &Ending<'_>,
+    ending: &CaseEnding<'_>,
 ) -> Shows {
     let Some(entries) = entries(ending) else {
         return without_differences(ending);
@@ -202,7 +202,7 @@ pub(super) fn against_path(
     corpus: &Corpus,
     case: &Case,
     path: RecoveryPath,
-    ending: &Ending<'_>,
+    ending: &CaseEnding<'_>,
 ) -> Option<Shows> {
     let is_about_path = |it: &&Entry| match it.blamed {
         Blamed::Unjudged => RecoveryPath::of_comparison(case, &it.step) == Some(path),
@@ -237,7 +237,7 @@ mod tests {
             Got::NoResponse { has_crashed: true },
         );
         let findings = Findings(vec![crash]).in_step(&step);
-        let ending = Ending::of_run(Verdict::Fail, "", Some(&findings));
+        let ending = CaseEnding::of_run(Verdict::Fail, "", Some(&findings));
         let shows = of_path(
             corpus,
             case.unwrap(),

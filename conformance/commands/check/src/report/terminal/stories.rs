@@ -21,7 +21,7 @@ const OTHER_TITLES_MAX: usize = 2;
 
 /// The sort key of a story. Fields are compared in this order, and the lowest rank is printed first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Rank {
+struct StoryRank {
     /// An earlier story has the same cause.
     is_repetition: bool,
     /// The result is as the expectations say, or better.
@@ -79,7 +79,7 @@ pub(in crate::report) fn of(cases: &[&JudgedCase], blocked_ids: &[String]) -> St
         {
             let mut story = of_case(case, case_count);
             story.is_repetition = index > 0;
-            let rank = Rank {
+            let rank = StoryRank {
                 is_repetition: story.is_repetition,
                 needs_no_attention: !case.needs_attention(),
                 has_weak_evidence: cause.is_weak,

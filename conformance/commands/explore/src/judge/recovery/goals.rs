@@ -16,7 +16,7 @@ const NAMED_GOALS_MAX: usize = 3;
 /// The kinds of goal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum Kind {
+pub(crate) enum GoalKind {
     /// An injected failure during or after an operation.
     Faults,
     /// A request that the service must reject.
@@ -28,19 +28,19 @@ pub(crate) enum Kind {
 }
 
 /// Each goal by its kind and its name, with whether it was reached.
-pub(crate) type Table = BTreeMap<Kind, BTreeMap<String, bool>>;
+pub(crate) type GoalTable = BTreeMap<GoalKind, BTreeMap<String, bool>>;
 
 /// Sorts `all` goals of a run by their kind, for the report.
-pub(crate) fn table(all: BTreeSet<Goal>, reached: &BTreeSet<Goal>) -> Table {
-    let mut table = Table::new();
+pub(crate) fn table(all: BTreeSet<Goal>, reached: &BTreeSet<Goal>) -> GoalTable {
+    let mut table = GoalTable::new();
     for goal in all {
         let kind = match goal {
-            Goal::During(..) | Goal::After(..) | Goal::Kept(..) => Kind::Faults,
-            Goal::Refusal(..) => Kind::Refusals,
+            Goal::During(..) | Goal::After(..) | Goal::Kept(..) => GoalKind::Faults,
+            Goal::Refusal(..) => GoalKind::Refusals,
             Goal::SecondPage(_) | Goal::BetweenPages(..) | Goal::Order(_) | Goal::ReportedTime => {
-                Kind::Reads
+                GoalKind::Reads
             }
-            Goal::Field(..) => Kind::Fields,
+            Goal::Field(..) => GoalKind::Fields,
         };
         let of_kind = table.entry(kind).or_default();
         of_kind.insert(goal.to_string(), reached.contains(&goal));

@@ -18,7 +18,7 @@ use lookback_cases::verdict::trail::NotCompared;
 use lookback_gate::evidence::Coverage;
 use lookback_reporting::story::Severity;
 use lookback_reproduce::Failure;
-use lookback_reproduce::replay::{Outcome, Replayed};
+use lookback_reproduce::replay::{ReplayOutcome, Replayed};
 use serde::{Deserialize, Serialize};
 
 use super::PathCounts;
@@ -303,7 +303,7 @@ pub struct Summary {
     pub(crate) faults: BTreeMap<Fault, u64>,
     /// What the run should have tried at least once, and whether it has.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub(crate) goals: super::goals::Table,
+    pub(crate) goals: super::goals::GoalTable,
     /// The few goals that matter most among those that were not reached.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) most_important_open_goals: Vec<String>,
@@ -348,7 +348,8 @@ impl Summary {
     /// item programs, whose causes are listed too.
     pub(crate) fn note_new_causes(&mut self, items: &Report) {
         // A report that `--report` has read from a file already has such entries, so remove them first.
-        self.saved_cases.retain(|it| it.outcome != Outcome::New);
+        self.saved_cases
+            .retain(|it| it.outcome != ReplayOutcome::New);
         if self.saved_cases.is_empty() {
             return;
         }
@@ -366,7 +367,7 @@ impl Summary {
         for name in names {
             self.saved_cases.push(Replayed {
                 name,
-                outcome: Outcome::New,
+                outcome: ReplayOutcome::New,
                 cause: None,
             });
         }

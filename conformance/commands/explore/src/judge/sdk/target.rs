@@ -39,7 +39,7 @@ const SIGNING_HEADERS: [&str; 5] = [
 ];
 
 /// One request of a case, and the attempts that the SDK has made to send it.
-struct Call {
+struct SdkRequest {
     target: Arc<dyn Target>,
     request: Request,
     attempts: Mutex<Vec<Result<RawAnswer, Unreachable>>>,
@@ -47,7 +47,7 @@ struct Call {
 
 tokio::task_local! {
     // The request in progress. All requests share one SDK client, so this is how `Connector` finds the target to send to.
-    static CALL: Arc<Call>;
+    static CALL: Arc<SdkRequest>;
 }
 
 /// Wraps each target that `inner` creates in an [`SdkTarget`], which records parse errors in `check`.
@@ -123,7 +123,7 @@ impl SdkTarget {
         }
         let json = serde_json::from_slice(&request.body).ok()?;
         let sending = typed::call(&self.client, &request.operation, &json)?;
-        let call = Arc::new(Call {
+        let call = Arc::new(SdkRequest {
             target: Arc::clone(&self.inner),
             request: request.clone(),
             attempts: Mutex::default(),

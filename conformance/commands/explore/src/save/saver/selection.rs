@@ -19,7 +19,7 @@ use crate::save::{Drafts, Options};
 
 /// A new finding that has no shrunk case yet.
 #[derive(Clone, Copy)]
-pub(super) enum Candidate<'a> {
+pub(super) enum UnshrunkFinding<'a> {
     /// A finding of a recovery program or of a saved case.
     Recovery(&'a Finding),
     /// A difference of an item program from the reference model.
@@ -28,15 +28,15 @@ pub(super) enum Candidate<'a> {
 
 /// How important a candidate is. The smallest comes first. The fields are compared in this order, and `false` is less than `true`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Rank {
-    /// The opposite of [`Candidate::has_evidence`], so that candidates with evidence sort first.
+pub(super) struct CandidateRank {
+    /// The opposite of [`UnshrunkFinding::has_evidence`], so that candidates with evidence sort first.
     lacks_evidence: bool,
     /// Findings that need an injected fault sort first, because a user who asks for faults is looking for those.
     needs_no_fault: bool,
     severity: Severity,
 }
 
-impl Candidate<'_> {
+impl UnshrunkFinding<'_> {
     /// The symptom by which the finding is known.
     pub fn cause(self) -> String {
         match self {
@@ -49,14 +49,14 @@ impl Candidate<'_> {
         matches!(self, Self::Recovery(_))
     }
 
-    pub fn rank(self) -> Rank {
+    pub fn rank(self) -> CandidateRank {
         match self {
-            Self::Recovery(finding) => Rank {
+            Self::Recovery(finding) => CandidateRank {
                 lacks_evidence: false,
                 needs_no_fault: finding.fault.is_none(),
                 severity: finding.severity(),
             },
-            Self::Items(report) => Rank {
+            Self::Items(report) => CandidateRank {
                 lacks_evidence: !report.has_evidence(),
                 needs_no_fault: true,
                 severity: report.cause.severity(),
@@ -82,26 +82,26 @@ impl Candidate<'_> {
     }
 }
 
-pub(super) struct Selection<'a> {
+pub(super) struct SaveQueue<'a> {
     /// The candidates to shrink.
-    pub selected: Vec<Candidate<'a>>,
-    pub others: Vec<Candidate<'a>>,
+    pub selected: Vec<UnshrunkFinding<'a>>,
+    pub others: Vec<UnshrunkFinding<'a>>,
 }
 
-impl<'a> Selection<'a> {
+impl<'a> SaveQueue<'a> {
     /// Selects up to `findings_max` candidates, in the order of their [`Priority`]. One difference of an item program may be selected on
     /// top of that limit; see [`selects_one_item_difference`].
     pub fn of(run: &'a Exploration, options: &Options, drafts: &Drafts) -> Self {
-        let Candidates {
+        let UnshrunkFindings {
             recovery,
             mut items,
-        } = Candidates::of(run, drafts);
+        } = UnshrunkFindings::of(run, drafts);
         let mut others = Vec::new();
 
         let mut beyond_limit = None;
         if selects_one_item_difference(options) {
             // This empties `items`, so that only recovery findings compete for the places within the limit.
-            let mut differences = items.drain(..).map(Candidate::Items);
+            let mut differences = items.drain(..).map(UnshrunkFinding::Items);
             beyond_limit = differences.next();
             others.extend(differences);
         }
@@ -136,21 +136,21 @@ fn selects_one_item_difference(options: &Options) -> bool {
 struct Priority {
     /// A candidate without evidence follows all that have some, even the repeats.
     lacks_evidence: bool,
-    turn: Turn,
+    turn: VarietyTurn,
 }
 
 /// For variety, the first candidate of each group of similar ones precedes all repeats. The variants are in order of priority.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Turn {
-    FirstOfGroup(Rank),
+enum VarietyTurn {
+    FirstOfGroup(CandidateRank),
     RecoveryRepeat,
     ItemRepeat,
 }
 
 /// All candidates in the order of their [`Priority`]. Equal ones keep the order in which they are passed, so recovery findings win ties.
-fn by_priority<'a>(recovery: Split<'a>, items: Split<'a>) -> Vec<Candidate<'a>> {
-    let mut queue: Vec<(Priority, Candidate<'a>)> = Vec::new();
-    let mut add = |candidate: Candidate<'a>, turn: Turn| {
+fn by_priority<'a>(recovery: Split<'a>, items: Split<'a>) -> Vec<UnshrunkFinding<'a>> {
+    let mut queue: Vec<(Priority, UnshrunkFinding<'a>)> = Vec::new();
+    let mut add = |candidate: UnshrunkFinding<'a>, turn: VarietyTurn| {
         let priority = Priority {
             lacks_evidence: !candidate.has_evidence(),
             turn,
@@ -158,13 +158,13 @@ fn by_priority<'a>(recovery: Split<'a>, items: Split<'a>) -> Vec<Candidate<'a>> 
         queue.push((priority, candidate));
     };
     for candidate in recovery.firsts.into_iter().chain(items.firsts) {
-        add(candidate, Turn::FirstOfGroup(candidate.rank()));
+        add(candidate, VarietyTurn::FirstOfGroup(candidate.rank()));
     }
     for candidate in recovery.repeats {
-        add(candidate, Turn::RecoveryRepeat);
+        add(candidate, VarietyTurn::RecoveryRepeat);
     }
     for candidate in items.repeats {
-        add(candidate, Turn::ItemRepeat);
+        add(candidate, VarietyTurn::ItemRepeat);
     }
     queue.sort_by_key(|(priority, _)| *priority);
     queue.into_iter().map(|(_, candidate)| candidate).collect()
@@ -172,14 +172,14 @@ fn by_priority<'a>(recovery: Split<'a>, items: Split<'a>) -> Vec<Candidate<'a>> 
 
 /// The new findings of a run that can be shrunk further, one for each cause. The order of each list decides which candidate is the first
 /// of its group in a [`Split`].
-struct Candidates<'a> {
+struct UnshrunkFindings<'a> {
     /// In the order of the report.
     recovery: Vec<&'a Finding>,
-    /// In the order of their [`Rank`].
+    /// In the order of their [`CandidateRank`].
     items: Vec<&'a CauseReport>,
 }
 
-impl<'a> Candidates<'a> {
+impl<'a> UnshrunkFindings<'a> {
     fn of(run: &'a Exploration, drafts: &Drafts) -> Self {
         // The causes of the saved cases that are still worth shrinking.
         let unshrunk = drafts.unshrunk();
@@ -212,14 +212,14 @@ impl<'a> Candidates<'a> {
                 items.push(report);
             }
         }
-        items.sort_by_key(|it| Candidate::Items(it).rank());
+        items.sort_by_key(|it| UnshrunkFinding::Items(it).rank());
         Self { recovery, items }
     }
 }
 
 /// A key that groups recovery findings which probably show the same defect.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-enum Kind<'a> {
+enum DefectKey<'a> {
     /// A way to recover items, such as a backup or an export. One defect of it often shows as missing, extra and changed items at once, and
     /// in each format.
     Path(RecoveryPath),
@@ -230,12 +230,12 @@ enum Kind<'a> {
 /// Candidates, divided into the first of each group of similar ones and the rest.
 #[derive(Default)]
 struct Split<'a> {
-    firsts: Vec<Candidate<'a>>,
-    repeats: Vec<Candidate<'a>>,
+    firsts: Vec<UnshrunkFinding<'a>>,
+    repeats: Vec<UnshrunkFinding<'a>>,
 }
 
 impl<'a> Split<'a> {
-    fn add(&mut self, candidate: Candidate<'a>, is_first: bool) {
+    fn add(&mut self, candidate: UnshrunkFinding<'a>, is_first: bool) {
         if is_first {
             self.firsts.push(candidate);
         } else {
@@ -243,7 +243,7 @@ impl<'a> Split<'a> {
         }
     }
 
-    /// Groups findings by their [`Kind`] and by the injected fault that they need.
+    /// Groups findings by their [`DefectKey`] and by the injected fault that they need.
     fn by_kind(findings: Vec<&'a Finding>) -> Self {
         let mut split = Self::default();
         let mut seen = BTreeSet::new();
@@ -254,11 +254,13 @@ impl<'a> Split<'a> {
                 None => &finding.cause,
             };
             let kind = match finding.path {
-                Some(path) => Kind::Path(path),
-                None => Kind::Subject(cause_without_fault.split(':').next().unwrap_or_default()),
+                Some(path) => DefectKey::Path(path),
+                None => {
+                    DefectKey::Subject(cause_without_fault.split(':').next().unwrap_or_default())
+                }
             };
             let is_first = seen.insert((fault, kind));
-            split.add(Candidate::Recovery(finding), is_first);
+            split.add(UnshrunkFinding::Recovery(finding), is_first);
         }
         split
     }
@@ -269,7 +271,7 @@ impl<'a> Split<'a> {
         let mut seen_titles = BTreeSet::new();
         for report in reports {
             let is_first = seen_titles.insert(report.story().title);
-            split.add(Candidate::Items(report), is_first);
+            split.add(UnshrunkFinding::Items(report), is_first);
         }
         split
     }

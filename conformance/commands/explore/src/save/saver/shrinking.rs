@@ -11,7 +11,7 @@ use lookback_cases::run::CaseResult;
 use lookback_gate::confirmation::Repetition;
 use lookback_reproduce::{NotReproduced, Reproduction, reproduce};
 
-use super::selection::Candidate;
+use super::selection::UnshrunkFinding;
 use crate::judge::items::Pair;
 use crate::judge::items::results::CauseReport;
 use crate::run::Explorer;
@@ -40,7 +40,7 @@ pub(super) enum Shrinking<'a> {
     Vanished(&'a CauseReport),
 }
 
-pub(super) struct Shrinker<'s> {
+pub(super) struct FindingShrinker<'s> {
     /// Runs recovery programs.
     pub explorer: &'s Explorer,
     /// Runs item programs.
@@ -55,23 +55,23 @@ pub(super) struct Shrinker<'s> {
     pub stops: &'s (dyn Fn() -> bool + Sync),
 }
 
-impl Shrinker<'_> {
+impl FindingShrinker<'_> {
     /// Shrinks the finding `candidate` in at most `tries_max` attempts. `None` if it has no case to shrink.
     pub async fn shrink<'a>(
         &self,
-        candidate: Candidate<'a>,
+        candidate: UnshrunkFinding<'a>,
         tries_max: u32,
     ) -> Option<Shrinking<'a>> {
         let draft = self.drafts.entry(&candidate.cause());
         let entry = match (candidate, draft) {
-            (Candidate::Recovery(_), Some(draft)) if draft.is_from_earlier_run => draft,
+            (UnshrunkFinding::Recovery(_), Some(draft)) if draft.is_from_earlier_run => draft,
             // The search may have found a shorter program since it saved the draft. So make the entry anew, and keep only the draft's file.
-            (Candidate::Recovery(finding), draft) => Entry {
+            (UnshrunkFinding::Recovery(finding), draft) => Entry {
                 file: draft.and_then(|it| it.file),
                 ..Entry::of_finding(finding, &self.drafts.command)?
             },
-            (Candidate::Items(_), Some(draft)) => draft,
-            (Candidate::Items(report), None) => {
+            (UnshrunkFinding::Items(_), Some(draft)) => draft,
+            (UnshrunkFinding::Items(report), None) => {
                 return self.shrink_item_program(report, tries_max).await;
             }
         };
@@ -101,7 +101,7 @@ impl Shrinker<'_> {
         );
         if let Some(entry) = entry.await {
             return self
-                .shrink_entry(Candidate::Items(report), entry, tries_max)
+                .shrink_entry(UnshrunkFinding::Items(report), entry, tries_max)
                 .await;
         }
         // No case can assert the difference, so shrink the item program itself.
@@ -122,7 +122,7 @@ impl Shrinker<'_> {
     /// `None` if the entry is not a valid case.
     async fn shrink_entry<'a>(
         &self,
-        candidate: Candidate<'_>,
+        candidate: UnshrunkFinding<'_>,
         entry: Entry,
         tries_max: u32,
     ) -> Option<Shrinking<'a>> {
@@ -153,10 +153,10 @@ impl Shrinker<'_> {
         Some(Shrinking::Done { entry, shrunk })
     }
 
-    async fn run(&self, candidate: Candidate<'_>, program: Program) -> Option<CaseResult> {
+    async fn run(&self, candidate: UnshrunkFinding<'_>, program: Program) -> Option<CaseResult> {
         match candidate {
-            Candidate::Recovery(_) => self.explorer.run_case(program).await,
-            Candidate::Items(_) => self.pair.run_case(&program).await,
+            UnshrunkFinding::Recovery(_) => self.explorer.run_case(program).await,
+            UnshrunkFinding::Items(_) => self.pair.run_case(&program).await,
         }
     }
 
@@ -164,7 +164,7 @@ impl Shrinker<'_> {
     /// that cannot be checked.
     async fn still_fails(
         &self,
-        candidate: Candidate<'_>,
+        candidate: UnshrunkFinding<'_>,
         entry: &Entry,
         why: &NotReproduced,
     ) -> bool {

@@ -1,4 +1,4 @@
-//! The last stage of `Saver`: writes the result of shrinking a finding, and reports it as an [`Event`].
+//! The last stage of `Saver`: writes the result of shrinking a finding, and reports it as an [`SaveEvent`].
 //!
 //! A *regression* is a case that passes on the reference model and fails on the service, and that has *evidence*: a documented rule of
 //! DynamoDB (a *clause*) or a recorded AWS response shows the service to be wrong. It goes into the folder that later runs replay. Any
@@ -13,15 +13,15 @@ use lookback_command::CommandError;
 use lookback_reproduce::files::write_new;
 use lookback_reproduce::{Failure, NotReproduced, Reproduction};
 
-use super::selection::Candidate;
+use super::selection::UnshrunkFinding;
 use super::shrinking::Shrinking;
 use crate::judge::exploration::Exploration;
 use crate::save::drafts::Stored;
-use crate::save::{Drafts, Entry, Event, Options, internal_error};
+use crate::save::{Drafts, Entry, Options, SaveEvent, internal_error};
 use crate::settings::Gate;
 use crate::shrink::{Shrunk, case_file};
 
-pub(super) struct Writer<'w> {
+pub(super) struct CaseWriter<'w> {
     pub run: &'w Exploration,
     pub options: &'w Options,
     pub drafts: &'w Drafts,
@@ -29,14 +29,14 @@ pub(super) struct Writer<'w> {
     /// Says which failures fail the run.
     pub gate: &'w Gate,
     /// Receives what became of each finding.
-    pub observe: &'w dyn Fn(Event<'_>),
+    pub observe: &'w dyn Fn(SaveEvent<'_>),
 }
 
-impl Writer<'_> {
+impl CaseWriter<'_> {
     /// Writes the files for one finding, the `candidate`, according to how its shrinking has ended.
     pub fn write(
         &self,
-        candidate: Candidate<'_>,
+        candidate: UnshrunkFinding<'_>,
         result: Shrinking<'_>,
     ) -> Result<(), CommandError> {
         let cause = &candidate.cause();
@@ -68,7 +68,7 @@ impl Writer<'_> {
             // The item program did not show its difference again, so there is nothing to write.
             Shrinking::Vanished(report) => {
                 let (program, _request) = report.first();
-                (self.observe)(Event::NotReproduced {
+                (self.observe)(SaveEvent::NotReproduced {
                     cause: &report.cause,
                     program,
                 });
@@ -94,7 +94,7 @@ impl Writer<'_> {
         }
         let stored = self.drafts.store(entry, shrunk, self.corpus)?;
         let is_regression = true;
-        (self.observe)(Event::of_stored(cause, &stored, shrunk, is_regression));
+        (self.observe)(SaveEvent::of_stored(cause, &stored, shrunk, is_regression));
         for other in others {
             self.write_other(other)?;
         }
@@ -109,7 +109,7 @@ impl Writer<'_> {
         let cause = other.title.clone();
         let path = other.write_case(&self.drafts.folder)?;
         self.drafts.note(other);
-        (self.observe)(Event::Other {
+        (self.observe)(SaveEvent::Other {
             cause: &cause,
             path: &path,
         });
@@ -137,7 +137,7 @@ impl Writer<'_> {
         let folder = self.drafts.folder.unconfirmed();
         let paths = entry.write(shrunk, &folder, self.corpus, &self.drafts.command)?;
         let is_regression = false;
-        (self.observe)(Event::of_stored(
+        (self.observe)(SaveEvent::of_stored(
             cause,
             &Stored::Own(paths),
             shrunk,
@@ -177,7 +177,7 @@ impl Writer<'_> {
 
     fn report_not_shrunk(&self, cause: &str, path: &Path, why: &NotReproduced) {
         let why = &why.to_string();
-        (self.observe)(Event::NotShrunk { cause, path, why });
+        (self.observe)(SaveEvent::NotShrunk { cause, path, why });
     }
 
     /// Saves an item program as a case that only records the responses.
@@ -189,7 +189,7 @@ impl Writer<'_> {
             &self.drafts.folder.unconfirmed().path.join(file_name),
             &text,
         )?;
-        (self.observe)(Event::Saved {
+        (self.observe)(SaveEvent::Saved {
             cause,
             path: &path,
             steps: shrunk.program.steps.len(),

@@ -15,7 +15,7 @@ use super::overtime::work_in_progress;
 use super::propagation;
 use super::session::Session;
 use crate::finding::{Finding, Got, Place, StepId, Wanted, reads_items};
-use crate::journal::wire::{Received, Sent};
+use crate::journal::wire::{Received, RecordedRequest};
 use crate::journal::{Call, Fact, Sender, Stop, Weight};
 use crate::json::{Json, body_of};
 use crate::run::Answer;
@@ -220,7 +220,7 @@ impl Session<'_> {
         let raw = self.resend_if_lost(request, is_own, raw).await;
         let wire = || {
             let answer = raw.clone().map(Received::of).map_err(Into::into);
-            Box::new((Sent::of(request), answer))
+            Box::new((RecordedRequest::of(request), answer))
         };
         self.note(Fact::Call(Call {
             sender: self

@@ -59,7 +59,7 @@ impl Role {
 
 /// The specification of a table, without the name of its TTL attribute.
 #[derive(Clone, Copy)]
-pub(super) struct TableSpec {
+pub(super) struct TableWithoutTtl {
     pub name: Name,
     pub role: Role,
     /// The types of its partition key `pk`, and of its sort key `sk` if it has one.
@@ -79,7 +79,7 @@ pub(super) struct ExpiringTable {
 
 impl ExpiringTable {
     /// A table whose TTL attribute is `attribute`. If the role makes that attribute a key, `EXPIRES` is used instead.
-    pub fn new(spec: TableSpec, attribute: &'static str) -> Self {
+    pub fn new(spec: TableWithoutTtl, attribute: &'static str) -> Self {
         let attribute = match spec.role {
             Role::IndexOnExpiry | Role::ExpiryAsKey => EXPIRES,
             _ => attribute,
@@ -95,7 +95,7 @@ impl ExpiringTable {
 }
 
 /// The keys and indexes of a table whose TTL attribute is `expiry`.
-fn definition(spec: TableSpec, expiry: Attribute) -> Definition {
+fn definition(spec: TableWithoutTtl, expiry: Attribute) -> Definition {
     let mut keys = Vec::new();
     for (name, &kind) in ["pk", "sk"].into_iter().zip(spec.key_types) {
         keys.push(Attribute::new(name, kind));

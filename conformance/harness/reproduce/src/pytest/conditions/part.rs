@@ -8,14 +8,14 @@ use crate::step::Step;
 
 /// What a condition does if a field on the way to its part is absent.
 #[derive(Clone, Copy, PartialEq)]
-pub enum Absence {
+pub enum IfAbsent {
     /// It may raise an exception, which fails the test as the assertion would.
     Raises,
     /// It evaluates to false without raising, because the test must continue, for example to skip or to try an alternative.
     IsFalse,
 }
 
-impl Absence {
+impl IfAbsent {
     /// The mode for the conditions of `step`. A step has an [excuse](Step::excuse) if it expects something that DynamoDB does not promise.
     /// When the conditions of such a step are false, the test is skipped instead of failed, so they must not raise.
     pub fn in_step(step: &Step) -> Self {
@@ -28,21 +28,21 @@ impl Absence {
 
 /// A part of a response.
 #[derive(Clone)]
-pub struct Part {
+pub struct ResponsePart {
     /// The expression for it, such as `response.get("Table")`. That gives `None` if the part is absent.
     pub value: String,
     /// The expression from which its own parts are read, such as `response["Table"]`.
     pub container: String,
     /// The condition that the field is present, such as `"Table" in response`. `None` if the part is not a field of an object.
     pub presence: Option<String>,
-    pub absence: Absence,
+    pub absence: IfAbsent,
     /// How many lists enclose the part. Nested comprehensions over those lists need different variable names.
     pub depth: usize,
 }
 
-impl Part {
+impl ResponsePart {
     /// The whole value of the Python expression `name`.
-    pub fn named(name: &str, absence: Absence) -> Self {
+    pub fn named(name: &str, absence: IfAbsent) -> Self {
         Self {
             value: name.to_owned(),
             container: name.to_owned(),
@@ -56,7 +56,7 @@ impl Part {
     pub fn non_raising(&self) -> Self {
         Self {
             container: self.value_or("{}"),
-            absence: Absence::IsFalse,
+            absence: IfAbsent::IsFalse,
             ..self.clone()
         }
     }
@@ -81,8 +81,8 @@ impl Part {
             ..self.clone()
         };
         match self.absence {
-            Absence::Raises => field,
-            Absence::IsFalse => field.non_raising(),
+            IfAbsent::Raises => field,
+            IfAbsent::IsFalse => field.non_raising(),
         }
     }
 
@@ -94,7 +94,7 @@ impl Part {
         }
     }
 
-    /// The element of this list at `index`. Its expression raises an exception if there is no such element, even with [`Absence::IsFalse`].
+    /// The element of this list at `index`. Its expression raises an exception if there is no such element, even with [`IfAbsent::IsFalse`].
     pub fn element_at(&self, index: usize) -> Self {
         self.element(&format!("{}[{index}]", self.container))
     }

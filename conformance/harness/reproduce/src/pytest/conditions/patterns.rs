@@ -1,6 +1,6 @@
 //! Translates the patterns of a case into Python conditions, for `conditions`. docs/cases.md defines each operator.
 //!
-//! A pattern is matched against a [`Part`] of a response. For example, `{"Items": {"$length": 2}}` gives
+//! A pattern is matched against a [`ResponsePart`] of a response. For example, `{"Items": {"$length": 2}}` gives
 //! `len(response["Items"]) == 2`. Where a function returns several conditions, all of them have to hold.
 //!
 //! A part has two Python expressions. Its `value`, such as `response.get("Items")`, is `None` if the part is absent. Its `container`, such
@@ -11,29 +11,29 @@
 
 use serde_json::{Value, json};
 
-use super::{Absence, Part, all_of, any_of, negation};
+use super::{IfAbsent, ResponsePart, all_of, any_of, negation};
 use crate::json::{Json, operator};
-use crate::pytest::values::{Encoding, Python, joined};
+use crate::pytest::values::{Python, PythonEncoding, joined};
 
-fn has_length(list: &Part, length: usize) -> String {
+fn has_length(list: &ResponsePart, length: usize) -> String {
     format!("len({}) == {length}", list.value_or("[]"))
 }
 
-fn is_present(part: &Part) -> String {
+fn is_present(part: &ResponsePart) -> String {
     format!("{} is not None", part.value)
 }
 
 /// Wraps a condition that raises an exception on an absent value. Adds an `is not None` test first if the part must not raise.
-fn guarded(part: &Part, condition: String) -> Vec<String> {
+fn guarded(part: &ResponsePart, condition: String) -> Vec<String> {
     match part.absence {
-        Absence::Raises => vec![condition],
-        Absence::IsFalse => vec![is_present(part), condition],
+        IfAbsent::Raises => vec![condition],
+        IfAbsent::IsFalse => vec![is_present(part), condition],
     }
 }
 
 impl Python<'_> {
     /// The conditions under which a part matches a pattern.
-    pub(super) fn matches(&self, part: &Part, pattern: &Value) -> Vec<String> {
+    pub(super) fn matches(&self, part: &ResponsePart, pattern: &Value) -> Vec<String> {
         if let Some((name, argument)) = operator(pattern) {
             return self.matches_operator(part, name, argument);
         }
@@ -69,8 +69,8 @@ impl Python<'_> {
     }
 
     /// The conditions for a pattern that is an operator, such as `{"$length": 2}`.
-    fn matches_operator(&self, part: &Part, name: &str, argument: &Value) -> Vec<String> {
-        let Part {
+    fn matches_operator(&self, part: &ResponsePart, name: &str, argument: &Value) -> Vec<String> {
+        let ResponsePart {
             value, container, ..
         } = part;
         let expected = || self.value(argument);
@@ -111,7 +111,7 @@ impl Python<'_> {
     }
 
     /// The conditions that an object matches a pattern, and has no other fields.
-    fn has_exactly(&self, part: &Part, pattern: &Value) -> Vec<String> {
+    fn has_exactly(&self, part: &ResponsePart, pattern: &Value) -> Vec<String> {
         if *pattern == json!({}) {
             return vec![format!("{} == {{}}", part.value)];
         }
@@ -122,24 +122,24 @@ impl Python<'_> {
     }
 
     /// The condition that a value is neither absent nor null.
-    fn has_any_value(&self, part: &Part) -> String {
+    fn has_any_value(&self, part: &ResponsePart) -> String {
         match (&part.presence, self.encoding) {
             // boto3 leaves out a field that is null, so it is enough that the field is there.
-            (Some(presence), Encoding::Boto3) => presence.clone(),
+            (Some(presence), PythonEncoding::Boto3) => presence.clone(),
             _ => is_present(part),
         }
     }
 
     /// The conditions that a value is null. Only a raw response distinguishes null from absent, because boto3 drops null fields.
-    fn is_null(&self, part: &Part) -> Vec<String> {
+    fn is_null(&self, part: &ResponsePart) -> Vec<String> {
         let is_none = format!("{} is None", part.value);
         match (&part.presence, self.encoding) {
-            (Some(presence), Encoding::Wire) => vec![presence.clone(), is_none],
+            (Some(presence), PythonEncoding::Wire) => vec![presence.clone(), is_none],
             _ => vec![is_none],
         }
     }
 
-    fn has_type(&self, part: &Part, json_type: &Value) -> Vec<String> {
+    fn has_type(&self, part: &ResponsePart, json_type: &Value) -> Vec<String> {
         let is_instance = |class| format!("isinstance({}, {class})", part.value);
         match json_type.as_str() {
             Some("null") => self.is_null(part),
@@ -157,7 +157,7 @@ impl Python<'_> {
     }
 
     /// The condition that an object has exactly the fields with these names.
-    fn has_members(&self, part: &Part, names: &Value) -> String {
+    fn has_members(&self, part: &ResponsePart, names: &Value) -> String {
         format!(
             "sorted({}) == sorted({})",
             part.value_or("[]"),
@@ -166,7 +166,7 @@ impl Python<'_> {
     }
 
     /// The condition that one of `alternatives` matches. They are a list of patterns, or a variable with a list of values.
-    fn one_of(&self, part: &Part, alternatives: &Value) -> String {
+    fn one_of(&self, part: &ResponsePart, alternatives: &Value) -> String {
         if alternatives.is_string() {
             return format!("{} in {}", part.value, self.value(alternatives));
         }
@@ -198,7 +198,7 @@ impl Python<'_> {
     }
 
     /// The conditions that a list has each of `elements`, which is a list of patterns, or a variable with a list of values.
-    fn contains(&self, list: &Part, elements: &Value) -> Vec<String> {
+    fn contains(&self, list: &ResponsePart, elements: &Value) -> Vec<String> {
         if elements.is_string() {
             return vec![format!(
                 "all(it in {} for it in {})",
@@ -211,7 +211,7 @@ impl Python<'_> {
     }
 
     /// Like `contains`, but the list must have nothing else.
-    fn unordered(&self, list: &Part, elements: &Value) -> Vec<String> {
+    fn unordered(&self, list: &ResponsePart, elements: &Value) -> Vec<String> {
         let patterns = elements.list("");
         let values = if elements.is_string() {
             Some(self.value(elements))
@@ -233,7 +233,7 @@ impl Python<'_> {
     }
 
     /// The condition that some element of a list matches a pattern.
-    fn has_element(&self, list: &Part, pattern: &Value) -> String {
+    fn has_element(&self, list: &ResponsePart, pattern: &Value) -> String {
         // For a pattern that says nothing about the content of an element, the test only demands that there is one.
         let ignores_content = pattern.has("$any") || pattern.is("$type", "object");
         if ignores_content {

@@ -1,6 +1,6 @@
 //! Writes the steps that upload S3 objects, or compare the items of a table or an export. Called by `Writer::write_step`.
 //!
-//! A comparison has up to four [`Lists`]: `are` has all items, `contain` and `lack` have parts of items that must be present or absent,
+//! A comparison has up to four [`ItemLists`]: `are` has all items, `contain` and `lack` have parts of items that must be present or absent,
 //! and `changes` has the records of an incremental export. The functions that the Python calls are in `helpers.py`.
 
 use lookback_cases::case::files::{Compress, POLICY_KEY};
@@ -9,11 +9,11 @@ use lookback_cases::finding::Got;
 use lookback_cases::margins::INDEX_WITHIN_S;
 use serde_json::Value;
 
-use super::Writer;
+use super::TestWriter;
 use crate::json::{Json, any_string};
-use crate::pytest::values::{Encoding, Python};
+use crate::pytest::values::{Python, PythonEncoding};
 use crate::source::FLUSH;
-use crate::step::{self, Lists, Step};
+use crate::step::{self, ItemLists, Step};
 
 /// If both sides of a comparison together are longer, the expected list gets a variable, so that the assertion is not wrapped.
 const INLINE_CHARS_MAX: usize = 88;
@@ -27,20 +27,20 @@ fn has_one_spelling(items: &Value) -> bool {
 
 /// Whether the *parts* that a step lists must be present or absent. A part is some attributes of an item, such as its key.
 #[derive(Clone, Copy)]
-enum Presence {
+enum PartsPresence {
     Present,
     Absent,
 }
 
 /// The format of an export's lines.
 #[derive(Clone, Copy, PartialEq)]
-enum Format {
+enum LineFormat {
     Json,
     Ion,
 }
 
 // In all these methods, `read` is the Python expression for what the service has, and `list` is a literal list or a variable.
-impl Writer<'_> {
+impl TestWriter<'_> {
     /// Compares items with the lists `are`, `contain` and `lack` of a step.
     fn compare_items(&mut self, step: &Step, read: &str) {
         let fields = step.file();
@@ -48,10 +48,10 @@ impl Writer<'_> {
             self.assert_all_items(read, list);
         }
         if let Some(list) = fields.get("contain") {
-            self.assert_parts(read, list, Presence::Present);
+            self.assert_parts(read, list, PartsPresence::Present);
         }
         if let Some(list) = fields.get("lack") {
-            self.assert_parts(read, list, Presence::Absent);
+            self.assert_parts(read, list, PartsPresence::Absent);
         }
     }
 
@@ -79,14 +79,14 @@ impl Writer<'_> {
     }
 
     /// Asserts that each listed part matches an item, or that none does.
-    fn assert_parts(&mut self, read: &str, list: &Value, presence: Presence) {
+    fn assert_parts(&mut self, read: &str, list: &Value, presence: PartsPresence) {
         match list.as_array().map(Vec::as_slice) {
             Some([]) => {}
             Some([part]) => {
                 let matching = format!("matching({read}, {})", self.boto3().value(part));
                 self.line(&match presence {
-                    Presence::Present => format!("assert {matching}"),
-                    Presence::Absent => format!("assert {matching} == []"),
+                    PartsPresence::Present => format!("assert {matching}"),
+                    PartsPresence::Absent => format!("assert {matching} == []"),
                 });
             }
             _ => {
@@ -95,8 +95,8 @@ impl Writer<'_> {
                     self.line(&format!("found = {read}"));
                 }
                 let is_wrong = match presence {
-                    Presence::Present => "not matching(found, it)",
-                    Presence::Absent => "matching(found, it)",
+                    PartsPresence::Present => "not matching(found, it)",
+                    PartsPresence::Absent => "matching(found, it)",
                 };
                 let expected = self.boto3().value(list);
                 self.line(&format!(
@@ -166,9 +166,9 @@ impl Writer<'_> {
         };
         let client = self.client(request);
         let format = if request.input().is("ExportFormat", "ION") {
-            Format::Ion
+            LineFormat::Ion
         } else {
-            Format::Json
+            LineFormat::Json
         };
         let arn = self.boto3().text(&export.export);
         self.give_up_early_if_stuck(step);
@@ -194,10 +194,10 @@ impl Writer<'_> {
     }
 
     /// Asserts that all lines of an export are in this format. A line of Ion starts with the version marker `$ion_1_0`.
-    fn assert_format(&mut self, format: Format) {
+    fn assert_format(&mut self, format: LineFormat) {
         let is_wrong = match format {
-            Format::Ion => "not it.startswith(\"$ion_1_0\")",
-            Format::Json => "it.startswith(\"$ion_1_0\")",
+            LineFormat::Ion => "not it.startswith(\"$ion_1_0\")",
+            LineFormat::Json => "it.startswith(\"$ion_1_0\")",
         };
         self.line(&format!(
             "assert [it for it in export_lines(s3, export) if {is_wrong}] == []"
@@ -205,10 +205,10 @@ impl Writer<'_> {
     }
 
     /// Compares the lines of an export with the items or the records that the step lists.
-    fn compare_export_lines(&mut self, step: &Step, export: &ExportStep, format: Format) {
+    fn compare_export_lines(&mut self, step: &Step, export: &ExportStep, format: LineFormat) {
         let parser = match format {
-            Format::Ion => "parse_ion",
-            Format::Json => "json.loads",
+            LineFormat::Ion => "parse_ion",
+            LineFormat::Json => "json.loads",
         };
         let items = format!("[{parser}(it)[\"Item\"] for it in export_lines(s3, export)]");
         self.compare_items(step, &items);
@@ -220,15 +220,15 @@ impl Writer<'_> {
     }
 
     /// Checks the step's pattern against the document in which the helper `read_export` sums up all files of an export.
-    fn check_export_files(&mut self, step: &Step, format: Format) {
+    fn check_export_files(&mut self, step: &Step, format: LineFormat) {
         // The test file includes only the helpers that it names, and `parse_ion` is long. So name it only if the step looks at the lines.
         let looks_at_lines = any_string(step, |it| it.contains("items") || it.contains("records"));
-        let document = if format == Format::Ion && looks_at_lines {
+        let document = if format == LineFormat::Ion && looks_at_lines {
             "read_export(s3, export, parse_ion)"
         } else {
             "read_export(s3, export)"
         };
-        self.write_result(step, document, step.expectation(), Encoding::Wire);
+        self.write_result(step, document, step.expectation(), PythonEncoding::Wire);
     }
 
     /// Writes an upload to S3. A case gives the policy of a bucket as the object with the key [`POLICY_KEY`].
@@ -269,7 +269,7 @@ fn bytes_of_upload(python: Python<'_>, step: &Step, put: &PutStep) -> String {
 
 /// Whether a step lists an item or a record that has to be there.
 fn expects_any_item(step: &Step) -> bool {
-    let Lists {
+    let ItemLists {
         are,
         contain,
         changes,

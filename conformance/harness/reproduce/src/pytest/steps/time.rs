@@ -7,7 +7,7 @@ use lookback_cases::case::Quantity;
 use lookback_cases::margins::{DAY_S, LAG_WAIT_S};
 use lookback_cases::program::build;
 
-use super::Writer;
+use super::TestWriter;
 use crate::pytest::values::quoted;
 use crate::sequence::Sequence;
 use crate::step::Step;
@@ -97,7 +97,7 @@ fn python_duration(length_s: f64) -> String {
     }
 }
 
-impl Writer<'_> {
+impl TestWriter<'_> {
     /// Writes a `pytest.skip` for the setups in which the test would wait too long. Writes nothing if both its full and its shortened waits
     /// are tolerable in real time.
     pub(in crate::pytest) fn skip_if_long(&mut self, steps: &[Step]) {

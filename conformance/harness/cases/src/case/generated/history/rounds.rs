@@ -23,21 +23,21 @@ const BATCH_WRITES_MAX: usize = 25;
 const IS_NEW: &str = "attribute_not_exists(pk)";
 
 /// The partition key and the sort key.
-pub(crate) type Key = (String, usize);
-type Items = BTreeMap<Key, Value>;
+pub(crate) type HistoryKey = (String, usize);
+type HistoryItems = BTreeMap<HistoryKey, Value>;
 
 /// One request, without the name of its table.
-pub(crate) struct Write {
+pub(crate) struct HistoryWrite {
     pub operation: &'static str,
     /// For a batch or a transaction, its list of writes.
     input: Value,
     /// The error with which it has to be rejected.
     pub error: Option<&'static str>,
     /// The items that it names.
-    pub keys: Vec<Key>,
+    pub keys: Vec<HistoryKey>,
 }
 
-impl Write {
+impl HistoryWrite {
     /// The step that sends it to `table`.
     pub fn step(&self, table: &str, neighbour: Option<&str>) -> Value {
         let foreign = json!({ "Item": plain("of another table", 0, 0) });
@@ -87,13 +87,13 @@ fn in_table(action: &Value, table: &str) -> Value {
     fields.collect()
 }
 
-struct History {
-    rounds: Vec<Vec<Write>>,
-    states: Vec<Items>,
+struct ApplicationHistory {
+    rounds: Vec<Vec<HistoryWrite>>,
+    states: Vec<HistoryItems>,
 }
 
-static HISTORY: LazyLock<History> = LazyLock::new(|| {
-    let mut table = Table::default();
+static HISTORY: LazyLock<ApplicationHistory> = LazyLock::new(|| {
+    let mut table = HistoryTable::default();
     let mut rounds = Vec::new();
     let mut states = Vec::new();
     for round in 0..=LAST_ROUND {
@@ -111,27 +111,27 @@ static HISTORY: LazyLock<History> = LazyLock::new(|| {
         rounds.push(std::mem::take(&mut table.writes));
         states.push(table.items.clone());
     }
-    History { rounds, states }
+    ApplicationHistory { rounds, states }
 });
 
 /// The writes of each round.
-pub(crate) fn all() -> &'static [Vec<Write>] {
+pub(crate) fn all() -> &'static [Vec<HistoryWrite>] {
     &HISTORY.rounds
 }
 
-pub(crate) fn items_after(round: usize) -> Option<&'static Items> {
+pub(crate) fn items_after(round: usize) -> Option<&'static HistoryItems> {
     HISTORY.states.get(round)
 }
 
 /// The key of an item, if it has the form of this history's.
-pub(crate) fn key_of(item: &Value) -> Option<Key> {
+pub(crate) fn key_of(item: &Value) -> Option<HistoryKey> {
     Some((
         item.text("/pk/S")?.to_owned(),
         item.text("/sk/N")?.parse().ok()?,
     ))
 }
 
-pub(crate) fn is_large(key: &Key) -> bool {
+pub(crate) fn is_large(key: &HistoryKey) -> bool {
     key.0 == LARGE
 }
 
@@ -207,12 +207,12 @@ pub(crate) fn typed_values() -> [(&'static str, Value); 13] {
 
 /// The writes of the current round, and the items after them.
 #[derive(Default)]
-struct Table {
-    writes: Vec<Write>,
-    items: Items,
+struct HistoryTable {
+    writes: Vec<HistoryWrite>,
+    items: HistoryItems,
 }
 
-impl Table {
+impl HistoryTable {
     /// Notes a request that stores the items `put`, and deletes those with the keys `deleted`.
     fn send(&mut self, operation: &'static str, input: Value, put: &[Value], deleted: &[Value]) {
         self.items
@@ -220,7 +220,7 @@ impl Table {
         for key in deleted.iter().filter_map(key_of) {
             self.items.remove(&key);
         }
-        self.writes.push(Write {
+        self.writes.push(HistoryWrite {
             operation,
             input,
             error: None,
@@ -452,7 +452,7 @@ impl Table {
                 &cancelled,
             ),
         ] {
-            self.writes.push(Write {
+            self.writes.push(HistoryWrite {
                 operation,
                 input,
                 error: Some(error),
