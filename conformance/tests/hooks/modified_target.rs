@@ -1,27 +1,17 @@
 //! A wrapper that modifies a target's description, calls, clock and S3 objects.
 
-use std::collections::BTreeMap;
-use std::io::{Read, Write};
 use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use flate2::Compression;
-use flate2::read::MultiGzDecoder;
-use flate2::write::GzEncoder;
 use futures::future::{BoxFuture, ready};
-use lookback_client::s3::{FetchedObject, ListedObject, S3Error};
+use lookback_client::s3::{Buckets, FetchedObject, ListedObject, S3Error};
 use lookback_client::wrapper::{S3Action, S3Reply, S3Request};
 use lookback_client::{Description, RawAnswer, Request, Target, Unreachable};
+use lookback_mutants::objects::{EditObjects, EditUpload, Object, Objects};
 
-/// Objects by key.
-pub type Objects = BTreeMap<String, FetchedObject>;
-/// Modifies the objects of a bucket as they are read.
-pub type EditObjects = Arc<dyn Fn(&mut Objects) + Send + Sync>;
 /// Modifies an HTTP response.
 pub type EditResponse = fn(&Request, &mut RawAnswer);
-/// Modifies the text of an object as it is uploaded.
-pub type EditUpload = fn(String) -> String;
 /// Modifies one object, given its key, as it is downloaded.
 pub type EditDownload = fn(&str, &mut FetchedObject);
 
@@ -114,14 +104,24 @@ impl ModifiedTarget {
     }
 
     async fn modified_objects(&self, bucket: &str, edit: &EditObjects) -> Result<Objects, S3Error> {
-        let (s3, mut objects) = (self.inner.buckets().unwrap(), Objects::new());
-        for listed in s3.list(bucket, "").await? {
-            let object = s3.get(bucket, &listed.key).await?;
-            objects.insert(listed.key, object);
-        }
+        let mut objects = objects_under(self.inner.buckets().unwrap(), bucket, "").await?;
         edit(&mut objects);
         Ok(objects)
     }
+}
+
+/// Downloads the objects whose keys begin with `prefix`.
+pub async fn objects_under(
+    s3: &dyn Buckets,
+    bucket: &str,
+    prefix: &str,
+) -> Result<Objects, S3Error> {
+    let mut objects = Objects::new();
+    for listed in s3.list(bucket, prefix).await? {
+        let FetchedObject { bytes, etag } = s3.get(bucket, &listed.key).await?;
+        objects.insert(listed.key, Object { bytes, etag });
+    }
+    Ok(objects)
 }
 
 impl lookback_client::wrapper::Wrapper for ModifiedTarget {
@@ -157,7 +157,8 @@ impl lookback_client::wrapper::Wrapper for ModifiedTarget {
                 (S3Action::Get, Some(edit)) => {
                     let object = self.modified_objects(bucket, edit).await?.remove(key);
                     let missing = || S3Error::Missing(format!("object {key}"));
-                    object.map(S3Reply::Object).ok_or_else(missing)
+                    let Object { bytes, etag } = object.ok_or_else(missing)?;
+                    Ok(S3Reply::Object(FetchedObject { bytes, etag }))
                 }
                 (S3Action::List, Some(edit)) => {
                     let objects = self.modified_objects(bucket, edit).await?.into_iter();
@@ -182,42 +183,3 @@ impl lookback_client::wrapper::Wrapper for ModifiedTarget {
 }
 
 lookback_client::target_from_wrapper!(ModifiedTarget);
-
-/// Modifies the text of every object whose key has this suffix.
-pub fn edit_texts(suffix: &'static str, change: impl Fn(&str) -> String) -> impl Fn(&mut Objects) {
-    move |objects| {
-        for (_, object) in objects.iter_mut().filter(|(key, _)| key.ends_with(suffix)) {
-            let text = std::str::from_utf8(&object.bytes).unwrap();
-            object.bytes = change(text).into_bytes();
-        }
-    }
-}
-
-/// Replaces each line of each data file by any number of lines. The manifests are not updated.
-pub fn edit_data_lines(change: impl Fn(&str) -> Vec<String>) -> impl Fn(&mut Objects) {
-    move |objects| {
-        for (_, object) in objects.iter_mut().filter(|(key, _)| key.ends_with(".gz")) {
-            let text = gunzip(&object.bytes);
-            let lines: String = text
-                .lines()
-                .flat_map(&change)
-                .map(|line| line + "\n")
-                .collect();
-            object.bytes = gzip(lines.as_bytes());
-        }
-    }
-}
-
-pub fn gunzip(bytes: &[u8]) -> String {
-    let mut text = String::new();
-    MultiGzDecoder::new(bytes)
-        .read_to_string(&mut text)
-        .unwrap();
-    text
-}
-
-pub fn gzip(bytes: &[u8]) -> Vec<u8> {
-    let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
-    encoder.write_all(bytes).unwrap();
-    encoder.finish().unwrap()
-}

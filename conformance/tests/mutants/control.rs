@@ -11,8 +11,8 @@ use lookback_cases::run::{CaseResult, Verdict};
 use lookback_cases::stored::{CaseRun, converted};
 use lookback_cases::words;
 use lookback_check::report::paths::{self, Row};
+use lookback_mutants::objects::{Objects, gzip};
 
-use crate::hooks::modified_target::{Objects, gzip};
 use crate::live_tables::{LIVE_TABLES, beside, habits, of_the_live_table};
 use crate::model::unmodified;
 use crate::mutant::Layer;

@@ -1,7 +1,6 @@
 //! Mutation tests for recovered data. Each defect (wrong items, wrong reads, lost writes) is injected into each
 //! recovery mechanism: a kind of restore, export or import. The test cases that use generated datasets must catch it.
 
-pub mod defects;
 mod drill;
 mod exploration;
 mod situations;
@@ -15,14 +14,19 @@ use lookback_cases::expectations::{Policy, Standing};
 use lookback_cases::run::Verdict;
 use lookback_cases::stored::CaseRun;
 use lookback_check::check::SmokeProfile;
+use lookback_client::Target;
+use lookback_mutants::Mutated;
+use lookback_mutants::data::{Damage, damaging, defects};
 
 use crate::live_tables::{LIVE_TABLES, beside};
+use crate::model::{Mutation, unmodified};
+use crate::mutant::Layer;
 use crate::smoke::{self, Goal};
 use crate::{control, culprits, format_verdicts, runner, trial};
-use target::{Defect, damaged, damaged_model};
+use target::{Defect, damaged_model};
 
 /// Each recovery mechanism as [`damaged_model`] names it, and the id prefix of cases that read its items in every way.
-const MECHANISMS: [(&str, &str); 10] = [
+const CASES_OF_MECHANISMS: [(&str, &str); 10] = [
     ("backup", "data-backup/restores"),
     ("system-backup", "data-system-backup/restores"),
     ("pitr", "data-pitr/older-than-recovery"),
@@ -37,7 +41,7 @@ const MECHANISMS: [(&str, &str); 10] = [
 
 /// Each way in which the source table can have been created, and the cases that cover recovery from such a table: how their
 /// names go on, and the dataset of the one that needs a clock.
-const SOURCE_ORIGINS: [(&str, &str, &str); 5] = [
+const CASES_OF_ORIGINS: [(&str, &str, &str); 5] = [
     ("backup", "after-a-backup", "bytes"),
     ("system-backup", "after-a-system-backup", "numbers"),
     ("pitr", "after-a-point-in-time", "text"),
@@ -45,14 +49,10 @@ const SOURCE_ORIGINS: [(&str, &str, &str); 5] = [
     ("re-creation", "after-re-creation", "numbers"),
 ];
 
-/// A defect in one recovery mechanism.
+/// A defect in one recovery mechanism, and what has to catch it.
 #[derive(Clone)]
 struct DataMutant {
-    defect_name: String,
-    defect: Defect,
-    mechanism: &'static str,
-    /// If set, only tables that were created in this way have the defect.
-    source_origin: Option<&'static str>,
+    damage: Damage,
     catcher: Catcher,
 }
 
@@ -70,7 +70,7 @@ enum Catcher {
 
 impl DataMutant {
     fn name(&self) -> String {
-        format!("data-{}-on-{}", self.defect_name, self.mechanism)
+        self.damage.name()
     }
 
     fn case_id<'a>(&'a self, smoke: &'a SmokeProfile) -> &'a str {
@@ -80,16 +80,24 @@ impl DataMutant {
         }
     }
 
+    fn target(&self) -> Arc<dyn Target> {
+        let damage = &self.damage;
+        Arc::new(damaged_model(
+            damage.mechanism,
+            damage.source_origin,
+            damage.defect,
+        ))
+    }
+
     fn run(&self, case: &Case) -> CaseRun {
-        let model = damaged_model(self.mechanism, self.source_origin, self.defect);
-        runner::run_on(Arc::new(model), case)
+        runner::run_on(self.target(), case)
     }
 
     fn into_smoke_goal(self) -> Option<Goal> {
         let Catcher::Smoke { group, id_part } = self.catcher else {
             return None;
         };
-        let format = match self.mechanism.rsplit('-').next() {
+        let format = match self.damage.mechanism.rsplit('-').next() {
             Some("json") => "\"DYNAMODB_JSON\"",
             Some("ion") => "\"ION\"",
             Some("csv") => "\"CSV\"",
@@ -116,67 +124,44 @@ fn shows_wrong_copy(run: &CaseRun) -> bool {
     })
 }
 
-/// Each defect in each mechanism that it applies to.
 fn mutants() -> Vec<DataMutant> {
-    let mut mutants = Vec::new();
+    let mutants = Damage::all().into_iter().map(|damage| DataMutant {
+        catcher: catcher_of(&damage),
+        damage,
+    });
+    mutants.collect()
+}
+
+fn catcher_of(damage: &Damage) -> Catcher {
     let in_smoke = |group, id_part| Catcher::Smoke { group, id_part };
-    for (mechanism, id_prefix) in MECHANISMS {
-        let mut add = |defect_name: &str, defect, source_origin, catcher| {
-            mutants.push(DataMutant {
-                defect_name: defect_name.to_owned(),
-                defect,
-                mechanism,
-                source_origin,
-                catcher,
-            });
-        };
-        let is_incremental = mechanism.starts_with("incremental");
-        let yields_table = !mechanism.starts_with("export") && !is_incremental;
-        let is_import = mechanism.starts_with("import");
-        for (name, dataset_kind, defect) in defects::all() {
-            let applies = match defect {
-                // CSV cannot represent binary values or nested documents.
-                Defect::Items(_) => {
-                    mechanism != "import-csv" || !["bytes", "documents"].contains(&dataset_kind)
-                }
-                Defect::Read(_) => yields_table,
-                Defect::Write(_) => !is_import && !mechanism.ends_with("-ion"),
-            };
-            // The quick profile has no case that both waits long and has bulk data.
-            let catcher = match is_incremental && ["large", "many"].contains(&dataset_kind) {
-                true => Catcher::Case(format!("{id_prefix}-{dataset_kind}")),
-                false => in_smoke(id_prefix.split('/').next().unwrap(), dataset_kind),
-            };
-            if applies {
-                add(name, defect, None, catcher);
-            }
+    let is_incremental = damage.mechanism.starts_with("incremental");
+    if let Some(dataset_kind) = damage.dataset_kind {
+        let mut mechanisms = CASES_OF_MECHANISMS.into_iter();
+        let (_, id_prefix) = mechanisms.find(|it| it.0 == damage.mechanism).unwrap();
+        // The quick profile has no case that both waits long and has bulk data.
+        if is_incremental && ["large", "many"].contains(&dataset_kind) {
+            return Catcher::Case(format!("{id_prefix}-{dataset_kind}"));
         }
-        if is_import || mechanism.ends_with("-ion") {
-            continue;
-        }
-        // The smoke profile has one origin for each mechanism. Incremental exports need S3 anyway, so they take the import.
-        let smoke_origin = if is_incremental {
-            "import-json"
-        } else {
-            "backup"
-        };
-        let loses_last_item = Defect::Items(|items, _| drop(items.pop()));
-        for (origin, name, dataset_kind) in SOURCE_ORIGINS {
-            let catcher = match is_incremental {
-                _ if origin == smoke_origin => in_smoke("data-chain", name),
-                true => Catcher::Case(format!("data-chain/{name}-{dataset_kind}")),
-                false => Catcher::Case(format!("data-chain/a-minute-{name}-numbers")),
-            };
-            let name = format!("loss-after-{origin}");
-            add(&name, loses_last_item, Some(origin), catcher);
-        }
-        if !is_incremental {
-            let name = "items-with-a-time-to-live-are-lost";
-            let catcher = in_smoke("data-chain", "after-re-creation");
-            add(name, defects::LOSES_ITEMS_WITH_TTL, None, catcher);
-        }
+        return in_smoke(id_prefix.split('/').next().unwrap(), dataset_kind);
     }
-    mutants
+    let Some(origin) = damage.source_origin else {
+        return in_smoke("data-chain", "after-re-creation");
+    };
+    let mut origins = CASES_OF_ORIGINS.into_iter();
+    let (_, name, dataset_kind) = origins.find(|it| it.0 == origin).unwrap();
+    // The smoke profile has one origin for each mechanism. Incremental exports need S3 anyway, so they take the import.
+    match (is_incremental, origin) {
+        (true, "import-json") | (false, "backup") => in_smoke("data-chain", name),
+        (true, _) => Catcher::Case(format!("data-chain/{name}-{dataset_kind}")),
+        (false, _) => Catcher::Case(format!("data-chain/a-minute-{name}-numbers")),
+    }
+}
+
+/// The name of each mutant of data and of situations, and the id of the case that has to catch it.
+pub fn catchers(smoke: &SmokeProfile) -> Vec<(String, String)> {
+    let mutants = mutants().into_iter();
+    let of_data = mutants.map(|it| (it.name(), it.case_id(smoke).to_owned()));
+    of_data.chain(situations::catchers()).collect()
 }
 
 /// The mutants that the smoke profile has to catch.
@@ -192,16 +177,9 @@ fn trials_of_stories(cases: &'static [Case], smoke: &'static SmokeProfile) -> Ve
     for (number, mutant) in mutants().into_iter().enumerate() {
         let trial = trial(format!("culprit-{}", mutant.name()), move || {
             let case = case_by_id(cases, mutant.case_id(smoke));
-            let target = || {
-                Arc::new(damaged_model(
-                    mutant.mechanism,
-                    mutant.source_origin,
-                    mutant.defect,
-                )) as _
-            };
-            let result = runner::judge(target, &[case]).remove(0);
-            let recovery = match mutant.mechanism.split('-').next() {
-                _ if matches!(mutant.defect, Defect::Write(_)) => None,
+            let result = runner::judge(|| mutant.target(), &[case]).remove(0);
+            let recovery = match mutant.damage.mechanism.split('-').next() {
+                _ if matches!(mutant.damage.defect, Defect::Write(_)) => None,
                 Some("backup" | "system") => Some("RestoreTableFromBackup"),
                 Some("pitr") => Some("RestoreTableToPointInTime"),
                 Some("import") => Some("ImportTable"),
@@ -228,22 +206,19 @@ pub fn trials(
     // A defect of writes is on every table, and so is the live table's.
     let of_paths = mutants()
         .into_iter()
-        .filter(|it| !matches!(it.defect, Defect::Write(_)));
+        .filter(|it| !matches!(it.damage.defect, Defect::Write(_)));
     for (number, mutant) in of_paths.enumerate() {
         let mutant: &'static DataMutant = Box::leak(Box::new(mutant));
         for (position, (live_name, defect)) in LIVE_TABLES.into_iter().enumerate() {
             let name = format!("control-{}-beside-{live_name}", mutant.name());
             let trial = trial(name, move || {
                 let case = case_by_id(cases, mutant.case_id(smoke));
-                let live = || runner::model(&beside(defect, &crate::model::unmodified()));
-                let target = || {
-                    Arc::new(damaged(
-                        live(),
-                        mutant.mechanism,
-                        mutant.source_origin,
-                        mutant.defect,
-                    )) as _
-                };
+                let damage = &mutant.damage;
+                let of_path = damaging(damage.mechanism, damage.source_origin, damage.defect);
+                let both = [of_path.clone(), beside(defect, &unmodified())];
+                let layer = Layer::Model(of_path);
+                let target =
+                    || Arc::new(Mutation::new(Mutated::stacked(&both)).in_process(&layer)) as _;
                 let result = runner::judge(target, &[case]).remove(0);
                 assert!(
                     control::is_suspected(&result),
@@ -259,8 +234,8 @@ pub fn trials(
     }
     trials.extend(trials_of_stories(cases, smoke));
     for mutant in mutants() {
-        let (name, mechanism) = (&mutant.defect_name, mutant.mechanism);
-        let (origin, defect) = (mutant.source_origin, mutant.defect);
+        let (name, mechanism) = (&mutant.damage.defect_name, mutant.damage.mechanism);
+        let (origin, defect) = (mutant.damage.source_origin, mutant.damage.defect);
         trials.push(exploration::trial(name, mechanism, origin, defect));
         trials.push(trial(mutant.name(), move || {
             let case_id = mutant.case_id(smoke);
@@ -278,7 +253,7 @@ pub fn trials(
             assert_eq!(standing, Standing::Unexpected, "{case_id}");
         }));
     }
-    trials.extend(MECHANISMS.map(|(mechanism, id_prefix)| {
+    trials.extend(CASES_OF_MECHANISMS.map(|(mechanism, id_prefix)| {
         trial(
             format!("data-other-spelling-passes-on-{mechanism}"),
             move || {

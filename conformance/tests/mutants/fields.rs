@@ -11,10 +11,11 @@ use lookback_cases::run::{CaseResult, Options, Policy, Verdict, judge_program};
 use lookback_client::Target;
 use lookback_in_process::model::Model as ModelTarget;
 use lookback_machine::Plan;
+use lookback_mutants::objects::{edit_data_lines, edit_texts};
 use lookback_reference::{Choices, Settings};
 use lookback_reproduce::{Failure, Limits, NotReproduced, reproduce, with_check};
 
-use crate::hooks::modified_target::{ModifiedTarget, edit_data_lines, edit_texts};
+use crate::hooks::modified_target::ModifiedTarget;
 use crate::model::unmodified;
 use crate::mutant::{Layer, MutantBuilder};
 use crate::prelude::*;

@@ -3,9 +3,6 @@
 //!
 //! A sample runs by default, and `-- --include-ignored kept-` runs all. With `--nocapture`, each prints its cell.
 
-#[path = "../promises/defects.rs"]
-#[allow(dead_code, reason = "the quick tier uses the rest")]
-mod defects;
 #[path = "../promises/generated.rs"]
 pub mod generated;
 #[path = "../promises/limits.rs"]
@@ -18,6 +15,7 @@ use libtest_mimic::Trial;
 use lookback_cases::case::paths::RecoveryPath;
 use lookback_check::check::Promise;
 use lookback_check::report::promises::{Answer, Row};
+use lookback_mutants::promises as defects;
 
 use crate::prelude::*;
 use crate::trial;
@@ -38,7 +36,7 @@ const NAMED: [(usize, &str); 5] = [
     (SURVIVAL, "recreating-table-deletes-old-backups"),
     (
         SYSTEM_BACKUP,
-        "one-system-backup-for-each-name system-backups-can-be-deleted system-backup-created-without-pitr",
+        "one-system-backup-for-each-name system-backups-can-be-deleted system-backup-without-recovery",
     ),
     (
         RECOVERY,
@@ -66,8 +64,11 @@ const NEED_DAYS: &str = "backup-goes-a-month-after-its-table";
 
 /// The defects that have to be told in these words.
 const CELLS: [(&str, &str); 8] = [
-    ("it-stays-listed", "after 36 days, it is still listed"),
-    ("it-is-six-seconds-early", "earlier writes are missing"),
+    (
+        "system-backup-stays-listed",
+        "after 36 days, it is still listed",
+    ),
+    ("restore-is-six-seconds-early", "earlier writes are missing"),
     (
         "a-time-before-the-window-is-accepted",
         "it accepts a time of 100 days ago",
@@ -77,7 +78,7 @@ const CELLS: [(&str, &str); 8] = [
         "it works although recovery is off",
     ),
     (
-        "backup-is-hidden-without-its-table",
+        "backups-of-deleted-tables-are-hidden",
         "although it can be restored, it is not listed by its table's name",
     ),
     (
@@ -97,7 +98,7 @@ const CELLS: [(&str, &str); 8] = [
 /// The further rows that a defect affects, because their paths share the operation that has it.
 const SHARED: [(&str, &[usize]); 4] = [
     (
-        "backup-goes-a-month-after-its-table backup-is-hidden-without-its-table restore-needs-the-table name-of-the-table-stays-taken \
+        "backup-goes-a-month-after-its-table name-of-the-table-stays-taken \
      delete-table-deletes-backups backups-of-deleted-tables-are-hidden a-restore-needs-its-source restore-to-original-name-rejected \
      recreating-table-deletes-old-backups backup-restorable-only-once backup-shares-nested-values",
         &[SYSTEM_BACKUP],
@@ -146,7 +147,6 @@ fn named(mutants: &[Mutant]) -> Vec<(usize, Mutant)> {
     let own = own
         .into_iter()
         .flat_map(|(row, all)| all.into_iter().map(move |it| (row, it)));
-    let own = own.filter(|(_, own)| mutants.iter().all(|it| it.name != own.name));
     rows.chain(own).collect()
 }
 
@@ -235,7 +235,7 @@ fn named_trials(mutants: &[Mutant]) -> impl Iterator<Item = Trial> + use<> {
                 || [
                     "backup-misses-last-two-minutes",
                     "recreating-table-deletes-old-backups",
-                    "its-days-count-from-the-creation-of-its-table",
+                    "system-backup-ages-with-its-table",
                 ]
                 .contains(&mutant.name);
             let trial = trial(format!("kept-named-{}", mutant.name), move || {

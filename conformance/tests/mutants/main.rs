@@ -1,13 +1,11 @@
 //! Mutation tests for the conformance test cases in `corpus/cases`.
 //!
-//! Each mutant is the reference model with one named defect. The mutants cover every mistake in
+//! The mutants are in the crate `lookback-mutants`. Those of its module `catalogue` cover every mistake in
 //! `corpus/clauses/common-mistakes.json` whose clause has cases. A mutant is caught when a case **that cites the clause
 //! that the mutant violates** fails in its steps, not in its setup. The unmodified model must fail no case in the same
 //! harness.
 //!
-//! - [`mutant`]: the builder for mutants, imported through [`prelude`]; there is one file of mutants per group of clauses;
-//! - [`model`]: a mutant's access to requests, responses and the model; [`json`]: helpers to edit them;
-//! - [`content`]: mutations of backup content; [`hooks`]: mutations of HTTP responses and S3 objects;
+//! - [`model`]: makes a target out of a mutant;
 //! - [`data`]: defects in restored, exported and imported items, for the cases with generated data;
 //! - [`control`]: a defect of the live table is never blamed on a path, and hides none of a path;
 //! - [`evidence`]: the runner gathers what blame needs, and the table of paths gives the true reason;
@@ -18,15 +16,14 @@
 //! - [`quick_profile`]: the defects that `check --profile quick` must catch on any emulator;
 //! - [`smoke`]: computes the cases of `check --profile smoke` from the mutants;
 //! - [`written`]: the pytest file of a mutant fails on it, and passes without it;
-//! - [`runner`]: runs cases on a mutant; [`report`]: reports which cases catch which mutant.
+//! - [`runner`]: runs cases on a mutant; [`table`]: which source of programs catches which mutant.
 //!
 //! ```text
 //! cargo test --features slow --test mutants                # one test for each mutant
 //! cargo test --features slow --test mutants -- incremental # mutants with this in their name
 //! LOOKBACK_MUTANTS=gate cargo test --features slow --test mutants    # the quick profile over HTTP, in real time
 //! LOOKBACK_MUTANTS=smoke cargo test --features slow --test mutants   # writes corpus/profiles/smoke.json
-//! LOOKBACK_MUTANTS=table cargo test --features slow --test mutants   # which cases catch which mutant
-//! LOOKBACK_MUTANTS=matrix cargo test --features slow --test mutants  # every mutant against every case
+//! LOOKBACK_MUTANTS=table cargo test --features slow --test mutants   # writes sources.md
 //! ```
 //!
 //! If a mutant is not caught, add a case; do not change the mutant.
@@ -38,65 +35,35 @@
     clippy::disallowed_methods
 )]
 
-mod backups;
 mod baseline;
 mod blame;
-mod content;
 mod control;
 mod culprits;
 mod data;
 mod dimensions;
-mod dropped_settings;
-mod errors;
 mod events;
 mod evidence;
-mod export_files;
-mod exports;
 mod faults;
 mod fields;
 mod gate;
 mod goals;
 #[path = "../hooks/mod.rs"]
 mod hooks;
-mod item_reads;
-mod item_values;
-mod item_writes;
-mod json;
 mod kept;
-mod legacy;
-mod lifecycle;
-mod list_backups;
 mod live_tables;
 mod model;
-mod mutant;
 mod paging;
-mod prelude;
 mod programs;
 mod promises;
 mod quick_profile;
-mod recovery;
-mod recovery_content;
-mod recovery_window;
 mod rejections;
-mod report;
-mod restore;
-mod restore_overrides;
-mod restored_settings;
 mod runner;
-mod settings;
 mod shared_prefix;
 mod smoke;
 mod stories;
-mod survival;
-mod system_backups;
-mod tables;
-mod transactions;
-mod validation;
-mod validation_values;
-mod wire;
+mod table;
 mod written;
 
-use std::collections::BTreeSet;
 use std::path::Path;
 
 use libtest_mimic::{Arguments, Trial};
@@ -106,44 +73,13 @@ use lookback_cases::corpus::{Corpus, Source};
 use lookback_cases::run::Verdict;
 use lookback_cases::stored::CaseRun;
 use lookback_check::check::SmokeProfile;
-use mutant::{Layer, Mutant};
-use report::CaseScope;
+use lookback_mutants::catalogue::{
+    self, backups, content, export_files, item_reads, item_values, item_writes, legacy,
+    list_backups, recovery, restore, restored_settings, transactions,
+};
+use lookback_mutants::mutant::{self, Layer, Mutant};
+use lookback_mutants::{json, prelude};
 use serde_json::Value;
-
-/// Every mutant, group by group.
-fn mutants() -> Vec<Mutant> {
-    [
-        wire::mutants(),
-        validation::mutants(),
-        validation_values::mutants(),
-        errors::mutants(),
-        tables::mutants(),
-        settings::mutants(),
-        backups::mutants(),
-        lifecycle::mutants(),
-        content::mutants(),
-        list_backups::mutants(),
-        survival::mutants(),
-        restore::mutants(),
-        restore_overrides::mutants(),
-        restored_settings::mutants(),
-        dropped_settings::mutants(),
-        recovery::mutants(),
-        recovery_window::mutants(),
-        recovery_content::mutants(),
-        system_backups::mutants(),
-        item_values::mutants(),
-        item_writes::mutants(),
-        item_reads::mutants(),
-        legacy::mutants(),
-        transactions::mutants(),
-        exports::mutants(),
-        export_files::mutants(),
-        promises::mutants(),
-        stories::mutants(),
-    ]
-    .concat()
-}
 
 fn main() {
     let arguments = Arguments::from_args();
@@ -158,12 +94,11 @@ fn main() {
         .part(|case| !case.has_generated_data() && !case.id.contains("/ordinary-history"));
     // Leaked, because the tests need `'static` references.
     let corpus: &'static Corpus = Box::leak(Box::new(corpus));
-    let mutants: &'static [Mutant] = mutants().leak();
+    let mutants: &'static [Mutant] = catalogue::mutants().leak();
     match std::env::var("LOOKBACK_MUTANTS").as_deref() {
         Ok("gate") => return quick_profile::run_in_real_time(mutants),
         Ok("smoke") => return smoke::write(mutants, whole_corpus, &folder),
-        Ok("table") => return report::print(mutants, &corpus.cases, CaseScope::Citing),
-        Ok("matrix") => return report::print(mutants, &corpus.cases, CaseScope::Every),
+        Ok("table") => return table::write(whole_corpus, smoke),
         _ => {}
     }
     let mut trials = vec![
@@ -182,9 +117,8 @@ fn main() {
         trial("common-mistakes-have-mutants", move || {
             assert_common_mistakes_have_mutants(mutants, corpus, &source)
         }),
-        trial("names-are-unique-and-clauses-known", || {
-            assert_well_formed(mutants, corpus)
-        }),
+        trial("clauses-are-known", || assert_clauses_are_known(corpus)),
+        table::verification(whole_corpus, smoke),
     ];
     trials.extend(quick_profile::trials(mutants, corpus));
     trials.extend(promises::trials(corpus));
@@ -296,11 +230,8 @@ fn assert_common_mistakes_have_mutants(mutants: &[Mutant], corpus: &Corpus, sour
     }
 }
 
-/// Checks that names are unique and that each clause exists.
-fn assert_well_formed(mutants: &[Mutant], corpus: &Corpus) {
-    let mut names = BTreeSet::new();
-    for Mutant { name, clause, .. } in mutants {
-        assert!(names.insert(name), "two mutants are called {name}");
+fn assert_clauses_are_known(corpus: &Corpus) {
+    for Mutant { name, clause, .. } in lookback_mutants::all() {
         let exists = corpus.clauses.contains_key(*clause);
         assert!(exists, "{name} breaks the unknown clause {clause}");
     }

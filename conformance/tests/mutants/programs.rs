@@ -12,11 +12,11 @@ use lookback_cases::finding::RecoveryPath;
 use lookback_cases::run::Verdict;
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
 use lookback_machine::{Feature, Plan, Script};
+use lookback_mutants::catalogue::stories::{empty_histories, names_arn};
 
 use crate::hooks::modified_target::{Hooks, ModifiedTarget};
 use crate::mutant::Layer;
 use crate::prelude::*;
-use crate::stories::{empty_histories, names_arn};
 use crate::{control, runner, trial};
 
 /// About as many as a run of a minute has.

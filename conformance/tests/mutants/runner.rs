@@ -14,37 +14,22 @@ use lookback_reference::Settings;
 use tokio::runtime::{Builder, Runtime};
 
 use crate::hooks::modified_target::ModifiedTarget;
-use crate::model::{Behaviour, mutated_backend, stacked_backend, unmodified};
+use crate::model::{Behaviour, Mutation, mutated_backend, stacked_backend, target, unmodified};
 use crate::mutant::{Layer, Mutant};
 
 /// Runs cases on the mutant that `layer` defines. Each case gets a new service, except over HTTP, where they share one.
 pub fn run(layer: &Layer, cases: &[&Case]) -> Vec<CaseRun> {
     let options = options();
     match layer {
-        Layer::Model(behaviour) => run_cases(|| model(behaviour), cases, 1, &options),
-        Layer::ExportFiles(edit_objects) => {
-            let with_edited_objects = || {
-                modified_target(model(&unmodified()), |target| {
-                    target.edit_objects = Some(Arc::clone(edit_objects))
-                })
-            };
-            run_cases(with_edited_objects, cases, 1, &options)
+        Layer::Model(_) | Layer::ExportFiles(_) | Layer::ImportSources(_) => {
+            run_cases(|| Arc::new(target(layer)), cases, 1, &options)
         }
-        Layer::ImportSources(edit_upload) => {
-            let target = || {
-                modified_target(model(&unmodified()), |target| {
-                    target.edit_upload = *edit_upload
-                })
-            };
-            run_cases(target, cases, 1, &options)
-        }
-        Layer::Http(edit_response) => {
+        Layer::Http(_) => {
             let runtime = Builder::new_current_thread().enable_all().build().unwrap();
             let started = reference::start(Settings::default(), Identities::default());
             let started = runtime.block_on(started).unwrap();
             let endpoint = Arc::new(started.endpoint);
-            let target =
-                modified_target(endpoint, |target| target.hooks = Arc::new(*edit_response));
+            let target: Arc<dyn Target> = Arc::new(Mutation::of(layer).around(endpoint, layer));
             let runs = judge_many(|| Arc::clone(&target), cases, 1, &options, |_| {});
             let runs = runtime.block_on(runs).unwrap();
             runtime.block_on(started.running.shutdown());

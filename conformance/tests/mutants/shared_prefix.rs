@@ -8,10 +8,11 @@ use lookback_cases::corpus::Corpus;
 use lookback_cases::expectations::Standing;
 use lookback_cases::finding::{Kind, Mismatch};
 use lookback_cases::run::{CaseResult, Verdict};
+use lookback_mutants::objects::{Objects, gunzip, gzip};
 use serde_json::json;
 
 use crate::export_files::rename_keys;
-use crate::hooks::modified_target::{ModifiedTarget, Objects, gunzip, gzip};
+use crate::hooks::modified_target::ModifiedTarget;
 use crate::model::{Behaviour, unmodified};
 use crate::mutant::{Layer, mutant};
 use crate::{control, gate, runner, trial};

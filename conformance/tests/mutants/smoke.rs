@@ -32,7 +32,7 @@ use crate::{data, runner, trial};
 
 const REMEDY: &str = "run `LOOKBACK_MUTANTS=smoke cargo test --features slow --test mutants`";
 /// A request costs an emulator about as much as this many bytes of items.
-const REQUEST_COST_BYTES: usize = 4096;
+pub const REQUEST_COST_BYTES: usize = 4096;
 /// The promises of 35 days. A service that breaks one has lost data, although it returns no wrong item.
 const RETENTION_CLAUSES: [&str; 2] = ["PITR-CFG-015", "SYSTEM-BACKUP-006"];
 /// The cases that no mutant of items leads to.

@@ -25,16 +25,14 @@ use lookback_reference_server::server::{Config, Running, Server};
 use lookback_reproduce::test_of_whole_case;
 use serde_json::{Value, json};
 
-use crate::data::{defects, target::damaged};
-use crate::hooks::modified_target::ModifiedTarget;
 use crate::hooks::proxy;
-use crate::model::{mutated_backend, unmodified};
+use crate::model::Mutation;
 use crate::mutant::{Layer, Mutant, mutant};
 use crate::{cases_citing, runner, trial};
 
 /// It accepts any period, so that the test of an incremental export runs with short waits too.
 const IGNORES_TYPE: &str = "export-type-is-ignored";
-/// One mutant for each path. `DEFECT:MECHANISM:CASE` is a defect of `data/defects.rs`.
+/// One mutant for each path. `MUTANT:CASE` names the case of a data mutant.
 const SAMPLE: [&str; 7] = [
     "restore-copies-live-table",
     "restore-time-is-ignored",
@@ -58,9 +56,9 @@ const OTHERS: [&str; 29] = [
     "summary-omits-null-fields",
     "non-empty-started-marker",
     "missing-item-wrapper",
-    "old-images-are-left-out",
+    "old-images-dropped",
     "compression-is-ignored",
-    "import-with-invalid-lines-completes",
+    "import-overlooks-bad-items",
     "deletion-protection-is-ignored",
     "a-restore-needs-its-source",
     "a-restored-table-is-in-both-regions",
@@ -73,8 +71,8 @@ const OTHERS: [&str; 29] = [
     "a-cancelled-transaction-is-written-in-part",
     "not-found-is-http-404",
     "wrong-crc32-header",
-    "text-is-trimmed:export-ion:data-export/ion-text",
-    "base64-loses-its-plus:import-json:data-import/json-bytes",
+    "data-text-is-trimmed-on-export-ion:data-export/ion-text",
+    "data-base64-loses-its-plus-on-import-json:data-import/json-bytes",
 ];
 
 /// Puts a target on the network: its hooks are on the client's side, where boto3 would miss them.
@@ -137,43 +135,26 @@ async fn respond(State(facade): State<Arc<Facade>>, incoming: Incoming) -> Respo
     response(answer.status, &answer.headers, answer.body)
 }
 
-/// Starts a mutant, and returns its URL.
-async fn serve(layer: &Layer, data_defect: Option<(&str, &'static str)>) -> String {
-    let behaviour = if let Layer::Model(it) = layer {
-        it.clone()
-    } else {
-        unmodified()
-    };
+/// Starts a mutant, and returns its URL. If it `leaves_files_alone` and edits no HTTP response, the server needs no facade.
+async fn serve(layer: &Layer, leaves_files_alone: bool) -> String {
+    let mutation = Mutation::of(layer);
     let config = Config {
         clock: ClockKind::Manual,
         ..Config::default()
     };
-    let server = Server::start_with(config, Box::new(mutated_backend(&behaviour)))
+    let server = Server::start_with(config, Box::new(mutation.backend()))
         .await
         .unwrap();
     let url = server.url();
+    if leaves_files_alone {
+        // It has to outlive this function.
+        std::mem::forget(server);
+        return url;
+    }
     let endpoint = Endpoint::connect(&url, "mutant", Identities::default(), None)
         .await
         .unwrap();
-    let mut target = ModifiedTarget::new(Arc::new(endpoint));
-    match (layer, data_defect) {
-        (_, Some((name, mechanism))) => {
-            let defect = defects::all()
-                .into_iter()
-                .find(|it| it.0 == name)
-                .unwrap()
-                .2;
-            target = damaged(Arc::new(target), mechanism, None, defect);
-        }
-        (Layer::Http(edit), _) => target.hooks = Arc::new(*edit),
-        (Layer::ExportFiles(edit), _) => target.edit_objects = Some(edit.clone()),
-        (Layer::ImportSources(edit), _) => target.edit_upload = *edit,
-        (Layer::Model(_), _) => {
-            // It has to outlive this function.
-            std::mem::forget(server);
-            return url;
-        }
-    }
+    let target = mutation.around(Arc::new(endpoint), layer);
     let facade = Facade {
         target: Arc::new(target),
         server,
@@ -276,13 +257,11 @@ fn prove(mutants: &[Mutant], corpus: &Corpus) {
         .ignores("ExportType IncrementalExportSpecification");
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let served = names.into_iter().map(|name| {
-        let (case, url) = if let [defect, mechanism, case] = Vec::from_iter(name.split(':'))[..] {
+        let (case, url) = if let Some((name, case)) = name.split_once(':') {
+            let mutant = lookback_mutants::named(name).expect(name);
             (
                 case.to_owned(),
-                runtime.block_on(serve(
-                    &Layer::Model(unmodified()),
-                    Some((defect, mechanism)),
-                )),
+                runtime.block_on(serve(&mutant.layer, false)),
             )
         } else {
             let mutant = mutants
@@ -296,7 +275,10 @@ fn prove(mutants: &[Mutant], corpus: &Corpus) {
             cases.sort_by_key(|it| it.steps.len());
             (
                 cases.into_iter().find(fails).expect(name).id.clone(),
-                runtime.block_on(serve(&mutant.layer, None)),
+                runtime.block_on(serve(
+                    &mutant.layer,
+                    matches!(mutant.layer, Layer::Model(_)),
+                )),
             )
         };
         format!("{},{case},{url}", name.replace([':', '/'], "-"))

@@ -14,26 +14,18 @@
     reason = "the slow tier uses the rest of its modules"
 )]
 
-#[path = "../mutants/content.rs"]
-mod content;
-mod defects;
 mod generated;
 #[path = "../hooks/mod.rs"]
 mod hooks;
-#[path = "../mutants/json.rs"]
-mod json;
 mod limits;
 #[path = "../mutants/model.rs"]
 mod model;
-#[path = "../mutants/mutant.rs"]
-mod mutant;
-#[path = "../mutants/prelude.rs"]
-mod prelude;
 mod profile;
 
 use lookback_allocator as _;
 use lookback_check::report::promises::{Answer, doubt_rates};
 use lookback_check::report::{Outcome, terminal};
+use lookback_mutants::{mutant, prelude, promises as defects};
 
 use limits::{Algorithm, DOCUMENTED, Limited};
 use prelude::*;
@@ -117,12 +109,17 @@ fn the_paths_without_a_promise_catch_a_lost_item() {
 #[test]
 fn a_mutant_of_each_path_gets_a_short_story() {
     let of_promises = [
-        (MINUTE, defects::of_the_minute()),
-        (SYSTEM_BACKUP, defects::of_system_backups()),
-        (RECOVERY, defects::of_recovery()),
-        (EXPORTS, defects::of_exports()),
+        (MINUTE, "restore-copies-live-table"),
+        (SYSTEM_BACKUP, "system-backup-is-not-made"),
+        (RECOVERY, "restore-takes-the-present"),
+        (EXPORTS, "export-of-an-earlier-time-is-over-a-minute-early"),
     ];
-    let of_promises = of_promises.map(|(index, mut all)| (all.remove(0), short_cases(index)));
+    let of_promises = of_promises.map(|(index, name)| {
+        (
+            lookback_mutants::named(name).unwrap().clone(),
+            short_cases(index),
+        )
+    });
     let others = defects::of_other_paths()
         .into_iter()
         .zip([vec![INCREMENTAL_CASE], vec![IMPORT_CASE]]);

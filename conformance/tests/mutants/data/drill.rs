@@ -12,13 +12,12 @@ use lookback_client::{Answer, RawAnswer, Request, Target, Unreachable};
 use lookback_drill::report::Status;
 use lookback_drill::{Bucket, Drill, Options, Origin, Plan, Report};
 use lookback_in_process::model::Model;
+use lookback_mutants::data::{SOURCE_ORIGINS, defects};
 use lookback_reference::Settings;
 use lookback_reference_server::storage::{Location, Store};
 use lookback_traffic::dataset::{Activity, Dataset};
 use serde_json::{Value, json};
 
-use super::SOURCE_ORIGINS;
-use super::defects;
 use super::target::{Defect, damaged_model};
 use crate::hooks::modified_target::{Hooks, ModifiedTarget};
 
@@ -34,13 +33,12 @@ pub fn trials() -> Vec<Trial> {
         .into_iter()
         .map(|(name, dataset_kind, defect)| (name.to_owned(), dataset_kind, None, defect))
         .collect();
-    let loses_last_item = Defect::Items(|items, _| drop(items.pop()));
-    mutants.extend(SOURCE_ORIGINS.map(|(source_origin, ..)| {
+    mutants.extend(SOURCE_ORIGINS.map(|source_origin| {
         (
             format!("loss-after-{source_origin}"),
             "numbers",
             Some(source_origin),
-            loses_last_item,
+            defects::LOSES_LAST_ITEM,
         )
     }));
     mutants.push((

@@ -1,11 +1,10 @@
 //! Defects that lose data only in one situation. The case of that situation must catch each.
 
-mod defects;
-
 use libtest_mimic::Trial;
 use lookback_cases::case::{Case, load};
 use lookback_cases::run::Verdict;
 use lookback_cases::stored::CaseRun;
+use lookback_mutants::situations::mutant_of;
 use lookback_traffic::recovery::Program;
 use lookback_traffic::recovery::situation::{Pair, Path, Situation};
 
@@ -21,12 +20,32 @@ fn run_on_its_own(layer: &Layer, pair: Pair) -> CaseRun {
     runner::run(layer, &[&case]).remove(0)
 }
 
+/// Each situation, after its topic.
+fn situations() -> impl Iterator<Item = (&'static str, Situation)> {
+    let topics = Situation::TOPICS.iter();
+    topics.flat_map(|(topic, all)| all.iter().map(move |it| (*topic, *it)))
+}
+
+fn case_id(pair: Pair, topic: &str) -> String {
+    let group = match pair.path {
+        Path::Backup => "backup",
+        Path::PointInTime => "pitr",
+        _ => "incremental",
+    };
+    format!("data-{group}/situation-{topic}")
+}
+
+/// The name of each mutant, and the id of the case that has to catch it.
+pub fn catchers() -> impl Iterator<Item = (String, String)> {
+    situations().map(|(topic, situation)| {
+        let (pair, mutant) = mutant_of(situation);
+        (mutant.name.to_owned(), case_id(pair, topic))
+    })
+}
+
 pub fn trials(cases: &'static [Case]) -> Vec<Trial> {
-    let situations = Situation::TOPICS
-        .iter()
-        .flat_map(|(topic, all)| all.iter().map(move |it| (*topic, *it)));
-    let caught = situations.flat_map(|(topic, situation)| {
-        let (pair, mutant) = defects::mutant_of(situation);
+    let caught = situations().flat_map(|(topic, situation)| {
+        let (pair, mutant) = mutant_of(situation);
         let name = format!("situation-{}", mutant.name);
         let layer = mutant.layer.clone();
         let exclusive = trial(format!("{name}-shows-nowhere-else"), move || {
@@ -36,12 +55,7 @@ pub fn trials(cases: &'static [Case]) -> Vec<Trial> {
             assert_eq!(Vec::from_iter(catchers.map(Pair::name)), [pair.name()]);
         });
         let in_catalogue = trial(name, move || {
-            let group = match pair.path {
-                Path::Backup => "backup",
-                Path::PointInTime => "pitr",
-                _ => "incremental",
-            };
-            let id = format!("data-{group}/situation-{topic}");
+            let id = case_id(pair, topic);
             let case = cases.iter().find(|case| case.id == id).expect(&id);
             let runs = runner::run(&mutant.layer, &[case]);
             let mut differences = runs[0].failure.iter().flat_map(|it| &it.differences);

@@ -1,10 +1,8 @@
 //! The reference model (an in-memory implementation of DynamoDB) as a simulated system. Only this program depends on both
 //! the model and the simulation library.
 
-mod altered;
 mod bucket;
 mod bugs;
-mod faulty;
 
 use std::cell::RefCell;
 use std::num::NonZeroUsize;
@@ -12,6 +10,7 @@ use std::rc::Rc;
 
 use futures::future::LocalBoxFuture;
 use lookback_checker::Contract;
+use lookback_mutants::Mutated;
 use lookback_protocol::wire::Request;
 use lookback_reference::{Buckets, Caller, Choices, Service, Settings, Throttling};
 use lookback_sim::recovery::{PROFILE, Place, Scenario};
@@ -21,7 +20,6 @@ use serde::{Deserialize, Serialize};
 
 use bucket::Bucket;
 pub use bugs::ReferenceBug;
-use faulty::FaultyProxy;
 
 /// The version of the plan file format.
 pub const VERSION: u32 = 1;
@@ -141,6 +139,7 @@ impl System for Reference {
         if self.items_per_step.is_some_and(|it| it.get() % 2 == 1) {
             service = service.with_deferred_restores();
         }
+        let mutant = self.bug.map(ReferenceBug::mutant);
         Rc::new(ReferenceStore {
             restore_targets: RefCell::default(),
             service: RefCell::new(service),
@@ -148,9 +147,9 @@ impl System for Reference {
                 context,
                 self.object_failures_per_mille,
                 items_per_step,
-                self.bug,
+                mutant.map(|it| &it.layer),
             )),
-            proxy: self.bug.map(FaultyProxy::new).map(RefCell::new),
+            mutated: RefCell::new(mutant.map(Mutated::of).unwrap_or_default()),
         })
     }
 }
@@ -159,8 +158,8 @@ struct ReferenceStore {
     service: RefCell<Service>,
     bucket: RefCell<Bucket>,
     restore_targets: RefCell<Vec<String>>,
-    /// Set if the run has a planted bug.
-    proxy: Option<RefCell<FaultyProxy>>,
+    /// Without a planted bug, it passes every request on.
+    mutated: RefCell<Mutated>,
 }
 
 /// The account and region of all recorded requests.
@@ -169,6 +168,15 @@ fn caller() -> Caller {
 }
 
 impl ReferenceStore {
+    fn apply(&self, service: &mut Service, caller: &Caller, request: Request) -> CallResult {
+        let mut mutated = self.mutated.borrow_mut();
+        let result = mutated.apply(service, time::now_us(), caller, request);
+        for edit in mutated.take_export_edits() {
+            self.bucket.borrow_mut().edit_export(edit);
+        }
+        Some(result)
+    }
+
     /// Completes the restores whose tables are ACTIVE, and notes the one that `request` starts.
     fn complete_due_restores(&self, service: &mut Service, request: &Request) {
         let (now_us, mut targets) = (time::now_us(), self.restore_targets.borrow_mut());
@@ -194,10 +202,7 @@ impl Store for ReferenceStore {
             if client.is_multiple_of(2) {
                 service.work_ahead();
             }
-            Some(match &self.proxy {
-                Some(proxy) => proxy.borrow_mut().apply(service, request),
-                None => service.apply(time::now_us(), &caller(), request),
-            })
+            self.apply(service, &caller(), request)
         })
     }
 
@@ -208,12 +213,7 @@ impl Store for ReferenceStore {
         };
         let service = &mut *self.service.borrow_mut();
         self.bucket.borrow_mut().run_due_transfers(service);
-        Some(match &self.proxy {
-            Some(proxy) => proxy
-                .borrow_mut()
-                .apply_elsewhere(service, &caller, request),
-            None => service.apply(time::now_us(), &caller, request),
-        })
+        self.apply(service, &caller, request)
     }
 
     fn violated_invariant(&self) -> Option<String> {
@@ -221,7 +221,7 @@ impl Store for ReferenceStore {
     }
 
     fn put_object(&self, name: String, bytes: Vec<u8>) {
-        self.bucket.borrow_mut().insert(name, bytes);
+        self.bucket.borrow_mut().upload(name, bytes);
     }
 
     fn object(self: Rc<Self>, name: String) -> LocalBoxFuture<'static, Option<Rc<[u8]>>> {

@@ -18,19 +18,21 @@ use super::reference::{self, ReferenceBug, ReferencePlan};
 pub enum AnyBug {
     /// A bug of the built-in distributed store.
     Specimen(PlantedBug),
-    /// A bug that a proxy injects in front of the reference model.
+    /// A mutant of the reference model.
     Reference(ReferenceBug),
 }
 
 impl AnyBug {
     pub fn all() -> impl Iterator<Item = Self> {
         let specimen = PlantedBug::ALL.iter().copied().map(Self::Specimen);
-        specimen.chain(ReferenceBug::ALL.iter().copied().map(Self::Reference))
+        specimen.chain(ReferenceBug::planted().map(Self::Reference))
     }
 
-    /// The bug that `--bug` names.
+    /// The bug that `--bug` names. That may also be a mutant that `--bugs` leaves to other tests.
     pub fn named(name: &str) -> Result<Self, CommandError> {
-        Self::all().find(|bug| bug.name() == name).ok_or_else(|| {
+        let planted = Self::all().find(|bug| bug.name() == name);
+        let bug = planted.or_else(|| ReferenceBug::named(name).map(Self::Reference));
+        bug.ok_or_else(|| {
             let names = Vec::from_iter(Self::all().map(Self::name)).join(", ");
             CommandError(format!(
                 "no planted bug is called {name:?}: give --bug one of {names}"
@@ -41,13 +43,11 @@ impl AnyBug {
     /// The planted bug of a campaign. `CampaignConfig::mutant` can only hold a bug of the distributed store, so a bug of the reference
     /// model is encoded in the profile name.
     pub fn from_campaign_config(config: &CampaignConfig) -> Option<Self> {
-        let reference = ReferenceBug::ALL
-            .iter()
-            .find(|bug| bug.system_name() == config.profile);
+        let reference = ReferenceBug::all().find(|bug| bug.system_name() == config.profile);
         config
             .mutant
             .map(Self::Specimen)
-            .or(reference.copied().map(Self::Reference))
+            .or(reference.map(Self::Reference))
     }
 
     pub fn name(self) -> &'static str {

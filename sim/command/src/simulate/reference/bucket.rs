@@ -6,14 +6,13 @@ use std::rc::Rc;
 
 use lookback_formats::import::ImportSource;
 use lookback_formats::{ExportPlan, Sink, write_export};
+use lookback_mutants::mutant::Layer;
+use lookback_mutants::objects::{ExportEdit, Object, Objects};
 use lookback_protocol::wire::import::ImportTableDescription;
 use lookback_reference::{ExportProgress, Failure, PartialExport, Service};
 use lookback_sim::recovery::OBJECT_STORE_FAILURE;
 use lookback_sim::{RunContext, time};
 use oorandom::Rand32;
-
-use super::ReferenceBug;
-use super::altered::altered_records;
 
 pub struct Bucket {
     objects: BTreeMap<String, Rc<[u8]>>,
@@ -22,7 +21,8 @@ pub struct Bucket {
     /// The exports whose records are being collected.
     partial_exports: Vec<PartialExport>,
     rng: Rand32,
-    bug: Option<ReferenceBug>,
+    /// The defect of the planted bug, which may be one of files.
+    defect: Option<&'static Layer>,
     context: RunContext,
 }
 
@@ -31,10 +31,10 @@ impl Bucket {
         context: &RunContext,
         failures_per_mille: u32,
         items_per_step: usize,
-        bug: Option<ReferenceBug>,
+        defect: Option<&'static Layer>,
     ) -> Self {
         Self {
-            bug,
+            defect,
             objects: BTreeMap::new(),
             failures_per_mille,
             items_per_step,
@@ -52,13 +52,47 @@ impl Bucket {
         Err(io::ErrorKind::ConnectionReset.into())
     }
 
-    pub fn insert(&mut self, key: String, bytes: Vec<u8>) {
+    /// Stores the source of an import.
+    pub fn upload(&mut self, key: String, mut bytes: Vec<u8>) {
+        if let Some(Layer::ImportSources(edit)) = self.defect
+            && let Ok(text) = str::from_utf8(&bytes)
+        {
+            bytes = edit(text.to_owned()).into_bytes();
+        }
+        self.insert(key, bytes);
+    }
+
+    fn insert(&mut self, key: String, bytes: Vec<u8>) {
         self.objects.insert(key, bytes.into());
     }
 
     pub fn get(&mut self, key: &str) -> Option<Rc<[u8]>> {
         self.maybe_inject_failure(key).ok()?;
-        self.objects.get(key).cloned()
+        let Some(Layer::ExportFiles(edit)) = self.defect else {
+            return self.objects.get(key).cloned();
+        };
+        let mut objects = self.copies_under("");
+        edit(&mut objects);
+        Some(objects.remove(key)?.bytes.into())
+    }
+
+    pub fn edit_export(&mut self, edit: ExportEdit) {
+        let objects = self.copies_under(edit.prefix());
+        for (key, bytes) in edit.apply(&objects) {
+            self.insert(key, bytes);
+        }
+    }
+
+    fn copies_under(&self, prefix: &str) -> Objects {
+        let objects = self
+            .objects
+            .iter()
+            .filter(|(key, _)| key.starts_with(prefix));
+        let copies = objects.map(|(key, bytes)| {
+            let (bytes, etag) = (bytes.to_vec(), String::new());
+            (key.clone(), Object { bytes, etag })
+        });
+        copies.collect()
     }
 
     /// Writes the exports and reads the imports that are due, as the reference server does.
@@ -72,7 +106,7 @@ impl Bucket {
         self.partial_exports.extend(begun);
         let mut pending = std::mem::take(&mut self.partial_exports);
         while let Some(partial) = pending.pop() {
-            let mut export = match service.gather_export(partial, self.items_per_step) {
+            let export = match service.gather_export(partial, self.items_per_step) {
                 ExportProgress::Whole(export) => *export,
                 // Now and then a request comes between two steps.
                 ExportProgress::Part(partial) if self.rng.rand_range(0..20) == 0 => {
@@ -85,15 +119,8 @@ impl Bucket {
                 }
                 ExportProgress::Gone => continue,
             };
-            let altered = self.bug.and_then(|bug| altered_records(bug, &export));
-            if let Some(records) = &altered {
-                export.description.item_count = records.len().try_into().ok();
-            }
             let plan = ExportPlan::new(&export.description, &export.key).map_err(io::Error::other);
-            let written = plan.and_then(|plan| match altered {
-                Some(records) => write_export(&plan, &*records, self),
-                None => write_export(&plan, &export, self),
-            });
+            let written = plan.and_then(|plan| write_export(&plan, &export, self));
             let arn = export.description.export_arn.unwrap_or_default();
             service.export_written(&arn, written.map_err(to_failure));
         }
