@@ -6,11 +6,11 @@ use clap::Parser;
 use lookback_cases::case::Case;
 use lookback_cases::corpus::{self, Corpus};
 use lookback_cases::expectations::standing::Rules;
-use lookback_cases::expectations::{Policy, Standing};
+use lookback_cases::expectations::{Criteria, Standing};
 use lookback_cases::finding::Tier;
 use lookback_cases::run::{CaseResult, Options, Shared, Verdict, judge_case};
 use lookback_check::report::terminal::{self, Layout};
-use lookback_check::report::{Judged, Outcome, RunInfo, TargetReport};
+use lookback_check::report::{Outcome, Report, RunInfo, TargetReport};
 use lookback_client::Target;
 use lookback_explore::cli::args::ExploreArgs;
 use lookback_explore::cli::one_by_one::{RecoveryProgram, Run};
@@ -215,8 +215,8 @@ fn report_of(result: CaseResult, is_strict: bool) -> Option<String> {
         strict: is_strict,
         ..Rules::default()
     };
-    let policy = Policy::new(&corpus, &rules, Tier::Wording);
-    if policy.standing_of(&result) != Standing::Unexpected {
+    let criteria = Criteria::new(&corpus, &rules, Tier::Wording);
+    if criteria.standing_of(&result) != Standing::Unexpected {
         return None;
     }
     let target = TargetReport {
@@ -231,7 +231,7 @@ fn report_of(result: CaseResult, is_strict: bool) -> Option<String> {
         took_s: 0.0,
         repeat: "lookback check".to_owned(),
     };
-    let report = Judged::of_results(&corpus, &[result], &policy, info);
+    let report = Report::of_results(&corpus, &[result], &criteria, info);
     let (is_gate, names_cases) = (false, false);
     let outcome = Outcome::of(&report);
     Some(terminal::of_run(

@@ -5,9 +5,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use libtest_mimic::Trial;
 use lookback_cases::case::Case;
-use lookback_cases::expectations::Policy;
+use lookback_cases::expectations::Criteria;
 use lookback_cases::expectations::standing::Rules;
-use lookback_check::report::{Judged, RunInfo, TargetReport, causes, terminal};
+use lookback_check::report::{Report, RunInfo, TargetReport, causes, terminal};
 
 use crate::mutant::Layer;
 use crate::prelude::*;
@@ -68,9 +68,9 @@ fn finding(layer: &Layer, id: &str) -> (String, String, String) {
         took_s: 0.0,
         repeat: String::new(),
     };
-    let policy = Policy::new(corpus, &Rules::default(), Default::default());
-    let runs = lookback_cases::stored::converted(&runner::run(layer, &cases));
-    let report = Judged::of_results(corpus, &runs, &policy, info);
+    let criteria = Criteria::new(corpus, &Rules::default(), Default::default());
+    let runs = runner::run(layer, &cases);
+    let report = Report::of_results(corpus, &runs, &criteria, info);
     let cause = causes::of(&report.cases).remove(0).title;
     (
         report.cases[0].clause.clone(),

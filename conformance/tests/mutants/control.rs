@@ -8,7 +8,6 @@ use lookback_cases::corpus::Corpus;
 use lookback_cases::expectations::{Expectations, KnownDifferences};
 use lookback_cases::finding::{Blamed, Finding, Findings, Got, Kind, RecoveryPath, Tier, Wanted};
 use lookback_cases::run::{CaseResult, Verdict};
-use lookback_cases::stored::{CaseRun, converted};
 use lookback_cases::words;
 use lookback_check::report::paths::{self, Row};
 use lookback_mutants::objects::{Objects, gzip};
@@ -71,8 +70,8 @@ pub fn returns_wrong_data(result: &CaseResult) -> bool {
 }
 
 /// A mutant that makes a path wrong is not acquitted by any defect of the live table.
-pub fn assert_path_stays_blamed(mutant: &Mutant, cases: &[Case], runs: &[CaseRun]) {
-    let mut results = runs.iter().map(CaseResult::from);
+pub fn assert_path_stays_blamed(mutant: &Mutant, cases: &[Case], runs: &[CaseResult]) {
+    let mut results = runs.iter();
     // A mutant of items changes the copies too, in a way that depends on which writes have succeeded.
     let is_of_a_path = !mutant.clause.starts_with("ITEM-");
     let wrong = results.find(|it| is_of_a_path && !blamed_paths(it).is_empty());
@@ -81,7 +80,7 @@ pub fn assert_path_stays_blamed(mutant: &Mutant, cases: &[Case], runs: &[CaseRun
         for (name, defect) in LIVE_TABLES {
             let behaviour = beside(defect, behaviour);
             let result = runner::judge(|| runner::model(&behaviour), &[case]).remove(0);
-            let are_its_paths = blamed_paths(&result).is_subset(&blamed_paths(&alone));
+            let are_its_paths = blamed_paths(&result).is_subset(&blamed_paths(alone));
             assert!(
                 is_suspected(&result) && are_its_paths,
                 "{name}: {}",
@@ -92,15 +91,15 @@ pub fn assert_path_stays_blamed(mutant: &Mutant, cases: &[Case], runs: &[CaseRun
 }
 
 /// Only a mutant of items or of their expiry changes what the live table holds.
-pub fn assert_live_table_is_not_blamed(mutant: &Mutant, runs: &[CaseRun]) {
+pub fn assert_live_table_is_not_blamed(mutant: &Mutant, runs: &[CaseResult]) {
     if mutant.clause.starts_with("ITEM-") || mutant.clause.starts_with("TTL-") {
         return;
     }
-    for result in runs.iter().map(CaseResult::from) {
-        let is_blamed = findings(&result)
+    for result in runs {
+        let is_blamed = findings(result)
             .iter()
             .any(|it| it.blamed.is_live_table() && it.tier() == Some(Tier::Data));
-        assert!(!is_blamed, "the live table is blamed: {}", summary(&result));
+        assert!(!is_blamed, "the live table is blamed: {}", summary(result));
     }
 }
 
@@ -270,7 +269,7 @@ fn a_write_to_a_lost_item_is_not_the_live_tables(corpus: &Corpus) {
     });
     let mut file = Expectations::default();
     file.record(
-        &converted(&runner::run(&loses_documents, &[case])),
+        &runner::run(&loses_documents, &[case]),
         &corpus.cases,
         &corpus.ids(),
         "mutant",
@@ -330,7 +329,7 @@ fn a_wrong_read_is_blamed_on_its_own_path(corpus: &Corpus) {
             RecoveryPath::PointInTime,
         ),
     ] {
-        let result = CaseResult::from(&runner::run(&mutant.layer, &[case(corpus, id)])[0]);
+        let result = runner::run(&mutant.layer, &[case(corpus, id)]).remove(0);
         let blamed = BTreeSet::from_iter(findings(&result).iter().map(|it| it.blamed));
         assert_eq!(blamed, [Blamed::Path(path)].into(), "{}", summary(&result));
     }
@@ -440,13 +439,7 @@ fn a_rejection_stands_in_the_live_row_alone(corpus: &Corpus) {
         let rejects = mutant("", "").on(operation).rejects("ValidationException");
         let runs = runner::run(&rejects.layer, &Vec::from_iter(&part.cases));
         let mut file = Expectations::default();
-        file.record(
-            &converted(&runs),
-            &part.cases,
-            &part.ids(),
-            "mutant",
-            "2026-01-01",
-        );
+        file.record(&runs, &part.cases, &part.ids(), "mutant", "2026-01-01");
         let table = paths::markdown(&[Row::of_expectations(&part, &file)]);
         assert!(
             table.contains("| wrong responses |") && table.ends_with("| right data |\n"),

@@ -10,9 +10,9 @@ use std::sync::Arc;
 
 use libtest_mimic::Trial;
 use lookback_cases::case::Case;
-use lookback_cases::expectations::{Policy, Standing};
-use lookback_cases::run::Verdict;
-use lookback_cases::stored::CaseRun;
+use lookback_cases::expectations::{Criteria, Standing};
+use lookback_cases::run::{CaseResult, Verdict};
+use lookback_cases::stored::Failure;
 use lookback_check::check::SmokeProfile;
 use lookback_client::Target;
 use lookback_mutants::Mutated;
@@ -89,7 +89,7 @@ impl DataMutant {
         ))
     }
 
-    fn run(&self, case: &Case) -> CaseRun {
+    fn run(&self, case: &Case) -> CaseResult {
         runner::run_on(self.target(), case)
     }
 
@@ -117,11 +117,14 @@ impl DataMutant {
     }
 }
 
-fn shows_wrong_copy(run: &CaseRun) -> bool {
+fn shows_wrong_copy(run: &CaseResult) -> bool {
     // Cases call their source table `${t}`. A difference in that table would say nothing about the recovered copy.
-    run.failure.as_ref().is_some_and(|failure| {
-        !failure.step.contains("${t}") && failure.differences[0].at.starts_with("/Items/")
-    })
+    run.failure
+        .as_ref()
+        .map(Failure::from)
+        .is_some_and(|failure| {
+            !failure.step.contains("${t}") && failure.differences[0].at.starts_with("/Items/")
+        })
 }
 
 fn mutants() -> Vec<DataMutant> {
@@ -199,7 +202,7 @@ fn trials_of_stories(cases: &'static [Case], smoke: &'static SmokeProfile) -> Ve
 pub fn trials(
     cases: &'static [Case],
     smoke: &'static SmokeProfile,
-    stored_gate: &'static Policy,
+    stored_gate: &'static Criteria,
 ) -> Vec<Trial> {
     let mut trials = drill::trials();
     trials.extend(situations::trials(cases));
@@ -245,10 +248,7 @@ pub fn trials(
                 "{case_id} is not quick"
             );
             let run = mutant.run(case);
-            let (is_caught, standing) = (
-                shows_wrong_copy(&run),
-                stored_gate.standing_of(&(&run).into()),
-            );
+            let (is_caught, standing) = (shows_wrong_copy(&run), stored_gate.standing_of(&run));
             assert!(is_caught, "not caught: {}", format_verdicts(&[run]));
             assert_eq!(standing, Standing::Unexpected, "{case_id}");
         }));

@@ -8,7 +8,7 @@ use lookback_cases::corpus::Corpus;
 use lookback_cases::expectations::{Expectations, Standing};
 use lookback_cases::finding::{Blamed, Insight, RecoveryPath};
 use lookback_cases::run::{CaseResult, Verdict};
-use lookback_check::report::{Judged, Outcome, RunInfo, TargetReport, paths, terminal};
+use lookback_check::report::{Outcome, Report, RunInfo, TargetReport, paths, terminal};
 use lookback_explore::judge::recovery::Summary;
 use lookback_explore::run::Explorer;
 use lookback_explore::settings::Settings;
@@ -32,7 +32,7 @@ pub fn delete(model: &mut Model, table: &str, is_lost: fn(usize) -> bool) {
     }
 }
 
-pub fn report(corpus: &Corpus, results: &[CaseResult]) -> Judged {
+pub fn report(corpus: &Corpus, results: &[CaseResult]) -> Report {
     let info = RunInfo {
         target: TargetReport {
             name: "mutant".to_owned(),
@@ -44,8 +44,8 @@ pub fn report(corpus: &Corpus, results: &[CaseResult]) -> Judged {
         took_s: 0.0,
         repeat: String::new(),
     };
-    let policy = gate::policy(corpus, Expectations::default());
-    Judged::of_results(corpus, results, &policy, info)
+    let criteria = gate::criteria_of(corpus, Expectations::default());
+    Report::of_results(corpus, results, &criteria, info)
 }
 
 /// The cell of the table of paths for these cases.
@@ -354,9 +354,9 @@ fn the_gate_sees_a_path_turn_wrong_beside_a_known_defect(corpus: &Corpus) {
         "mutant",
         "2026-01-01",
     );
-    let policy = gate::policy(corpus, serde_json::from_str(&file.text()).unwrap());
-    assert_eq!(policy.standing_of(&before[0]), Standing::Expected);
-    assert_eq!(policy.standing_of(&run(true)[0]), Standing::Unexpected);
+    let criteria = gate::criteria_of(corpus, serde_json::from_str(&file.text()).unwrap());
+    assert_eq!(criteria.standing_of(&before[0]), Standing::Expected);
+    assert_eq!(criteria.standing_of(&run(true)[0]), Standing::Unexpected);
 }
 
 fn a_restore_that_always_gets_http_500_returns_no_data(corpus: &Corpus) {

@@ -6,24 +6,24 @@ use libtest_mimic::Trial;
 use lookback_cases::case::Case;
 use lookback_cases::corpus::Corpus;
 use lookback_cases::expectations::standing::Rules;
-use lookback_cases::expectations::{Expectations, Policy};
+use lookback_cases::expectations::{Criteria, Expectations};
 use lookback_cases::finding::Tier;
 use lookback_cases::run::CaseResult;
-use lookback_check::report::{Judged, RunInfo, TargetReport, terminal};
+use lookback_check::report::{Report, RunInfo, TargetReport, terminal};
 
 use crate::prelude::*;
 use crate::{control, trial};
 
-pub fn policy(corpus: &Corpus, file: Expectations) -> Policy {
+pub fn criteria_of(corpus: &Corpus, file: Expectations) -> Criteria {
     let rules = Rules {
         expectations: Some(file),
         ..Rules::default()
     };
-    Policy::new(corpus, &rules, Tier::Wording)
+    Criteria::new(corpus, &rules, Tier::Wording)
 }
 
 /// The gate of a service that has passed every case of release 0.2.0.
-pub fn of_release(corpus: &Corpus) -> Policy {
+pub fn of_release(corpus: &Corpus) -> Criteria {
     let (packed, mut text) = (
         include_bytes!("../compatibility/0be33f6e/moto.json.gz"),
         String::new(),
@@ -35,7 +35,7 @@ pub fn of_release(corpus: &Corpus) -> Policy {
     for entry in ran.as_object_mut().unwrap().values_mut() {
         *entry = format!("pass {}", entry.text("").split_once(' ').unwrap().1).into();
     }
-    policy(
+    criteria_of(
         corpus,
         serde_json::from_value(json!({ "target": "right", "ran": ran })).unwrap(),
     )
@@ -82,7 +82,7 @@ fn the_example_is_a_new_loss(corpus: &Corpus, id: &str) {
             took_s: 0.0,
             repeat: String::new(),
         };
-        let report = Judged::of_results(corpus, &both, &policy(corpus, file), info);
+        let report = Report::of_results(corpus, &both, &criteria_of(corpus, file), info);
         let text = terminal::of_case(&report.cases[0], None);
         let changes = text.split("\n  clause").next().unwrap();
         assert!(changes.contains(&lost_item(new)), "{text}");

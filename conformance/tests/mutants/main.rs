@@ -70,8 +70,8 @@ use libtest_mimic::{Arguments, Trial};
 use lookback_allocator as _;
 use lookback_cases::case::Case;
 use lookback_cases::corpus::{Corpus, Source};
-use lookback_cases::run::Verdict;
-use lookback_cases::stored::CaseRun;
+use lookback_cases::run::{CaseResult, Verdict};
+use lookback_cases::stored::Failure;
 use lookback_check::check::SmokeProfile;
 use lookback_mutants::catalogue::{
     self, backups, content, export_files, item_reads, item_values, item_writes, legacy,
@@ -165,8 +165,8 @@ fn trial(name: impl Into<String>, check: impl FnOnce() + Send + 'static) -> Tria
 fn assert_caught(mutant: &Mutant, cases: &[Case], smoke: &SmokeProfile) {
     let runs = runner::run(&mutant.layer, &cases_citing(mutant.clause, cases));
     // A failure in the setup of a case says nothing about its clause.
-    let fails = |run: &CaseRun| {
-        let failure = run.failure.as_ref();
+    let fails = |run: &CaseResult| {
+        let failure = run.failure.as_ref().map(Failure::from);
         failure.is_some_and(|failure| failure.step.starts_with("steps/"))
     };
     assert!(
@@ -202,9 +202,12 @@ fn assert_no_case_fails(layer: &Layer, mut cases: Vec<&Case>) {
 }
 
 /// Formats each run's verdict and failure, one per line.
-fn format_verdicts(runs: &[CaseRun]) -> String {
+fn format_verdicts(runs: &[CaseResult]) -> String {
     let lines = runs.iter().map(|run| {
-        let failure_text = run.failure.as_ref().map(|failure| format!(": {failure:?}"));
+        let failure_text = run
+            .failure
+            .as_ref()
+            .map(|it| format!(": {:?}", Failure::from(it)));
         format!(
             "{} {}{}",
             run.verdict.word(),

@@ -3,8 +3,7 @@
 
 use libtest_mimic::Trial;
 use lookback_cases::corpus::Corpus;
-use lookback_cases::run::Verdict;
-use lookback_cases::stored::CaseRun;
+use lookback_cases::run::{CaseResult, Verdict};
 
 use crate::mutant::MutantBuilder;
 use crate::prelude::*;
@@ -171,7 +170,7 @@ pub fn trial(catalogue: &'static [Mutant], corpus: &'static Corpus) -> Trial {
             let case = |id| corpus.cases.iter().find(|it| it.id == id).expect(id);
             let cases = Vec::from_iter(ids.split_whitespace().map(case));
             // What is not promised is reported, but fails nothing.
-            let notices = |run: &CaseRun| match run.verdict {
+            let notices = |run: &CaseResult| match run.verdict {
                 Verdict::Unspecified => run.id == "item/a-query-ends-where-nothing-can-follow",
                 verdict => verdict == Verdict::Fail,
             };

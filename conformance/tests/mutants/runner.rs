@@ -5,7 +5,6 @@ use std::sync::atomic::Ordering;
 
 use lookback_cases::case::Case;
 use lookback_cases::run::{CaseResult, Options, Policy, Verdict, judge_many};
-use lookback_cases::stored::{CaseRun, converted};
 use lookback_check::cli::{CheckArgs, Profile};
 use lookback_client::{Identities, Need, Target};
 use lookback_in_process::model::Model as ModelTarget;
@@ -18,7 +17,7 @@ use crate::model::{Behaviour, Mutation, mutated_backend, stacked_backend, target
 use crate::mutant::{Layer, Mutant};
 
 /// Runs cases on the mutant that `layer` defines. Each case gets a new service, except over HTTP, where they share one.
-pub fn run(layer: &Layer, cases: &[&Case]) -> Vec<CaseRun> {
+pub fn run(layer: &Layer, cases: &[&Case]) -> Vec<CaseResult> {
     let options = options();
     match layer {
         Layer::Model(_) | Layer::ExportFiles(_) | Layer::ImportSources(_) => {
@@ -33,14 +32,14 @@ pub fn run(layer: &Layer, cases: &[&Case]) -> Vec<CaseRun> {
             let runs = judge_many(|| Arc::clone(&target), cases, 1, &options, |_| {});
             let runs = runtime.block_on(runs).unwrap();
             runtime.block_on(started.running.shutdown());
-            converted(&runs)
+            runs
         }
     }
 }
 
 /// Runs cases as `check --profile quick` does on a service whose clock cannot be advanced. Waits are simulated, but
 /// count towards the time limits.
-pub fn run_quick_profile(behaviour: &Behaviour, cases: &[Case]) -> Vec<CaseRun> {
+pub fn run_quick_profile(behaviour: &Behaviour, cases: &[Case]) -> Vec<CaseResult> {
     let quick = CheckArgs {
         profile: Profile::Quick,
         ..CheckArgs::default()
@@ -63,17 +62,17 @@ pub fn run_quick_profile(behaviour: &Behaviour, cases: &[Case]) -> Vec<CaseRun> 
 }
 
 /// Runs one case on a mutant of the model, and interrupts the run as soon as the case has its first result.
-pub fn run_and_interrupt(layer: &Layer, case: &Case) -> CaseRun {
+pub fn run_and_interrupt(layer: &Layer, case: &Case) -> CaseResult {
     let Layer::Model(behaviour) = layer else {
         panic!("not a mutant of the model");
     };
     let (options, cases) = (options(), [case]);
     let interrupt = |_: &CaseResult| options.shared.interrupted.store(true, Ordering::Relaxed);
     let runs = judge_many(|| model(behaviour), &cases, 1, &options, interrupt);
-    (&runtime().block_on(runs).unwrap()[0]).into()
+    runtime().block_on(runs).unwrap().remove(0)
 }
 
-/// Runs cases, each on a new target, and returns the findings themselves.
+/// Runs cases, each on a new target.
 pub fn judge(target: impl Fn() -> Arc<dyn Target>, cases: &[&Case]) -> Vec<CaseResult> {
     let options = options();
     runtime()
@@ -120,12 +119,12 @@ pub fn judge_beside_baseline(behaviours: &[Behaviour], case: &Case) -> CaseResul
 }
 
 /// Runs one case on a target.
-pub fn run_on(target: Arc<dyn Target>, case: &Case) -> CaseRun {
+pub fn run_on(target: Arc<dyn Target>, case: &Case) -> CaseResult {
     run_cases(|| Arc::clone(&target), &[case], 1, &options()).remove(0)
 }
 
 /// The ids of the cases that fail.
-pub fn failures(runs: &[CaseRun]) -> Vec<String> {
+pub fn failures(runs: &[CaseResult]) -> Vec<String> {
     let failed = runs.iter().filter(|run| run.verdict == Verdict::Fail);
     failed.map(|run| run.id.clone()).collect()
 }
@@ -136,9 +135,9 @@ fn run_cases(
     cases: &[&Case],
     jobs: usize,
     options: &Options,
-) -> Vec<CaseRun> {
+) -> Vec<CaseResult> {
     let runs = judge_many(target, cases, jobs, options, |_| {});
-    converted(&runtime().block_on(runs).unwrap())
+    runtime().block_on(runs).unwrap()
 }
 
 pub fn model(behaviour: &Behaviour) -> Arc<dyn Target> {

@@ -62,8 +62,8 @@ fn a_neighbour_hides_no_loss(corpus: &Corpus) {
             "differences": { FULL: { entry: 1113 } },
             "ran": { FULL: format!("fail 814a31ea{revision}") },
         });
-        let policy = gate::policy(corpus, serde_json::from_value(file).unwrap());
-        assert_eq!(policy.standing_of(&result), standing);
+        let criteria = gate::criteria_of(corpus, serde_json::from_value(file).unwrap());
+        assert_eq!(criteria.standing_of(&result), standing);
     }
 }
 

@@ -18,7 +18,6 @@ use lookback_cases::corpus::Corpus;
 use lookback_cases::expectations::Expectations;
 use lookback_cases::finding::Tier;
 use lookback_cases::run::CaseResult;
-use lookback_cases::stored::CaseRun;
 use lookback_check::check::SmokeProfile;
 use lookback_check::cli::{CheckArgs, Profile};
 use lookback_check::report::paths::{self, Row};
@@ -59,7 +58,7 @@ pub struct Goal {
     /// A cheap filter of the cases that are worth running.
     pub may_catch: Box<dyn Fn(&Case) -> bool>,
     pub catches: Box<dyn Fn(&Case) -> bool>,
-    pub run: Box<dyn Fn(&Case) -> CaseRun>,
+    pub run: Box<dyn Fn(&Case) -> CaseResult>,
 }
 
 fn quick() -> CheckArgs {
@@ -108,8 +107,8 @@ fn is_about_data(case: &Case, clause: &str) -> bool {
         && !case.has_generated_data()
 }
 
-fn shows_wrong_data(run: &CaseRun, clause: &str) -> bool {
-    crate::control::returns_wrong_data(&run.into())
+fn shows_wrong_data(run: &CaseResult, clause: &str) -> bool {
+    crate::control::returns_wrong_data(run)
         || (run.failure.is_some() && RETENTION_CLAUSES.contains(&clause))
 }
 
@@ -118,9 +117,9 @@ pub fn assert_catches_if_data_is_wrong(
     profile: &SmokeProfile,
     mutant: &Mutant,
     cases: &[Case],
-    runs: &[CaseRun],
+    runs: &[CaseResult],
 ) {
-    let counts = |run: &&CaseRun| {
+    let counts = |run: &&CaseResult| {
         let case = cases.iter().find(|case| case.id == run.id).unwrap();
         shows_wrong_data(run, mutant.clause)
             && is_about_data(case, mutant.clause)
@@ -317,7 +316,7 @@ pub fn trials(
                 let mut runs = ids
                     .iter()
                     .map(|id| (goal.run)(crate::control::case(corpus, id)));
-                if runs.all(|it| CaseResult::from(&it).has_only_right_items()) {
+                if runs.all(|it| it.has_only_right_items()) {
                     missed.push(&goal.name);
                 }
             }

@@ -3,13 +3,13 @@
 use std::sync::{Arc, LazyLock};
 
 use lookback_cases::corpus::{Corpus, Source};
-use lookback_cases::expectations::Policy;
+use lookback_cases::expectations::Criteria;
 use lookback_cases::expectations::standing::Rules;
 use lookback_cases::finding::Tier;
 use lookback_cases::run::{CaseResult, Options, judge_many};
 use lookback_check::check::Promise;
 use lookback_check::report::promises::{Answer, Row};
-use lookback_check::report::{Judged, RunInfo, TargetReport};
+use lookback_check::report::{Report, RunInfo, TargetReport};
 use lookback_client::{Need, Target};
 use lookback_in_process::model::Model as ModelTarget;
 
@@ -105,7 +105,7 @@ pub fn run_with(
     runtime.block_on(results).unwrap()
 }
 
-pub fn report(runs: &[CaseResult]) -> Judged {
+pub fn report(runs: &[CaseResult]) -> Report {
     let info = RunInfo {
         target: TargetReport {
             name: "mutant".to_owned(),
@@ -117,8 +117,8 @@ pub fn report(runs: &[CaseResult]) -> Judged {
         took_s: 0.0,
         repeat: "lookback check".to_owned(),
     };
-    let policy = Policy::new(&CORPUS, &Rules::default(), Tier::Wording);
-    Judged::of_results(&CORPUS, runs, &policy, info)
+    let criteria = Criteria::new(&CORPUS, &Rules::default(), Tier::Wording);
+    Report::of_results(&CORPUS, runs, &criteria, info)
 }
 
 pub fn rows(runs: &[CaseResult]) -> Vec<Row> {

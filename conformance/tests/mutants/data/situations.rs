@@ -2,8 +2,8 @@
 
 use libtest_mimic::Trial;
 use lookback_cases::case::{Case, load};
-use lookback_cases::run::Verdict;
-use lookback_cases::stored::CaseRun;
+use lookback_cases::run::{CaseResult, Verdict};
+use lookback_cases::stored::Failure;
 use lookback_mutants::situations::mutant_of;
 use lookback_traffic::recovery::Program;
 use lookback_traffic::recovery::situation::{Pair, Path, Situation};
@@ -13,7 +13,7 @@ use crate::prelude::*;
 use crate::{format_verdicts, runner, trial};
 
 /// Runs the crossing of one pair, without the other situations of its topic.
-fn run_on_its_own(layer: &Layer, pair: Pair) -> CaseRun {
+fn run_on_its_own(layer: &Layer, pair: Pair) -> CaseResult {
     let script = Program::crossing(pair.path, &[pair.situation], 1).catalogue_script();
     let text = script.case_file(pair.name(), "CONSISTENCY-001", "");
     let case = load::parse("own/pair", "pair.json", &text).unwrap();
@@ -58,7 +58,10 @@ pub fn trials(cases: &'static [Case]) -> Vec<Trial> {
             let id = case_id(pair, topic);
             let case = cases.iter().find(|case| case.id == id).expect(&id);
             let runs = runner::run(&mutant.layer, &[case]);
-            let mut differences = runs[0].failure.iter().flat_map(|it| &it.differences);
+            let mut differences = runs[0]
+                .failure
+                .iter()
+                .flat_map(|it| Failure::from(it).differences);
             let is_caught = differences.any(|it| it.at.starts_with("/Items/"));
             assert!(is_caught, "not caught: {}", format_verdicts(&runs));
         });

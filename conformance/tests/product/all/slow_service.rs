@@ -5,12 +5,12 @@ use std::sync::{Arc, OnceLock};
 
 use async_trait::async_trait;
 use lookback_cases::case::Case;
-use lookback_cases::expectations::Policy;
+use lookback_cases::expectations::Criteria;
 use lookback_cases::expectations::standing::Rules;
 use lookback_cases::finding::Tier;
 use lookback_cases::run::{CaseResult, Options, Verdict, judge_case};
 use lookback_check::cli::CheckArgs;
-use lookback_check::report::{Judged, Outcome, terminal};
+use lookback_check::report::{Outcome, Report, terminal};
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
 use lookback_explore::judge::recovery::Summary;
 use lookback_explore::run::Explorer;
@@ -170,8 +170,8 @@ async fn a_restore_that_never_ends_fails_where_a_plainer_one_does_end() {
             .await
             .unwrap();
         assert_eq!(run.verdict, verdict, "{run:?}");
-        let policy = Policy::new(corpus, &Rules::default(), Tier::Wording);
-        let report = Judged::of_results(corpus, &[run], &policy, run_info());
+        let criteria = Criteria::new(corpus, &Rules::default(), Tier::Wording);
+        let report = Report::of_results(corpus, &[run], &criteria, run_info());
         let outcome = Outcome::of(&report);
         let text = terminal::of_run(&report, Default::default(), &outcome, false, false, corpus);
         assert_eq!(

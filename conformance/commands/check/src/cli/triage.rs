@@ -10,7 +10,7 @@ use lookback_cases::run::Verdict;
 use lookback_command::{CommandError, columns, print};
 
 use crate::report::file::ReportFile;
-use crate::report::{JudgedCase, causes, terminal};
+use crate::report::{CaseReport, causes, terminal};
 
 /// The end of the help text.
 pub const EXAMPLES: &str = "\
@@ -43,7 +43,7 @@ pub fn run(args: &TriageArgs) -> Result<u8, CommandError> {
     let file = ReportFile::read(&args.report)?;
     let (is_complete, report) = (file.is_complete, file.report);
     // Without `--target`, a report is named after its kind of connection, which is no name for the file.
-    let is_named = |case: &JudgedCase| case.repeat.contains(" --target ");
+    let is_named = |case: &CaseReport| case.repeat.contains(" --target ");
     let name = Some(report.target.name.as_str()).filter(|_| report.cases.iter().any(is_named));
     let read_expectations = || {
         let found = Expectations::read(&args.expectations);
@@ -51,7 +51,7 @@ pub fn run(args: &TriageArgs) -> Result<u8, CommandError> {
     };
     let expectations = read_expectations()?;
     // Failure details are compared and saved only if the report is known to have all of them (`is_complete`).
-    let unexpected: Vec<&JudgedCase> = report
+    let unexpected: Vec<&CaseReport> = report
         .cases
         .iter()
         .filter(|case| {

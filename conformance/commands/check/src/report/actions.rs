@@ -10,7 +10,7 @@ use lookback_cases::expectations::Standing;
 use lookback_cases::pattern::difference::shortened;
 use lookback_cases::run::Verdict;
 
-use super::{Judged, JudgedCase, Outcome, causes};
+use super::{CaseReport, Outcome, Report, causes};
 
 /// The length limit of one case's details, in characters.
 const CASE_CHARS_MAX: usize = 2_000;
@@ -19,7 +19,7 @@ const CHANGES_MAX: usize = 50;
 /// How many root causes of failures the summary lists.
 const CAUSES_MAX: usize = 10;
 
-fn unexpected_cases(report: &Judged) -> impl Iterator<Item = &JudgedCase> {
+fn unexpected_cases(report: &Report) -> impl Iterator<Item = &CaseReport> {
     let mut cases = causes::cases_in_fix_order(report);
     cases.sort_by_key(|case| case.is_repair());
     cases
@@ -37,7 +37,7 @@ pub fn group(title: &str, lines: &str) -> String {
 }
 
 /// An `::error` annotation for each unexpected or inconclusive verdict, up to GitHub's limit for one step.
-pub fn render_annotations(report: &Judged) -> String {
+pub fn render_annotations(report: &Report) -> String {
     let mut text = String::new();
     for case in unexpected_cases(report).take(ANNOTATIONS_MAX) {
         let title = format!("{} {}", verdict_label(case), case.id);
@@ -47,7 +47,7 @@ pub fn render_annotations(report: &Judged) -> String {
     text
 }
 
-fn explanation(case: &JudgedCase) -> String {
+fn explanation(case: &CaseReport) -> String {
     match case.verdict {
         Verdict::Pass => format!(
             "the expectations say that it does not pass; --update-expectations takes it out of them\n{}",
@@ -57,7 +57,7 @@ fn explanation(case: &JudgedCase) -> String {
     }
 }
 
-fn verdict_label(case: &JudgedCase) -> &'static str {
+fn verdict_label(case: &CaseReport) -> &'static str {
     match case.verdict {
         Verdict::Pass => "passes now",
         verdict => verdict.word(),
@@ -66,7 +66,7 @@ fn verdict_label(case: &JudgedCase) -> &'static str {
 
 /// The job summary: conformance levels, totals, changes since the baseline, and each unexpected verdict with its rerun command.
 pub fn render_summary(
-    report: &Judged,
+    report: &Report,
     changes: Option<&[CaseChange]>,
     outcome: &Outcome,
 ) -> String {
@@ -94,7 +94,7 @@ pub fn render_summary(
     // What got worse comes before the known defects.
     let causes = match unexpected.is_empty() {
         true => causes::of(&report.cases),
-        false => causes::group_by(unexpected.iter().copied(), JudgedCase::new_findings),
+        false => causes::group_by(unexpected.iter().copied(), CaseReport::new_findings),
     };
     if !causes.is_empty() {
         text.push_str("**Fix first**\n\n");
@@ -131,7 +131,7 @@ pub fn render_summary(
     sanitised(&text)
 }
 
-fn baseline_changes(changes: &[CaseChange], now: &Judged) -> String {
+fn baseline_changes(changes: &[CaseChange], now: &Report) -> String {
     let mut text = String::new();
     let mut list = |name: &str, listed: Vec<&CaseChange>| {
         if !listed.is_empty() {
@@ -158,7 +158,7 @@ fn baseline_changes(changes: &[CaseChange], now: &Judged) -> String {
     }
 }
 
-fn details(case: &JudgedCase) -> String {
+fn details(case: &CaseReport) -> String {
     let (title, story) = (
         escape_html(&case.title),
         explanation(case).replace("```", "'''"),

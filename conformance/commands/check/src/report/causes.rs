@@ -14,7 +14,7 @@ use lookback_cases::finding::{Finding, Tier, mask_volatile};
 use lookback_cases::run::Verdict;
 use lookback_cases::words;
 
-use super::{Judged, JudgedCase};
+use super::{CaseReport, Report};
 pub(super) use order::size;
 use order::{Lead, TurnsByRow};
 
@@ -58,8 +58,8 @@ impl Cause {
 
 /// Groups the failing cases by their most severe difference. The groups are in the order in which to fix them.
 /// Groups the failing cases by their most severe difference. The groups are in the order in which to fix them.
-pub fn of(cases: &[JudgedCase]) -> Vec<Cause> {
-    group_by(cases, JudgedCase::findings)
+pub fn of(cases: &[CaseReport]) -> Vec<Cause> {
+    group_by(cases, CaseReport::findings)
 }
 
 /// A lower rank is more important: first by severity, then items from a backup, export or import before those of a live table.
@@ -78,8 +78,8 @@ pub(super) fn most_important<'a>(findings: &[&'a Finding]) -> Option<&'a Finding
 
 /// Like [`of`], by the chosen findings of each case.
 pub(super) fn group_by<'a>(
-    cases: impl IntoIterator<Item = &'a JudgedCase>,
-    findings_of: impl Fn(&'a JudgedCase) -> Vec<&'a Finding>,
+    cases: impl IntoIterator<Item = &'a CaseReport>,
+    findings_of: impl Fn(&'a CaseReport) -> Vec<&'a Finding>,
 ) -> Vec<Cause> {
     let mut groups = BTreeMap::new();
     for case in cases {
@@ -147,21 +147,21 @@ pub(super) fn group_by<'a>(
 
 /// All cases of a report: the failing ones in the order of their causes, where a known failure that has changed counts
 /// by what is new, then the others by id.
-pub(crate) fn cases_in_fix_order(report: &Judged) -> Vec<&JudgedCase> {
-    let ids = group_by(&report.cases, JudgedCase::new_findings)
+pub(crate) fn cases_in_fix_order(report: &Report) -> Vec<&CaseReport> {
+    let ids = group_by(&report.cases, CaseReport::new_findings)
         .into_iter()
         .flat_map(|cause| cause.cases);
     let positions: BTreeMap<String, usize> = ids.zip(0..).collect();
-    let mut cases: Vec<&JudgedCase> = report.cases.iter().collect();
+    let mut cases: Vec<&CaseReport> = report.cases.iter().collect();
     cases.sort_by_key(|case| positions.get(&case.id).copied().unwrap_or(usize::MAX));
     cases
 }
 
 /// Counts the failing cases by their most severe difference, as in `3 data, 5 behaviour`. Excludes cases whose expected behaviour
 /// is only weakly supported by documentation or observation.
-pub(super) fn failure_counts_by_tier(report: &Judged) -> String {
+pub(super) fn failure_counts_by_tier(report: &Report) -> String {
     let well_supported = report.cases.iter().filter(|case| !case.is_weak());
-    let tiers: Vec<Tier> = well_supported.filter_map(JudgedCase::tier).collect();
+    let tiers: Vec<Tier> = well_supported.filter_map(CaseReport::tier).collect();
     let counts = tiers.iter().collect::<BTreeSet<_>>().into_iter();
     let counts = counts.map(|tier| {
         format!(
@@ -175,11 +175,11 @@ pub(super) fn failure_counts_by_tier(report: &Judged) -> String {
 
 /// Groups cases for review with `lookback triage`: failures by cause, then the other cases by verdict and reason. Each group
 /// comes with its title.
-pub(crate) fn for_triage<'a>(cases: &[&'a JudgedCase]) -> VecDeque<(String, Vec<&'a JudgedCase>)> {
-    let mut ungrouped: BTreeMap<&String, &JudgedCase> =
+pub(crate) fn for_triage<'a>(cases: &[&'a CaseReport]) -> VecDeque<(String, Vec<&'a CaseReport>)> {
+    let mut ungrouped: BTreeMap<&String, &CaseReport> =
         cases.iter().map(|case| (&case.id, *case)).collect();
     let mut groups = VecDeque::new();
-    let causes = group_by(cases.iter().copied(), JudgedCase::new_findings);
+    let causes = group_by(cases.iter().copied(), CaseReport::new_findings);
     for cause in &causes {
         let fields = cause.cases.iter().filter_map(|id| ungrouped.remove(id));
         groups.push_back((
@@ -187,7 +187,7 @@ pub(crate) fn for_triage<'a>(cases: &[&'a JudgedCase]) -> VecDeque<(String, Vec<
             fields.collect(),
         ));
     }
-    let mut groups_by_verdict: BTreeMap<String, Vec<&JudgedCase>> = BTreeMap::new();
+    let mut groups_by_verdict: BTreeMap<String, Vec<&CaseReport>> = BTreeMap::new();
     for case in ungrouped.into_values() {
         let title = match (case.verdict, case.why()) {
             (Verdict::Pass, _) => "passes now".to_owned(),

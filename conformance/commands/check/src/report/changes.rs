@@ -13,7 +13,7 @@ use lookback_cases::finding::Tier;
 use lookback_cases::run::Verdict;
 use lookback_cases::verdict::reason::ReasonKind;
 
-use super::{Figures, Judged, JudgedCase, Outcome};
+use super::{CaseReport, Figures, Outcome, Report};
 
 /// A case whose verdict changed, that still fails but has a new data difference, or that only one run has.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -43,9 +43,9 @@ impl CaseChange {
 
     /// Whether the case got worse in the run `now`: it is a regression, or has wrong data and was not judged before. A new
     /// feature may start with failures, but wrong items are worse than no feature.
-    pub(super) fn is_worse(&self, now: &Judged) -> bool {
+    pub(super) fn is_worse(&self, now: &Report) -> bool {
         let has_wrong_data =
-            |case: &JudgedCase| case.id == self.id && case.tier() == Some(Tier::Data);
+            |case: &CaseReport| case.id == self.id && case.tier() == Some(Tier::Data);
         self.is_loss()
             || (self.from.is_some_and(is_unjudged)
                 && self.to == Some(Verdict::Fail)
@@ -59,8 +59,8 @@ impl CaseChange {
 }
 
 /// The cases whose results changed between two runs, sorted by id.
-pub fn between(before: &Judged, now: &Judged) -> Vec<CaseChange> {
-    let mut cases: BTreeMap<&str, (Option<&JudgedCase>, Option<&JudgedCase>)> = BTreeMap::new();
+pub fn between(before: &Report, now: &Report) -> Vec<CaseChange> {
+    let mut cases: BTreeMap<&str, (Option<&CaseReport>, Option<&CaseReport>)> = BTreeMap::new();
     for case in &before.cases {
         cases.entry(&case.id).or_default().0 = Some(case);
     }
@@ -76,7 +76,7 @@ pub fn between(before: &Judged, now: &Judged) -> Vec<CaseChange> {
             .filter_map(|case| case.reason.as_ref());
         // Wrong data is a change all the same.
         if from.and(to).is_some()
-            && to.and_then(JudgedCase::tier) != Some(Tier::Data)
+            && to.and_then(CaseReport::tier) != Some(Tier::Data)
             && reasons.any(|reason| ReasonKind::parse(reason) == ReasonKind::TransientStatusMissed)
         {
             return None;
@@ -96,8 +96,8 @@ pub fn between(before: &Judged, now: &Judged) -> Vec<CaseChange> {
 }
 
 /// Whether a failing case has a difference in its data that it did not have before.
-fn has_new_data_difference(before: &JudgedCase, now: &JudgedCase) -> bool {
-    let differences = |case: &JudgedCase| case.failure.as_ref().map(KnownDifferences::of);
+fn has_new_data_difference(before: &CaseReport, now: &CaseReport) -> bool {
+    let differences = |case: &CaseReport| case.failure.as_ref().map(KnownDifferences::of);
     differences(before)
         .zip(differences(now))
         .is_some_and(|(before, now)| {
@@ -107,7 +107,7 @@ fn has_new_data_difference(before: &JudgedCase, now: &JudgedCase) -> bool {
 }
 
 /// The cases that both runs have, as they were and as they are.
-fn common_cases<'a>(before: &'a Judged, now: &'a Judged) -> Vec<(&'a JudgedCase, &'a JudgedCase)> {
+fn common_cases<'a>(before: &'a Report, now: &'a Report) -> Vec<(&'a CaseReport, &'a CaseReport)> {
     let earlier: BTreeMap<_, _> = before.cases.iter().map(|case| (&case.id, case)).collect();
     now.cases
         .iter()
@@ -116,9 +116,9 @@ fn common_cases<'a>(before: &'a Judged, now: &'a Judged) -> Vec<(&'a JudgedCase,
 }
 
 /// The verdict counts of both runs over the cases that they have in common.
-pub(super) fn common_figures(before: &Judged, now: &Judged) -> (Figures, Figures) {
+pub(super) fn common_figures(before: &Report, now: &Report) -> (Figures, Figures) {
     let (before, now): (Vec<_>, Vec<_>) = common_cases(before, now).into_iter().unzip();
-    let figures = |cases: Vec<&JudgedCase>| Figures::of(cases);
+    let figures = |cases: Vec<&CaseReport>| Figures::of(cases);
     (figures(before), figures(now))
 }
 
@@ -130,7 +130,7 @@ fn is_unjudged(verdict: Verdict) -> bool {
 /// The outcome of a comparison. It fails on a regression, or on wrong data in a case that was not judged before. It is
 /// inconclusive if an earlier pass is now indeterminate, unspecified or pending, or if no case of both runs passed or failed in
 /// the later one. Cases that only one run has are ignored.
-pub fn outcome_between(before: &Judged, now: &Judged) -> Outcome {
+pub fn outcome_between(before: &Report, now: &Report) -> Outcome {
     let changes = between(before, now);
     let regressions = changes.iter().filter(|change| change.is_loss()).count();
     let now_unjudged = changes
@@ -180,7 +180,7 @@ pub fn outcome_between(before: &Judged, now: &Judged) -> Outcome {
 }
 
 /// The changes as text: regressions, new passes, other changes, and totals.
-pub fn render(before: &Judged, now: &Judged) -> String {
+pub fn render(before: &Report, now: &Report) -> String {
     let changes = between(before, now);
     let mut lines = Vec::new();
     let mut section = |name: &str, entries: Vec<&CaseChange>| {
@@ -241,7 +241,7 @@ pub fn render(before: &Judged, now: &Judged) -> String {
 /// The cases that got worse, and those that pass now.
 pub(super) fn worse_and_gained<'a>(
     changes: &'a [CaseChange],
-    now: &Judged,
+    now: &Report,
 ) -> [Vec<&'a CaseChange>; 2] {
     let worse = changes.iter().filter(|change| change.is_worse(now));
     let gained = changes.iter().filter(|change| change.is_gain());

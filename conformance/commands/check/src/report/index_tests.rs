@@ -6,14 +6,14 @@ use lookback_cases::case::dimension::Dimension;
 use lookback_cases::case::{Case, load};
 use lookback_cases::corpus::index::{CaseIndex, CaseSummary};
 use lookback_cases::corpus::{Corpus, CorpusError, Source};
-use lookback_cases::expectations::Policy;
+use lookback_cases::expectations::Criteria;
 use lookback_cases::expectations::standing::Rules;
 use lookback_cases::finding::Tier;
 use lookback_cases::run::{CaseResult, Verdict};
 
 use super::levels::Level;
 use super::paths::{Row, column_of, columns, shares};
-use super::{Judged, RunInfo, TargetReport};
+use super::{Report, RunInfo, TargetReport};
 
 const CASE: &str = "backup-delete/answers-with-the-description-and-deleted";
 
@@ -85,8 +85,8 @@ fn reported(corpus: &Corpus, part: &str) -> String {
         took_s: 0.0,
         repeat: String::new(),
     };
-    let policy = Policy::new(corpus, &Rules::default(), Tier::Wording);
-    let report = Judged::of_results(corpus, &runs, &policy, info);
+    let criteria = Criteria::new(corpus, &Rules::default(), Tier::Wording);
+    let report = Report::of_results(corpus, &runs, &criteria, info);
     format!("{:?} {:?}", report.levels, Row::of_judged(corpus, &report))
 }
 

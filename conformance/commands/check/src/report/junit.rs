@@ -5,13 +5,13 @@ use lookback_reporting::junit::{self, Status, Test};
 use lookback_cases::expectations::Standing;
 use lookback_cases::run::Verdict;
 
-use super::{Judged, JudgedCase, Outcome, promises, terminal};
+use super::{CaseReport, Outcome, Report, promises, terminal};
 
 /// Renders the report with a given outcome, which may cover more than the cases, such as a soak test.
 ///
 /// # Errors
 /// Serialisation fails.
-pub fn render(report: &Judged, outcome: &Outcome) -> Result<String, quick_junit::SerializeError> {
+pub fn render(report: &Report, outcome: &Outcome) -> Result<String, quick_junit::SerializeError> {
     let cases = report.capabilities.iter().flat_map(|capability| {
         let cases = report.cases.iter();
         cases.filter(|case| case.capability() == capability.name)
@@ -24,7 +24,7 @@ pub fn render(report: &Judged, outcome: &Outcome) -> Result<String, quick_junit:
     junit::render(&report.target.name, report.took_s, tests, outcome)
 }
 
-fn test(case: &JudgedCase) -> Test {
+fn test(case: &CaseReport) -> Test {
     Test {
         suite: case.capability().to_owned(),
         class: case.id.clone(),

@@ -14,7 +14,7 @@ use lookback_cases::run::Verdict;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::JudgedCase;
+use super::CaseReport;
 
 /// A conformance level: a named set of cases that a service must pass to be fit for one use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -187,8 +187,8 @@ impl LevelReport {
     }
 
     /// The progress towards every level, given the case results of a run.
-    pub(super) fn of_cases(corpus: &Corpus, cases: &[JudgedCase]) -> Vec<Self> {
-        let results_by_id: BTreeMap<&str, &JudgedCase> =
+    pub(super) fn of_cases(corpus: &Corpus, cases: &[CaseReport]) -> Vec<Self> {
+        let results_by_id: BTreeMap<&str, &CaseReport> =
             cases.iter().map(|case| (case.id.as_str(), case)).collect();
         let replacements = corpus.replacements();
         let is_replaced = |id: &String| {

@@ -19,7 +19,7 @@ use super::paths::Row;
 use lookback_cases::corpus::Corpus;
 use lookback_cases::expectations::Standing;
 
-use super::{Judged, Outcome, causes};
+use super::{Outcome, Report, causes};
 
 /// What has decided the outcome of a run, besides its cases.
 #[derive(Clone, Copy)]
@@ -31,9 +31,9 @@ pub enum PageGate<'a> {
 
 /// Renders the page. `before` is an earlier report of the same target.
 pub fn render(
-    report: &Judged,
+    report: &Report,
     corpus: &Corpus,
-    before: Option<&Judged>,
+    before: Option<&Report>,
     outcome: &Outcome,
     gate: PageGate<'_>,
 ) -> String {

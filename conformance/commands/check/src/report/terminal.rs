@@ -14,7 +14,7 @@ use lookback_cases::corpus::Corpus;
 use lookback_cases::expectations::Standing;
 use lookback_cases::run::Verdict;
 
-use super::{Figures, Judged, JudgedCase, Outcome, actions, causes};
+use super::{CaseReport, Figures, Outcome, Report, actions, causes};
 pub use case::{details_of, headline};
 use lookback_reporting::lines::{self, Lines};
 use lookback_reporting::story;
@@ -42,7 +42,7 @@ pub struct Layout {
 /// Renders the report with the table of paths. `is_gate`: expectations decide the outcome. `names_cases`: known
 /// failures are told too.
 pub fn of_run(
-    report: &Judged,
+    report: &Report,
     layout: Layout,
     outcome: &Outcome,
     is_gate: bool,
@@ -60,7 +60,7 @@ pub fn of_run(
 }
 
 pub(super) fn render(
-    report: &Judged,
+    report: &Report,
     layout: Layout,
     outcome: &Outcome,
     [is_gate, names_cases]: [bool; 2],
@@ -90,7 +90,7 @@ pub(super) fn render(
         false => lines::wrapped(title, 6, layout.columns) + body,
     };
     if layout.verbose {
-        let in_full = |it: &JudgedCase| {
+        let in_full = |it: &CaseReport| {
             entry(
                 &headline(it),
                 &case::render(it, SHOWN_CHARS_MAX, layout.columns),
@@ -112,7 +112,7 @@ pub(super) fn render(
 }
 
 /// For the live table and each recovery path, whether the right data comes back.
-fn table_of_paths(paths: &Row, report: &Judged, remarks_max: usize) -> String {
+fn table_of_paths(paths: &Row, report: &Report, remarks_max: usize) -> String {
     super::paths::table(paths.cells_to_show(report).iter().map(|cell| {
         let remarks = paths.remarks(cell, report).into_iter().take(remarks_max);
         let remarks = String::from_iter(remarks.map(|it| format!("\n  {it}")));
@@ -121,11 +121,11 @@ fn table_of_paths(paths: &Row, report: &Judged, remarks_max: usize) -> String {
 }
 
 /// Counts the `cases` that are worse than the expectations say.
-fn what_got_worse(report: &Judged, cases: &[&JudgedCase], layout: Layout) -> String {
+fn what_got_worse(report: &Report, cases: &[&CaseReport], layout: Layout) -> String {
     let unexpected = cases
         .iter()
         .filter(|it| it.standing == Standing::Unexpected);
-    let (listed, unlisted): (Vec<&&JudgedCase>, Vec<_>) =
+    let (listed, unlisted): (Vec<&&CaseReport>, Vec<_>) =
         unexpected.partition(|it| it.expected.is_some());
     let mut lines = Lines::new(0, 11, layout.columns);
     let mut label = "got worse";
@@ -153,7 +153,7 @@ fn what_got_worse(report: &Judged, cases: &[&JudgedCase], layout: Layout) -> Str
 }
 
 /// Renders the headline and details of a single case, wrapped at `columns`. Long requests and responses are truncated.
-pub fn of_case(case: &JudgedCase, columns: Option<usize>) -> String {
+pub fn of_case(case: &CaseReport, columns: Option<usize>) -> String {
     let rendered = case::render(case, SHOWN_CHARS_MAX, columns);
     lines::wrapped(&headline(case), 6, columns) + &rendered
 }

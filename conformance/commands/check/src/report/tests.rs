@@ -3,7 +3,7 @@ use std::collections::BTreeMap;
 use lookback_cases::case::load;
 use lookback_cases::corpus::Corpus;
 use lookback_cases::expectations::standing::Rules;
-use lookback_cases::expectations::{Expectations, Expected, Policy};
+use lookback_cases::expectations::{Criteria, Expectations, Expected};
 use lookback_cases::finding::{Findings, Tier};
 use lookback_cases::pattern::Difference;
 use lookback_cases::run::{CaseResult, Verdict};
@@ -107,8 +107,8 @@ pub(super) fn report(rules: &Rules) -> Report {
         took_s: 3.25,
         repeat: "lookback check --endpoint http://127.0.0.1:9".to_owned(),
     };
-    let policy = Policy::new(&corpus(), rules, Tier::Wording);
-    let report = Report::of_results(&corpus(), &runs, &policy, info);
+    let criteria = Criteria::new(&corpus(), rules, Tier::Wording);
+    let report = Report::of_results(&corpus(), &runs, &criteria, info);
     Report {
         tool: "lookback".to_owned(),
         ..report

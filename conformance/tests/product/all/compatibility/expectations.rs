@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use lookback_cases::expectations::standing::Rules;
-use lookback_cases::expectations::{Expectations, Policy, Standing};
+use lookback_cases::expectations::{Criteria, Expectations, Standing};
 use lookback_cases::finding::Tier;
 use lookback_cases::pattern::Difference;
 use lookback_cases::run::{CaseResult, Verdict};
@@ -19,13 +19,13 @@ fn read(release: &str, name: &str) -> Expectations {
         .unwrap()
 }
 
-fn policy(corpus: &lookback_cases::corpus::Corpus, file: Expectations) -> Policy {
+fn criteria_of(corpus: &lookback_cases::corpus::Corpus, file: Expectations) -> Criteria {
     let rules = Rules {
         expectations: Some(file),
         wants_everything: true,
         strict: false,
     };
-    Policy::new(corpus, &rules, Tier::Wording)
+    Criteria::new(corpus, &rules, Tier::Wording)
 }
 
 /// A loss of items in a step that no file lists.
@@ -52,9 +52,9 @@ fn no_entry_of_any_release_hides_a_new_loss_or_is_erased_by_the_update_of_anothe
         let is_known = |id: &String| old.expectations.contains_key(id) || old.ran.contains_key(id);
         let corpus = catalogue.part(|it| is_known(&it.id) && it.id != OTHER);
         assert!(!corpus.cases.is_empty(), "{release}");
-        let policy = policy(&corpus, old.clone());
+        let criteria = criteria_of(&corpus, old.clone());
         for case in &corpus.cases {
-            let standing = policy.standing_of(&new_loss(&case.id));
+            let standing = criteria.standing_of(&new_loss(&case.id));
             assert_ne!(standing, Standing::Expected, "{release}: {}", case.id);
         }
 
@@ -91,12 +91,14 @@ fn unchanged_emulators_are_green_with_their_released_expectations() {
     let reports = PathBuf::from(std::env::var("LOOKBACK_REPORTS").unwrap());
     let (corpus, mut red) = (lookback_cases::corpus::shared().unwrap(), Vec::new());
     for name in ["moto.json", "ministack.json", "roto.json"] {
-        let policy = policy(corpus, read("e48774f5", name));
+        let criteria = criteria_of(corpus, read("e48774f5", name));
         let report = ReportFile::read(&reports.join(name)).unwrap().report;
         assert!(!report.cases.is_empty(), "{name}");
         for case in report.cases {
             let result = case.result;
-            if policy.standing_of(&result) != Standing::Expected && !policy.needs_update(&result) {
+            if criteria.standing_of(&result) != Standing::Expected
+                && !criteria.needs_update(&result)
+            {
                 red.push(format!("{name}: {}", result.id));
             }
         }

@@ -1,7 +1,7 @@
 //! Tests what turns a gate red, with expectations that say which cases ran and with those of earlier releases.
 
 use lookback_cases::expectations::standing::Rules;
-use lookback_cases::expectations::{Expectations, Policy, Standing};
+use lookback_cases::expectations::{Criteria, Expectations, Standing};
 use lookback_cases::finding::Tier;
 use lookback_cases::run::{CaseResult, Verdict};
 use lookback_check::report::table::Column;
@@ -130,8 +130,8 @@ async fn only_a_case_that_is_newer_than_the_file_may_fail() {
         strict: true,
         ..Rules::default()
     };
-    let policy = Policy::new(&CORPUS, &strict, Tier::Wording);
-    assert_eq!(policy.standing_of(&failed[0]), Standing::Unexpected);
+    let criteria = Criteria::new(&CORPUS, &strict, Tier::Wording);
+    assert_eq!(criteria.standing_of(&failed[0]), Standing::Unexpected);
     // The tables of services count as passed only what has run.
     assert_eq!(
         Column::of_expectations(&CORPUS, &lacks_case).figures.pass,

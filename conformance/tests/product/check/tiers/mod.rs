@@ -13,7 +13,7 @@ use lookback_cases::stored::Failure;
 use lookback_check::report::levels::Level;
 use lookback_check::report::paths::{self, Row};
 use lookback_check::report::terminal::Layout;
-use lookback_check::report::{Judged, Outcome, actions, causes, changes, junit, page};
+use lookback_check::report::{Outcome, Report, actions, causes, changes, junit, page};
 use serde_json::{Value, json};
 use service::{
     CORPUS, Defect, GENERATED_DATA_CASE, expectations_from, printed, report, run, run_where,
@@ -63,7 +63,7 @@ const REJECT_RESTORE: Defect = |operation, body| {
 };
 
 /// A report without known failures, in which every difference counts.
-fn default_report(runs: &[CaseResult]) -> Judged {
+fn default_report(runs: &[CaseResult]) -> Report {
     report(runs, None, Tier::Wording)
 }
 

@@ -6,10 +6,10 @@ use async_trait::async_trait;
 use lookback_cases::case::Case;
 use lookback_cases::corpus::Corpus;
 use lookback_cases::expectations::standing::Rules;
-use lookback_cases::expectations::{Expectations, Policy};
+use lookback_cases::expectations::{Criteria, Expectations};
 use lookback_cases::finding::Tier;
 use lookback_cases::run::{CaseResult, Options, judge_case};
-use lookback_check::report::{Judged, Outcome, RunInfo, TargetReport, terminal};
+use lookback_check::report::{Outcome, Report, RunInfo, TargetReport, terminal};
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
 use lookback_in_process::model::Model;
 use serde_json::Value;
@@ -79,17 +79,17 @@ pub fn expectations_from(runs: &[CaseResult]) -> Expectations {
 }
 
 /// Reports the runs against the `known` failures, ignoring differences less severe than `tier`.
-pub fn report(runs: &[CaseResult], known: Option<&Expectations>, tier: Tier) -> Judged {
+pub fn report(runs: &[CaseResult], known: Option<&Expectations>, tier: Tier) -> Report {
     let rules = Rules {
         expectations: known.cloned(),
         ..Rules::default()
     };
-    let policy = Policy::new(&CORPUS, &rules, tier);
-    Judged::of_results(&CORPUS, runs, &policy, run_info())
+    let criteria = Criteria::new(&CORPUS, &rules, tier);
+    Report::of_results(&CORPUS, runs, &criteria, run_info())
 }
 
 /// The report as a terminal shows it.
-pub fn printed(report: &Judged, layout: terminal::Layout) -> String {
+pub fn printed(report: &Report, layout: terminal::Layout) -> String {
     let is_gate = report.cases.iter().any(|case| case.expected.is_some());
     terminal::of_run(
         report,

@@ -6,7 +6,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use lookback_cases::case::Case;
 use lookback_cases::expectations::standing::Rules;
-use lookback_cases::expectations::{Policy, Standing};
+use lookback_cases::expectations::{Criteria, Standing};
 use lookback_cases::finding::Tier;
 use lookback_cases::run::{CaseResult, Options, Verdict, judge_case, relies_on_transient_status};
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
@@ -93,9 +93,9 @@ async fn each_run_is_green_with_the_file_of_each_other() {
             wants_everything: true,
             strict: false,
         };
-        let policy = Policy::new(&corpus, &rules, Tier::Wording);
+        let criteria = Criteria::new(&corpus, &rules, Tier::Wording);
         for (before, now) in all.iter().flat_map(|runs| recorded.iter().zip(runs)) {
-            if policy.standing_of(now) != Standing::Expected {
+            if criteria.standing_of(now) != Standing::Expected {
                 red.insert(&now.id, [before, now].map(summary));
             }
         }

@@ -6,7 +6,7 @@ use lookback_gate::evidence::{Coverage, Evidence, RESTARTS};
 
 use crate::check::Selection;
 use crate::cli::args::CheckArgs;
-use crate::report::Judged;
+use crate::report::Report;
 use crate::report::paths::coverage::add_paths;
 
 impl CheckArgs {
@@ -33,7 +33,7 @@ impl CheckArgs {
         &self,
         selection: &Selection,
         corpus: &Corpus,
-        report: &Judged,
+        report: &Report,
         runs: &[CaseResult],
     ) -> Evidence {
         let mut evidence = Evidence::default();
@@ -66,7 +66,7 @@ impl CheckArgs {
 }
 
 /// One finding for each operation that is served for one table and not for another, unless the expectations know that.
-pub(super) fn partial_refusals(mut refusals: Vec<PartialRefusal>, report: &Judged) -> Vec<String> {
+pub(super) fn partial_refusals(mut refusals: Vec<PartialRefusal>, report: &Report) -> Vec<String> {
     refusals.retain(|refusal| {
         let mut cases = report.cases.iter();
         cases.any(|it| {

@@ -6,10 +6,10 @@ use lookback_cases::words;
 use lookback_command::counted;
 use lookback_reproduce::replay::{Listing, ReplayOutcome, Replayed};
 
-use crate::report::{Judged, JudgedCase};
+use crate::report::{CaseReport, Report};
 
 /// `None` for a case that passes now as it did before.
-fn replayed(before: Option<&JudgedCase>, now: &JudgedCase) -> Option<Replayed> {
+fn replayed(before: Option<&CaseReport>, now: &CaseReport) -> Option<Replayed> {
     let before = before.filter(|it| it.verdict != Verdict::Pass);
     let cause = now
         .failure
@@ -37,7 +37,7 @@ fn replayed(before: Option<&JudgedCase>, now: &JudgedCase) -> Option<Replayed> {
 }
 
 /// The cause of a difference that the case did not have before. The report of an old release may not list them.
-fn new_cause(before: &JudgedCase, now: &JudgedCase) -> Option<String> {
+fn new_cause(before: &CaseReport, now: &CaseReport) -> Option<String> {
     let (known, findings) = (
         KnownDifferences::of(before.failure.as_ref()?),
         now.failure.as_ref()?,
@@ -50,8 +50,8 @@ fn new_cause(before: &JudgedCase, now: &JudgedCase) -> Option<String> {
     new.map(words::cause)
 }
 
-pub fn text(before: &Judged, now: &Judged) -> String {
-    let earlier = |case: &JudgedCase| before.cases.iter().find(|it| it.id == case.id);
+pub fn text(before: &Report, now: &Report) -> String {
+    let earlier = |case: &CaseReport| before.cases.iter().find(|it| it.id == case.id);
     let cases = &Vec::from_iter(now.cases.iter().filter_map(|it| replayed(earlier(it), it)));
     let count = cases
         .iter()

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::path::PathBuf;
 
 use lookback_cases::corpus::Corpus;
-use lookback_cases::expectations::Policy;
+use lookback_cases::expectations::Criteria;
 use lookback_cases::run::CaseResult;
 use lookback_command::{CommandError, columns, counted, print, print_verbatim};
 use lookback_gate::actions::{append_job_summary, is_in_github_actions};
@@ -56,12 +56,12 @@ impl Output {
         &self,
         corpus: &Corpus,
         runs: &[CaseResult],
-        policy: &Policy,
+        criteria: &Criteria,
         info: RunInfo,
     ) -> Report {
         // The command line that reruns a case.
         let command = info.repeat.clone();
-        let mut report = Report::of_results(corpus, runs, policy, info.clone());
+        let mut report = Report::of_results(corpus, runs, criteria, info.clone());
         if let Some(level) = self
             .level
             .filter(|level| level.soak && !self.gates_on_level)
@@ -70,7 +70,7 @@ impl Output {
             let own_runs = Vec::from_iter(runs.iter().filter(|run| level.has(&run.id)).cloned());
             report = Report {
                 levels: report.levels,
-                ..Report::of_results(corpus, &own_runs, policy, info)
+                ..Report::of_results(corpus, &own_runs, criteria, info)
             };
         }
         if self.has_promises {

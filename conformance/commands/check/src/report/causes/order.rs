@@ -7,11 +7,11 @@ use lookback_cases::finding::{Finding, Insight, Kind, RecoveryPath};
 use lookback_cases::words;
 
 use super::most_important;
-use crate::report::JudgedCase;
+use crate::report::CaseReport;
 
 /// How much a reader has to take in to understand a case. The best example has strong evidence, says why, is a simple story or
 /// lists its few items, shows no other defect, and fails early.
-pub(in crate::report) fn size(case: &JudgedCase) -> impl Ord + '_ {
+pub(in crate::report) fn size(case: &CaseReport) -> impl Ord + '_ {
     let findings = case.new_findings();
     let judged = findings.iter().filter(|it| it.tier().is_some());
     let cause_count = BTreeSet::from_iter(judged.map(|it| words::cause(it))).len();
@@ -38,7 +38,7 @@ pub(super) struct Lead {
 
 impl Lead {
     /// Cases in which no path is blamed are all alike.
-    pub fn of(case: &JudgedCase, findings: &[&Finding]) -> Self {
+    pub fn of(case: &CaseReport, findings: &[&Finding]) -> Self {
         let Some(finding) = most_important(findings).filter(|it| it.recovery_path().is_some())
         else {
             return Self::default();

@@ -18,7 +18,7 @@ use lookback_client::Need;
 use serde_json::Value;
 
 use super::Level;
-use crate::report::JudgedCase;
+use crate::report::CaseReport;
 
 /// A case that waits longer than this, in seconds, is optional for the `restores` level. The limit leaves room to wait out the
 /// one-minute window around a backup's creation time, within which a write may or may not be included.
@@ -43,7 +43,7 @@ const ESSENTIAL_POINTERS: [&str; 8] = [
 impl Level {
     /// How a case counts towards this level: as a pass, as a failure, as not attempted (any other verdict), or not at all
     /// (`None`). `run` is `None` if the case was not run.
-    pub(crate) fn verdict(&self, case: &Case, run: Option<&JudgedCase>) -> Option<Verdict> {
+    pub(crate) fn verdict(&self, case: &Case, run: Option<&CaseReport>) -> Option<Verdict> {
         let (verdict, reason) = match run {
             None => (Verdict::Unsupported, None),
             Some(run) if let Some(failure) = &run.failure => {

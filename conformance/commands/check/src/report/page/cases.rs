@@ -15,13 +15,13 @@ use super::answer;
 use crate::explain;
 use crate::report::causes::Cause;
 use crate::report::levels::{LEVELS, Level};
-use crate::report::{Judged, JudgedCase, links};
+use crate::report::{CaseReport, Report, links};
 
 /// The length limit of the difference in a collapsed case, in characters.
 const SHORT_REASON_CHARS_MAX: usize = 160;
 
 /// The filters and the cases, unexpected ones first.
-pub fn render(report: &Judged, corpus: &Corpus, causes: &[Cause]) -> Markup {
+pub fn render(report: &Report, corpus: &Corpus, causes: &[Cause]) -> Markup {
     let numbered_causes = causes.iter().zip(1..);
     let cause_numbers: BTreeMap<&String, usize> = numbered_causes
         .clone()
@@ -32,7 +32,7 @@ pub fn render(report: &Judged, corpus: &Corpus, causes: &[Cause]) -> Markup {
         .iter()
         .map(|case| (case.id.as_str(), case))
         .collect();
-    let mut cases: Vec<&JudgedCase> = report.cases.iter().collect();
+    let mut cases: Vec<&CaseReport> = report.cases.iter().collect();
     cases.sort_by_key(|case| {
         let rank = match (case.standing, case.verdict) {
             (Standing::Unexpected, _) => 0,
@@ -95,7 +95,7 @@ fn filter_select(label: &str, name: &str, values: &[&str]) -> Markup {
 }
 
 /// The name of the verdict category under which the case is counted.
-fn verdict_label(case: &JudgedCase) -> &'static str {
+fn verdict_label(case: &CaseReport) -> &'static str {
     match case.verdict {
         Verdict::Fail if case.is_weak() => "weak fail",
         verdict => verdict.word(),
@@ -103,10 +103,10 @@ fn verdict_label(case: &JudgedCase) -> &'static str {
 }
 
 fn case_entry(
-    case: &JudgedCase,
+    case: &CaseReport,
     definition: Option<&Case>,
     cause: Option<&usize>,
-    report: &Judged,
+    report: &Report,
 ) -> Markup {
     let level = definition.and_then(Level::of);
     let level_verdict = level
@@ -162,7 +162,7 @@ fn case_entry(
 }
 
 /// The first difference, or the reason for the verdict, for a collapsed case.
-fn short_reason(case: &JudgedCase) -> Option<String> {
+fn short_reason(case: &CaseReport) -> Option<String> {
     let first = case.findings().first().map(|it| words::difference(it));
     let change = case.change_lines().into_iter().next();
     let why = change.or(first).or_else(|| case.why());

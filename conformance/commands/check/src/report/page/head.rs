@@ -11,17 +11,17 @@ use crate::report::changes::{self, CaseChange};
 use crate::report::levels::{Level, LevelReport};
 use crate::report::paths::Row;
 use crate::report::table::{percent, title};
-use crate::report::{Figures, Judged, Outcome};
+use crate::report::{Figures, Outcome, Report};
 
 /// How many causes or changed cases are visible; the rest are collapsed.
 const LISTED_MAX: usize = 8;
 
 /// The page header: the target, the table of paths, and four summary figures.
 pub fn header(
-    report: &Judged,
+    report: &Report,
     paths: &Row,
     outcome: &Outcome,
-    before: Option<&Judged>,
+    before: Option<&Report>,
     changes: Option<&[CaseChange]>,
     gate: PageGate<'_>,
 ) -> Markup {
@@ -96,7 +96,7 @@ pub fn against_expectations(outcome: &Outcome) -> Markup {
     html! { section.against { h1 class=(style) { (outcome.text) } } }
 }
 
-fn what_comes_back(report: &Judged, paths: &Row) -> Markup {
+fn what_comes_back(report: &Report, paths: &Row) -> Markup {
     let cells = paths.cells_to_show(report);
     html! {
         @if !cells.is_empty() {
@@ -110,7 +110,7 @@ fn what_comes_back(report: &Judged, paths: &Row) -> Markup {
     }
 }
 
-fn change_counts(changes: &[CaseChange], now: &Judged) -> Markup {
+fn change_counts(changes: &[CaseChange], now: &Report) -> Markup {
     let [regressions, new_passes] = changes::worse_and_gained(changes, now).map(|it| it.len());
     html! {
         @if regressions + new_passes == 0 { dd { "±0" } dd.about { "no case got worse or passes now" } }
@@ -184,7 +184,7 @@ pub fn causes(causes: &[Cause]) -> Markup {
 }
 
 /// The regressions and the new passes.
-pub fn baseline_changes(changes: &[CaseChange], now: &Judged) -> Markup {
+pub fn baseline_changes(changes: &[CaseChange], now: &Report) -> Markup {
     let [regressions, new_passes] = changes::worse_and_gained(changes, now);
     let items = |changes: &[&CaseChange]| {
         html! { ul { @for change in changes { li { a href={ "#" (change.id) } { (change.title) } } } } }

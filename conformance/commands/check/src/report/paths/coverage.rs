@@ -12,10 +12,10 @@ use lookback_gate::evidence::{Coverage, EXPECTATIONS, Evidence};
 
 use super::shows::{CaseEnding, Shows, of_path};
 use super::{column_of, shares};
-use crate::report::{Judged, JudgedCase};
+use crate::report::{CaseReport, Report};
 
 /// Adds every path to `evidence`. `narrowed_by` is what has left out a path of which no case has run.
-pub fn add_paths(evidence: &mut Evidence, corpus: &Corpus, report: &Judged, narrowed_by: &str) {
+pub fn add_paths(evidence: &mut Evidence, corpus: &Corpus, report: &Report, narrowed_by: &str) {
     let runs = BTreeMap::from_iter(report.cases.iter().map(|it| (&it.id, it)));
     let cases = corpus.cases.iter();
     let cases = cases.filter_map(|it| Some((it, *runs.get(&it.id)?, column_of(it)?)));
@@ -31,7 +31,7 @@ pub fn add_paths(evidence: &mut Evidence, corpus: &Corpus, report: &Judged, narr
 }
 
 /// Whether some case has got the right items back on this path, and none wrong ones.
-pub fn has_only_right_data(corpus: &Corpus, report: &Judged, path: RecoveryPath) -> bool {
+pub fn has_only_right_data(corpus: &Corpus, report: &Report, path: RecoveryPath) -> bool {
     let runs = BTreeMap::from_iter(report.cases.iter().map(|it| (&it.id, it)));
     let mut has_right_data = false;
     for case in &corpus.cases {
@@ -49,13 +49,13 @@ pub fn has_only_right_data(corpus: &Corpus, report: &Judged, path: RecoveryPath)
     has_right_data
 }
 
-fn shows(corpus: &Corpus, case: &Case, run: &JudgedCase, path: RecoveryPath) -> Shows {
+fn shows(corpus: &Corpus, case: &Case, run: &CaseReport, path: RecoveryPath) -> Shows {
     let reason = run.reason.as_deref().unwrap_or_default();
     let ending = CaseEnding::of_run(run.verdict, reason, run.failure.as_ref());
     of_path(corpus, case, Some(path), &ending)
 }
 
-fn of_case(corpus: &Corpus, case: &Case, run: &JudgedCase, path: RecoveryPath) -> Coverage {
+fn of_case(corpus: &Corpus, case: &Case, run: &CaseReport, path: RecoveryPath) -> Coverage {
     let reason = run.reason.as_deref().unwrap_or_default();
     if let Shows::RightData | Shows::WrongData | Shows::NoData = shows(corpus, case, run, path) {
         return Coverage::Judged;

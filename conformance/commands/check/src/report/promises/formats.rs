@@ -7,7 +7,7 @@ use maud::{Markup, html};
 
 use super::{Answer, PROFILE, Row};
 use crate::report::table::title;
-use crate::report::{Judged, Outcome};
+use crate::report::{Outcome, Report};
 
 /// The opening and closing markers around the generated table in a Markdown file.
 pub const MARKS: (&str, &str) = ("<!-- promises:begin -->\n", "<!-- promises:end -->");
@@ -39,20 +39,20 @@ impl Row {
     }
 
     /// The command that shows its failure.
-    fn repeat<'a>(&self, report: &'a Judged) -> Option<&'a str> {
+    fn repeat<'a>(&self, report: &'a Report) -> Option<&'a str> {
         let case = report.cases.iter().find(|it| Some(&*it.id) == self.case)?;
         Some(&case.repeat)
     }
 }
 
-fn name(report: &Judged) -> String {
+fn name(report: &Report) -> String {
     title(&report.target.name, &report.target.versions)
 }
 
 /// The report for a terminal. Unless a report of the cases follows, it ends with the `outcome`, and after a pass with the command
 /// `next`, which is stricter.
 pub fn text(
-    report: &Judged,
+    report: &Report,
     outcome: Option<&Outcome>,
     next: &str,
     columns: Option<usize>,
@@ -90,7 +90,7 @@ pub fn text(
 }
 
 /// The table of a page.
-pub fn section(report: &Judged) -> Markup {
+pub fn section(report: &Report) -> Markup {
     let style = |row: &Row| match row.answer {
         Answer::Kept => "good",
         Answer::Broken => "bad",
@@ -117,7 +117,7 @@ pub fn section(report: &Judged) -> Markup {
 }
 
 /// A test for each promise. Unless the promises `decide` the outcome, none fails.
-pub fn junit_tests(report: &Judged, decide: bool) -> impl Iterator<Item = Test> {
+pub fn junit_tests(report: &Report, decide: bool) -> impl Iterator<Item = Test> {
     report.promises.iter().map(move |row| Test {
         suite: PROFILE.to_owned(),
         class: row.id.to_owned(),
@@ -136,8 +136,8 @@ pub fn junit_tests(report: &Judged, decide: bool) -> impl Iterator<Item = Test> 
 }
 
 /// A table with a row for each promise and a column for each report.
-pub fn markdown(reports: &[Judged]) -> String {
-    let line = |first: &str, cell: &dyn Fn(&Judged) -> String| {
+pub fn markdown(reports: &[Report]) -> String {
+    let line = |first: &str, cell: &dyn Fn(&Report) -> String| {
         let cells = Vec::from_iter(reports.iter().map(cell));
         format!("| {first} | {} |\n", cells.join(" | "))
     };

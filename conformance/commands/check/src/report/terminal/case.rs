@@ -10,7 +10,7 @@ use lookback_cases::run::Verdict;
 use lookback_cases::words;
 use lookback_reporting::lines::Lines;
 
-use crate::report::{CaseReport, JudgedCase, links};
+use crate::report::{CaseReport, links};
 
 /// How many differences of a case the terminal shows; the HTML and JSON reports list all.
 const DIFFERENCES_MAX: usize = 12;
@@ -41,12 +41,12 @@ pub(super) fn label(case: &CaseReport) -> &'static str {
 }
 
 /// The violated clause, what was expected and why, what came back, and how to repeat it.
-pub fn details_of(case: &JudgedCase) -> String {
+pub fn details_of(case: &CaseReport) -> String {
     render(case, usize::MAX, None)
 }
 
 /// Like [`details_of`], with lines wrapped at `columns`, and requests, responses and sources truncated to `chars_max`.
-pub fn render(case: &JudgedCase, chars_max: usize, columns: Option<usize>) -> String {
+pub fn render(case: &CaseReport, chars_max: usize, columns: Option<usize>) -> String {
     let mut lines = Lines::new(INDENT, LABEL_WIDTH, columns);
     // If a known failure has changed, that is the news, so it comes first.
     if !case.changes.is_empty() {
@@ -86,7 +86,7 @@ pub fn render(case: &JudgedCase, chars_max: usize, columns: Option<usize>) -> St
 }
 
 /// Adds the clause, which is the rule of DynamoDB that the case tests, and the sources that support it.
-fn add_clause(lines: &mut Lines, case: &JudgedCase, chars_max: usize) {
+fn add_clause(lines: &mut Lines, case: &CaseReport, chars_max: usize) {
     // A user's own case may cite no clause, or an id that Lookback does not know.
     if case.statement.is_empty() {
         lines.line("clause", &case.clause);
@@ -105,7 +105,7 @@ fn add_clause(lines: &mut Lines, case: &JudgedCase, chars_max: usize) {
 }
 
 /// Says how to get the objects of an import whose generated items are wrong.
-fn add_import_hint(lines: &mut Lines, case: &JudgedCase) {
+fn add_import_hint(lines: &mut Lines, case: &CaseReport) {
     let is_imported = |it: &Finding| {
         it.recovery_path() == Some(RecoveryPath::Import)
             && matches!(it.kind, Kind::Generated { .. })
@@ -120,7 +120,7 @@ fn add_import_hint(lines: &mut Lines, case: &JudgedCase) {
 }
 
 /// Adds how a case fails differently from what the expectations have recorded.
-fn add_changes(lines: &mut Lines, case: &JudgedCase) {
+fn add_changes(lines: &mut Lines, case: &CaseReport) {
     if !case.is_repair() {
         lines.line("changed", "this known failure has new differences:");
         add_differences(lines, case, &case.new_findings(), Extra::Counts);
@@ -140,7 +140,7 @@ enum Extra {
 }
 
 /// Adds the first few findings, step by step.
-fn add_differences(lines: &mut Lines, case: &JudgedCase, findings: &[&Finding], extra: Extra) {
+fn add_differences(lines: &mut Lines, case: &CaseReport, findings: &[&Finding], extra: Extra) {
     let shown = findings_to_show(findings);
     let mut shown_outputs = Vec::new();
     for of_step in shown.chunk_by(|one, next| share_step_and_blame(one, next)) {
@@ -203,7 +203,7 @@ struct Values {
 }
 
 /// Adds the expected and the actual value of each finding of one step.
-fn add_values(lines: &mut Lines, case: &JudgedCase, findings: &[&Finding], extra: Extra) {
+fn add_values(lines: &mut Lines, case: &CaseReport, findings: &[&Finding], extra: Extra) {
     let mut differences = Vec::new();
     for finding in findings {
         differences.push(Values {

@@ -14,7 +14,7 @@ use lookback_command::counted;
 use lookback_reporting::story::{Severity, Story, plain};
 
 use super::case::label;
-use crate::report::{JudgedCase, causes};
+use crate::report::{CaseReport, causes};
 
 /// The maximum number of findings from other steps that a story mentions.
 const OTHER_TITLES_MAX: usize = 2;
@@ -41,7 +41,7 @@ enum Detail {
 
 impl Detail {
     /// The cases of `group` that get a story, each with the number of cases that it stands for.
-    fn representatives<'a>(self, group: &[&'a JudgedCase]) -> Vec<(&'a JudgedCase, usize)> {
+    fn representatives<'a>(self, group: &[&'a CaseReport]) -> Vec<(&'a CaseReport, usize)> {
         match self {
             Self::StoryPerCase => group.iter().map(|&case| (case, 1)).collect(),
             Self::StoryPerGroup => Vec::from_iter(group.first().map(|&case| (case, group.len()))),
@@ -59,7 +59,7 @@ pub(in crate::report) struct Stories {
 
 /// The stories of these cases. `blocked_ids` are the cases whose failure prevented a recovery path, such as backups, from being judged.
 /// Their causes are ranked like wrong items.
-pub(in crate::report) fn of(cases: &[&JudgedCase], blocked_ids: &[String]) -> Stories {
+pub(in crate::report) fn of(cases: &[&CaseReport], blocked_ids: &[String]) -> Stories {
     let detail = if cases.len() <= super::FEW_CASES {
         Detail::StoryPerCase
     } else {
@@ -68,8 +68,8 @@ pub(in crate::report) fn of(cases: &[&JudgedCase], blocked_ids: &[String]) -> St
     // Each cause takes its cases out of this list, which leaves those that belong to no cause.
     let mut remaining = cases.to_vec();
     let mut ranked = Vec::new();
-    for cause in causes::group_by(cases.iter().copied(), JudgedCase::new_findings) {
-        let mut of_cause: Vec<&JudgedCase> = remaining
+    for cause in causes::group_by(cases.iter().copied(), CaseReport::new_findings) {
+        let mut of_cause: Vec<&CaseReport> = remaining
             .extract_if(.., |case| cause.cases.contains(&case.id))
             .collect();
         // The simplest case comes first.
@@ -101,7 +101,7 @@ pub(in crate::report) fn of(cases: &[&JudgedCase], blocked_ids: &[String]) -> St
 }
 
 /// The stories of the cases that belong to no cause. The cases with the same verdict are a group.
-fn of_cases_without_finding(mut cases: Vec<&JudgedCase>, detail: Detail) -> Vec<Story> {
+fn of_cases_without_finding(mut cases: Vec<&CaseReport>, detail: Detail) -> Vec<Story> {
     cases.sort_by_key(|case| case.verdict);
     let mut stories = Vec::new();
     for same_verdict in cases.chunk_by(|one, next| one.verdict == next.verdict) {
@@ -113,7 +113,7 @@ fn of_cases_without_finding(mut cases: Vec<&JudgedCase>, detail: Detail) -> Vec<
 }
 
 /// The story of a case that stands for `case_count` cases with the same cause, itself included.
-pub(in crate::report) fn of_case(case: &JudgedCase, case_count: usize) -> Story {
+pub(in crate::report) fn of_case(case: &CaseReport, case_count: usize) -> Story {
     let mut story = match leading_finding(case) {
         Some(finding) => of_failure(case, &finding),
         None => Story::new(Severity::Field, &case.title),
@@ -139,7 +139,7 @@ pub(in crate::report) fn of_case(case: &JudgedCase, case_count: usize) -> Story 
 
 /// The finding that the story of a case describes, which is normally its most important new one. Two rules replace that by a finding
 /// which explains it. The second rule applies to the result of the first.
-fn leading_finding(case: &JudgedCase) -> Option<Finding> {
+fn leading_finding(case: &CaseReport) -> Option<Finding> {
     let findings = case.new_findings();
     let mut leading = causes::most_important(&findings)?;
     // `failure` begins with the findings of the most severe step.
@@ -173,7 +173,7 @@ fn is_milder_than_wrong_data(finding: &Finding) -> bool {
 }
 
 /// The story of a failing case. It describes `finding`, but has the severity of the case's most important new finding.
-fn of_failure(case: &JudgedCase, finding: &Finding) -> Story {
+fn of_failure(case: &CaseReport, finding: &Finding) -> Story {
     let mut story = story::of(finding);
     let findings = case.new_findings();
     if let Some(worst) = causes::most_important(&findings) {
@@ -193,7 +193,7 @@ fn of_failure(case: &JudgedCase, finding: &Finding) -> Story {
 }
 
 /// Cites the *clause*, the rule of DynamoDB, that `finding` violates. Unless the case itself states that rule, its title is added too.
-fn add_violated_rule(story: &mut Story, case: &JudgedCase, finding: &Finding) {
+fn add_violated_rule(story: &mut Story, case: &CaseReport, finding: &Finding) {
     let rule = knowledge::rule_of_finding(finding, &[&case.clause]);
     // For the case's own clause, give the strength of the case's evidence. It may cite recorded responses of DynamoDB, which are
     // stronger evidence than the sources of the clause.

@@ -11,7 +11,7 @@ use lookback_reporting::lines::Lines;
 
 use super::Layout;
 use crate::report::paths::Row;
-use crate::report::{Judged, JudgedCase, Outcome, causes};
+use crate::report::{CaseReport, Outcome, Report, causes};
 
 /// How many cases or resources a line of a short report names.
 const NAMED_MAX: usize = 2;
@@ -19,7 +19,7 @@ const NAMED_MAX: usize = 2;
 const REASON_CHARS_MAX: usize = 160;
 
 /// Counts the cases that are better than their expectations, by capability, and says what to do.
-pub(in crate::report) fn repairs(cases: &[&JudgedCase]) -> String {
+pub(in crate::report) fn repairs(cases: &[&CaseReport]) -> String {
     let mut counts = BTreeMap::<_, usize>::new();
     for case in cases {
         *counts.entry(case.capability()).or_default() += 1;
@@ -41,7 +41,7 @@ pub(in crate::report) fn repairs(cases: &[&JudgedCase]) -> String {
 }
 
 /// Writes each measured level, and the cases that keep it from being reached.
-fn write_levels(lines: &mut Lines, report: &Judged) {
+fn write_levels(lines: &mut Lines, report: &Report) {
     let levels = report.levels.iter().filter(|level| level.is_measured());
     for (index, level) in levels.enumerate() {
         let name = if index == 0 { "levels" } else { "" };
@@ -62,7 +62,7 @@ fn write_levels(lines: &mut Lines, report: &Judged) {
 }
 
 /// Writes the shares of the cases that fail and that were judged.
-fn write_figures(lines: &mut Lines, report: &Judged) {
+fn write_figures(lines: &mut Lines, report: &Report) {
     // A few cases say nothing about a conformance level.
     let is_sample = |it: &&str| report.profile.starts_with(it);
     if !["selection", "smoke"].iter().any(is_sample) {
@@ -78,7 +78,7 @@ fn write_figures(lines: &mut Lines, report: &Judged) {
 }
 
 /// The result of the run. Without expectations, whatever is unexpected is simply a failure.
-fn result(report: &Judged, outcome: &Outcome, is_gate: bool) -> String {
+fn result(report: &Report, outcome: &Outcome, is_gate: bool) -> String {
     let mut unexpected = Vec::from_iter(&report.cases);
     unexpected.retain(|it| it.standing == Standing::Unexpected);
     if is_gate || unexpected.iter().any(|it| it.verdict != Verdict::Fail) {
@@ -100,7 +100,7 @@ fn some_of<'a>(names: impl Iterator<Item = &'a str>) -> String {
 }
 
 /// Counts the unsupported cases, and gives their most frequent reason. Empty if there are none.
-fn why_unsupported(report: &Judged) -> String {
+fn why_unsupported(report: &Report) -> String {
     let mut counts = BTreeMap::<&str, usize>::new();
     for case in report
         .cases
@@ -126,7 +126,7 @@ fn why_unsupported(report: &Judged) -> String {
 }
 
 /// Names every case that has passed only in its second run, since that may hide a race of the service.
-fn write_second_runs(lines: &mut Lines, report: &Judged) {
+fn write_second_runs(lines: &mut Lines, report: &Report) {
     let passes = report.cases.iter().filter(|it| it.verdict == Verdict::Pass);
     let ids = Vec::from_iter(passes.filter(|it| it.reason.is_some()).map(|it| &*it.id));
     if !ids.is_empty() {
@@ -136,7 +136,7 @@ fn write_second_runs(lines: &mut Lines, report: &Judged) {
 }
 
 /// Writes what a gate lets pass: known wrong data, and the verdicts that do not count.
-fn write_tolerated(lines: &mut Lines, report: &Judged, paths: Option<&Row>) {
+fn write_tolerated(lines: &mut Lines, report: &Report, paths: Option<&Row>) {
     let cells = paths.into_iter().flat_map(Row::cells);
     let wrong = cells.filter(|cell| cell.has_wrong_data());
     lines.line(
@@ -154,7 +154,7 @@ fn write_tolerated(lines: &mut Lines, report: &Judged, paths: Option<&Row>) {
 }
 
 pub(super) fn render(
-    report: &Judged,
+    report: &Report,
     outcome: &Outcome,
     layout: Layout,
     is_gate: bool,

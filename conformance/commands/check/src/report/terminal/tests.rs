@@ -3,14 +3,14 @@
 use lookback_cases::case::load;
 use lookback_cases::corpus::Corpus;
 use lookback_cases::expectations::standing::Rules;
-use lookback_cases::expectations::{Expectations, Policy};
+use lookback_cases::expectations::{Criteria, Expectations};
 use lookback_cases::finding::Tier;
 use lookback_cases::pattern::Difference;
 use lookback_cases::run::{CaseResult, Verdict};
 
 use super::{Layout, of_run};
 use crate::report::tests::{corpus as small_corpus, findings, run};
-use crate::report::{Judged, Outcome, RunInfo, TargetReport};
+use crate::report::{Outcome, Report, RunInfo, TargetReport};
 
 const GROUPS: [&str; 6] = [
     "data-backup",
@@ -97,8 +97,8 @@ fn text(runs: Vec<CaseResult>, expectations: Option<Expectations>, layout: Layou
         expectations,
         ..Rules::default()
     };
-    let policy = Policy::new(&corpus, &rules, Tier::Wording);
-    let report = Judged::of_results(&corpus, &runs, &policy, info);
+    let criteria = Criteria::new(&corpus, &rules, Tier::Wording);
+    let report = Report::of_results(&corpus, &runs, &criteria, info);
     of_run(
         &report,
         layout,
